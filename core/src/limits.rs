@@ -264,9 +264,9 @@ pub const IDLE_SENDS_MAX: usize = 128;
 pub const IDLE_SEND_AGE: Duration = Duration::from_secs(300);
 
 /// Inputs taken in one turn of the loop. At about a microsecond per refreshed alert and 64 alerts
-/// per request they take two milliseconds, so that timers stay close to their time, and nobody
+/// per request they take a millisecond, so that timers stay close to their time, and nobody
 /// waits long for an answer that leaves at the end of the turn.
-pub const INPUTS_PER_TURN_MAX: usize = 32;
+pub const INPUTS_PER_TURN_MAX: usize = 16;
 
 /// Light pieces of work that the owner runs itself in one turn: at 10 to 20 microseconds each it
 /// keeps inputs waiting for a millisecond at most.
@@ -281,12 +281,12 @@ pub const LIGHT_ALERT_BYTES_MAX: usize = 16 << 10;
 pub const LIGHT_ANSWER_BYTES_MAX: usize = 16 << 10;
 
 /// Things that a chore looks at in one call, as alerts that may be forgotten. At two microseconds
-/// for one that is, a helping takes some two milliseconds; the rest makes the deadline "now".
-pub const CHORE_HELPING: usize = 1024;
+/// for one that is, a helping takes half a millisecond; the rest makes the deadline "now".
+pub const CHORE_HELPING: usize = 256;
 
 /// Groups flushed in one call. What is left over makes the deadline "now", so that inputs get
 /// their turn between two helpings of a burst.
-pub const FLUSHES_PER_CALL_MAX: usize = 32;
+pub const FLUSHES_PER_CALL_MAX: usize = 8;
 
 /// How soon a checkpoint is tried again after it could not be written, as on a full disk. Nothing
 /// is lost in memory meanwhile; each failure is an error in the log.
@@ -311,6 +311,10 @@ pub const JOURNAL_PENDING_BYTES_MAX: usize = 64 << 20;
 /// Bytes of changes that are written without waiting for the next sync: what gathers in a second of
 /// much work would take the owner of the node milliseconds to hand over.
 pub const JOURNAL_APPEND_BYTES: usize = 256 << 10;
+
+/// Repeated alerts that are written without waiting for the next sync, for the same reason: each
+/// takes a tenth of a microsecond, and half a million may come in a second.
+pub const JOURNAL_REPETITIONS: usize = 4096;
 
 /// Bytes of the buffer for changes that are kept between two appends.
 pub const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
@@ -403,9 +407,16 @@ pub const GOSSIP_STATE_BYTES_MAX: usize = 256 << 20;
 pub const GOSSIP_STATE_SENT_MAX: usize = 16 << 20;
 
 /// Bytes of records in one piece of a state, between members that ask for the next one. Large
-/// enough that a piece costs more than asking for it, and small enough that the owner of the node
-/// takes it in between two probes.
+/// enough that a piece costs more than asking for it, and small enough for a slow line.
 pub const GOSSIP_PIECE_BYTES: usize = 2 << 20;
+
+/// For each piece both sides look at all their records. So a piece has this many bytes for each
+/// record of the state where that is more, up to [`GOSSIP_PIECE_BYTES_MAX`].
+pub const GOSSIP_PIECE_BYTES_PER_RECORD: usize = 8;
+
+/// Bytes of records in a piece of the largest states: at 10 Mbit/s it arrives within the usual
+/// timeout of a stream.
+pub const GOSSIP_PIECE_BYTES_MAX: usize = 8 << 20;
 
 /// Sums by which members compare their records, 8 bytes each. Beyond a million records more of them
 /// share one, and more travel for each that is missing.
@@ -519,8 +530,8 @@ pub const GOSSIP_SOCKETS_MAX: usize = 2 * GOSSIP_STREAMS_MAX + GOSSIP_PIPES_MAX;
 /// peer what it has not read yet.
 pub const GOSSIP_LINGER: Duration = Duration::from_secs(1);
 
-/// Bytes of gossiped records that are decoded at once; more are decoded elsewhere, so that a large
-/// state does not hold up the node.
+/// Bytes of a peer's message, or of the records in it, that are decoded at once; more are decoded
+/// elsewhere, so that a large state does not hold up the node.
 pub const GOSSIP_INLINE_BYTES_MAX: usize = 16 << 10;
 
 /// Claims of peers that are kept; beyond it new ones are not heard, which costs at most a

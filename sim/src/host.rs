@@ -231,6 +231,7 @@ impl Host {
             ),
         };
         let mut node = Node::new(self.now(at), start);
+        node.let_writes_overtake_syncs();
         if let Some(helping) = self.helping {
             node.set_helping(helping);
         }

@@ -432,7 +432,9 @@ impl World {
         self.trace.note_bytes(&append.bytes);
         let disk = &mut self.host_mut(host).disk;
         let result = disk.append(&append.file, append.offset, &append.bytes);
-        self.heap.push(file_at, Thing::Syncs { host, run, append, result });
+        // A write is quicker than a sync, and may be answered before one that began earlier.
+        let at = if append.sync { file_at } else { self.now + file_at.since(self.now) / 4 };
+        self.heap.push(at, Thing::Syncs { host, run, append, result });
     }
 
     /// Carries out what no run is about.

@@ -9,14 +9,14 @@ use alloc::{borrow::Cow, collections::VecDeque, format, string::String, sync::Ar
 
 use super::{Node, Output, happened::Happened};
 use crate::{
-    alert::Change,
+    alert::{Change, Store},
     api::Reply,
     cli::Options,
     event::Event,
     id::{AlertId, AppendId, CallId, Counter, SaveId},
     limits::JOURNAL_RETRY,
     nflog,
-    persist::{Journal, Promise, Record, Round, Saved, Schedule, Urgency},
+    persist::{Append, Journal, Promise, Record, Round, Saved, Schedule, Urgency},
     silence::{self, Silences},
     time::{Deadline, Instant, Now, Timestamp},
 };
@@ -26,9 +26,12 @@ use crate::{
 pub(super) struct Disk {
     journal: Journal,
     schedule: Schedule,
-    /// What waits for the journal, in the order of the appends: for which, and whether that must be
-    /// on disk.
-    promises: VecDeque<(u64, bool, Promised)>,
+    /// What waits until an append is on disk, in the order of their numbers.
+    until_synced: VecDeque<(u64, Promised)>,
+    /// What waits until one is written.
+    until_written: VecDeque<(u64, Promised)>,
+    /// Whether an append may be begun while the one before it is synced.
+    may_overtake: bool,
     /// Whether an intent was noted that the journal has not been asked to write yet.
     has_intents: bool,
     save_ids: Counter,
@@ -92,7 +95,9 @@ impl Disk {
         Self {
             journal: Journal::new(options.storage_journal.then_some(options.storage_sync), saved),
             schedule,
-            promises: VecDeque::new(),
+            until_synced: VecDeque::new(),
+            until_written: VecDeque::new(),
+            may_overtake: false,
             has_intents: false,
             save_ids: Counter::default(),
             covered_to: 0,
@@ -139,8 +144,8 @@ impl Disk {
         let is_alerts = matches!(promised, Promised::Reply(_, Reply::AlertsPosted(_), _));
         match self.journal.promise(is_alerts) {
             Promise::Kept => return Some(promised),
-            Promise::After(number) => self.promises.push_back((number, true, promised)),
-            Promise::Written(number) => self.promises.push_back((number, false, promised)),
+            Promise::After(number) => self.until_synced.push_back((number, promised)),
+            Promise::Written(number) => self.until_written.push_back((number, promised)),
             Promise::Broken(err) => return Some(promised.broken(&err)),
         }
         None
@@ -148,24 +153,35 @@ impl Disk {
 
     /// Tells whether anybody waits for a change to be on disk.
     pub(super) fn has_promises(&self) -> bool {
-        !self.promises.is_empty()
+        !self.until_synced.is_empty() || !self.until_written.is_empty()
     }
 
     /// Takes the next thing that can happen, since its change is on disk.
     fn next_kept(&mut self) -> Option<Promised> {
         let journal = &self.journal;
-        let is_done =
-            |(number, durable, _): &mut (u64, bool, Promised)| journal.has_done(*number, *durable);
-        self.promises.pop_front_if(is_done).map(|(_, _, promised)| promised)
+        let written =
+            self.until_written.pop_front_if(|(number, _)| journal.has_done(*number, false));
+        let synced =
+            || self.until_synced.pop_front_if(|(number, _)| journal.has_done(*number, true));
+        written.or_else(synced).map(|(_, promised)| promised)
+    }
+
+    /// Returns what to write now, if anything.
+    fn next_append(&mut self, now: Instant, alerts: &Store) -> Option<Append> {
+        let append = self.journal.next_append(now, alerts);
+        if append.is_some() || !self.may_overtake {
+            return append;
+        }
+        self.journal.overtake(now, alerts, !self.until_written.is_empty())
     }
 
     /// Returns what happens to everybody who waits, now that the disk has failed, and has a
     /// checkpoint bring the journal back soon.
     fn fail(&mut self, now: Instant, err: &str) -> Vec<Promised> {
         self.schedule.hasten(now + JOURNAL_RETRY);
-        let all = core::mem::take(&mut self.promises).into_iter();
-        all.map(|(_, durable, promised)| if durable { promised.broken(err) } else { promised })
-            .collect()
+        let written = self.until_written.drain(..).map(|(_, promised)| promised);
+        let broken = self.until_synced.drain(..).map(|(_, promised)| promised.broken(err));
+        written.chain(broken).collect()
     }
 
     /// Notices a disk that hangs, and changes that came faster than it writes.
@@ -245,6 +261,13 @@ impl Disk {
 }
 
 impl Node {
+    /// Lets a second [`Output::Append`] begin while one that syncs is under way, so that posts of
+    /// new alerts wait for no sync. For runtimes that write appends in the order in which they are
+    /// asked for; the answers may come in any.
+    pub fn let_writes_overtake_syncs(&mut self) {
+        self.disk.may_overtake = true;
+    }
+
     /// Does something once the changes noted so far are on disk, or at once where nothing was
     /// promised.
     pub(super) fn promise(&mut self, promised: Promised) {
@@ -259,7 +282,7 @@ impl Node {
             self.on_journal_failed(self.now);
             return self.outputs.pop_front();
         }
-        let Some(append) = self.disk.journal.next_append(self.now.instant, &self.alerts) else {
+        let Some(append) = self.disk.next_append(self.now.instant, &self.alerts) else {
             self.keep_promises();
             return self.outputs.pop_front();
         };

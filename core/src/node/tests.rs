@@ -55,6 +55,8 @@ struct Seen {
     disk_error: Option<String>,
     /// Whether appends are never answered.
     disk_hangs: bool,
+    /// The appends that are written and wait for their sync, where syncs take time.
+    syncs: Option<Vec<crate::id::AppendId>>,
     events: Vec<Event>,
     config: String,
     status: u16,
@@ -117,6 +119,10 @@ impl World for Seen {
                         Ok(())
                     }
                 };
+                if let Some(syncs) = self.syncs.as_mut().filter(|_| append.sync) {
+                    syncs.push(append.id);
+                    return None;
+                }
                 Some(Input::Appended(append.id, result))
             }
             Output::Record(id, path, bytes) => {

@@ -63,9 +63,14 @@ impl Changes {
         self.take_compact(|_| {});
     }
 
-    /// Tells whether there are alerts to be written whole, and others.
-    pub(super) fn is_empty(&self) -> (bool, bool) {
-        (self.whole.is_empty(), self.compact.is_empty())
+    /// Tells whether there are alerts to be written whole.
+    pub(super) fn has_whole(&self) -> bool {
+        !self.whole.is_empty()
+    }
+
+    /// Returns of how many alerts a compact record is to be written at most.
+    pub(super) fn compact_len(&self) -> usize {
+        self.compact.len()
     }
 }
 
@@ -87,7 +92,7 @@ mod tests {
         changes.take_whole(|id| whole.push(id.0));
         changes.take_compact(|id| compact.push(id.0));
         assert_eq!((whole, compact), (alloc::vec![3], alloc::vec![1]));
-        assert_eq!(changes.is_empty(), (true, true));
+        assert_eq!((changes.has_whole(), changes.compact_len()), (false, 0));
         assert!(changes.note(AlertId(3), Change::End));
     }
 }

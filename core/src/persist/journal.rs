@@ -4,6 +4,9 @@
 //! the disk decides how many changes share one sync. A file that an append failed on is never
 //! written again, since nobody knows what of it is on disk: the way back is a checkpoint, which
 //! holds everything, and a new file after it.
+//!
+//! A sync takes milliseconds and a write microseconds. So that those who wait for a write only do
+//! not wait for a sync, one more append may [overtake](Journal::overtake) one that syncs.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
@@ -19,7 +22,8 @@ use crate::{
     alert::{Change, Store},
     id::{AlertId, AppendId, Counter},
     limits::{
-        JOURNAL_APPEND_BYTES, JOURNAL_PATIENCE, JOURNAL_PENDING_BYTES_MAX, JOURNAL_SYNC_INTERVAL,
+        JOURNAL_APPEND_BYTES, JOURNAL_PATIENCE, JOURNAL_PENDING_BYTES_MAX, JOURNAL_REPETITIONS,
+        JOURNAL_SYNC_INTERVAL,
     },
     time::{Deadline, Instant, Reason},
 };
@@ -105,6 +109,8 @@ pub struct Journal {
     /// The last append that is written.
     written: u64,
     flying: Option<Flying>,
+    /// The append that was begun while that one syncs.
+    overtaking: Option<Flying>,
     health: Health,
     ids: Counter,
 }
@@ -161,6 +167,7 @@ impl Journal {
             durable: 0,
             written: 0,
             flying: None,
+            overtaking: None,
             health: Health::Good,
             ids: Counter::default(),
         }
@@ -198,6 +205,8 @@ impl Journal {
         match self.sync {
             Some(Sync::Always) => {}
             Some(Sync::Mixed) if !about_alerts => {}
+            // Repetitions do not wait for what others have changed.
+            Some(_) if about_alerts && !self.changes.has_whole() => return Promise::Kept,
             // A start or an end waits until it is handed to the system, so that only the host's end
             // can lose it.
             Some(_) if self.is_good() && self.urgency > Urgency::Later => {
@@ -226,13 +235,12 @@ impl Journal {
         let sync = self.sync.filter(|_| self.flying.is_none() && self.is_good())?;
         if let Some((generation, offset)) = self.unsynced.take().filter(|_| sync != Sync::Never) {
             // It takes no number: nobody waits for it.
-            let append = self.fly(now, (generation, offset), Vec::new(), true);
-            self.flying.as_mut().expect("it just took off").number = self.next - 1;
+            let (flying, append) = self.fly(now, (generation, offset), Vec::new(), true);
+            self.flying = Some(Flying { number: self.next - 1, ..flying });
             return Some(append);
         }
         let is_due = self.due.is_some_and(|due| due <= now);
-        let is_much = self.pending.len() > JOURNAL_APPEND_BYTES;
-        if self.urgency == Urgency::Later && !is_due && !is_much {
+        if self.urgency == Urgency::Later && !is_due && !self.has_much() {
             return None;
         }
         let with_all = is_due || sync == Sync::Always;
@@ -251,11 +259,43 @@ impl Journal {
         let gathers = !self.is_clean();
         let rest = (gathers || !is_synced).then(|| now + JOURNAL_SYNC_INTERVAL);
         self.due = if is_due { rest } else { rest.map(|at| self.due.unwrap_or(at).min(at)) };
-        let offset = self.offset;
-        self.offset += bytes.len() as u64;
-        let append = self.fly(now, (self.generation, offset), bytes, wants_sync);
-        self.next += 1;
+        let (flying, append) = self.fly_next(now, bytes, wants_sync);
+        self.flying = Some(flying);
         Some(append)
+    }
+
+    /// Returns what to write while the append before it is still synced, if there is much or
+    /// somebody waits for a write (`is_awaited`). It may be empty: its answer also says that the
+    /// bytes before it are written.
+    pub(crate) fn overtake(
+        &mut self,
+        now: Instant,
+        alerts: &Store,
+        is_awaited: bool,
+    ) -> Option<Append> {
+        let before = self.flying.as_ref()?;
+        let is_free =
+            before.sync && before.generation == self.generation && self.overtaking.is_none();
+        if !is_free || !is_awaited && !self.has_much() {
+            return None;
+        }
+        self.encode_alerts(alerts, false);
+        // What was promised still wants its sync.
+        if self.urgency == Urgency::Soon {
+            self.urgency = Urgency::Later;
+        }
+        let bytes = self.take_bytes();
+        let (flying, append) = self.fly_next(now, bytes, false);
+        self.overtaking = Some(flying);
+        Some(append)
+    }
+
+    /// Puts bytes at the end of the current file, under the next number.
+    fn fly_next(&mut self, now: Instant, bytes: Vec<u8>, sync: bool) -> (Flying, Append) {
+        let (flying, append) = self.fly(now, (self.generation, self.offset), bytes, sync);
+        self.offset = flying.end;
+        self.next += 1;
+        (flying, append)
     }
 
     fn fly(
@@ -264,11 +304,11 @@ impl Journal {
         (generation, offset): (u64, u64),
         bytes: Vec<u8>,
         sync: bool,
-    ) -> Append {
+    ) -> (Flying, Append) {
         let id = AppendId(self.ids.next());
         let end = offset + bytes.len() as u64;
-        self.flying = Some(Flying { id, number: self.next, generation, end, sync, since: now });
-        Append { id, file: file_name(generation), offset, bytes, sync }
+        let flying = Flying { id, number: self.next, generation, end, sync, since: now };
+        (flying, Append { id, file: file_name(generation), offset, bytes, sync })
     }
 
     /// Takes the answer to an append; `None` where nobody waits for it.
@@ -280,12 +320,16 @@ impl Journal {
         id: AppendId,
         result: Result<(), String>,
     ) -> Option<Result<(), String>> {
-        let flying = self.flying.take_if(|flying| flying.id == id)?;
+        let is_it = |flying: &mut Flying| flying.id == id;
+        let flying = self.flying.take_if(is_it).or_else(|| self.overtaking.take_if(is_it))?;
+        if self.flying.is_none() {
+            self.flying = self.overtaking.take();
+        }
         if let Err(err) = result {
             self.fail(&err);
             return Some(Err(err));
         }
-        self.written = flying.number;
+        self.written = self.written.max(flying.number);
         if flying.sync {
             self.durable = flying.number;
             if flying.generation == self.generation {
@@ -380,12 +424,22 @@ impl Journal {
     }
 
     fn is_clean(&self) -> bool {
-        self.pending.is_empty() && self.changes.is_empty() == (true, true)
+        self.pending.is_empty() && !self.changes.has_whole() && self.changes.compact_len() == 0
+    }
+
+    /// Tells whether so much has gathered that more would take long to hand over.
+    fn has_much(&self) -> bool {
+        self.pending.len() > JOURNAL_APPEND_BYTES || self.has_many_repetitions()
+    }
+
+    fn has_many_repetitions(&self) -> bool {
+        self.changes.compact_len() > JOURNAL_REPETITIONS
     }
 
     fn fail(&mut self, err: &str) {
         self.health = Health::Failed { err: err.into(), covered: false };
         self.flying = None;
+        self.overtaking = None;
         self.unsynced = None;
         self.pending = Vec::new();
         self.changes.clear();
@@ -396,6 +450,7 @@ impl Journal {
     }
 
     fn encode_alerts(&mut self, alerts: &Store, with_compact: bool) {
+        let with_compact = with_compact || self.has_many_repetitions();
         let pending = &mut self.pending;
         // An alert that is gone by now had ended, and everybody was told.
         self.changes.take_whole(|id| {

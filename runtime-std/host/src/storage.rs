@@ -1,4 +1,4 @@
-//! The data directory: what the last run left there, and the thread that writes the journal.
+//! The data directory: what the last run left there, and the threads that write the journal.
 //! Nothing is decided here; what to do stands in the steps and outputs of the core.
 
 use std::{
@@ -6,7 +6,10 @@ use std::{
     io,
     os::unix::fs::FileExt as _,
     path::{Path, PathBuf},
-    sync::mpsc::{Receiver, Sender, channel},
+    sync::{
+        Arc, Mutex, PoisonError,
+        mpsc::{Receiver, Sender, channel},
+    },
     thread,
     time::Duration,
 };
@@ -18,9 +21,9 @@ use campana_core::{
     persist::{self, Append, Found, Recovery, Saved, Step},
 };
 
-use crate::{files, history, log::Log};
+use crate::{files, history, log::Log, pool::Pool};
 
-/// The stack of the thread that writes the journal.
+/// The stack of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
 
 /// How long the end waits for files to be removed that nobody needs any more.
@@ -118,24 +121,44 @@ fn remove(folder: &Path, name: &str) -> io::Result<()> {
     }
 }
 
-/// The thread that writes the journal, in the order of what it is told.
-pub struct Writer(Sender<Job>);
+/// Writes the journal, in the order of what it is told.
+///
+/// Two threads take turns at it: while one waits for a sync, the other one writes what comes next.
+pub struct Writer {
+    threads: Pool,
+    jobs: Sender<Job>,
+    shared: Arc<Shared>,
+}
 
 enum Job {
     Append(Append),
     Remove(String),
-    /// Answer when everything before is done.
+    /// Answer when everything before is written or removed.
     Finish(Sender<()>),
 }
 
+struct Shared {
+    journal: Mutex<Journal>,
+    done: Box<dyn Fn(Input) + Send + Sync>,
+}
+
+struct Journal {
+    folder: PathBuf,
+    open: Option<(String, Arc<File>)>,
+    /// The last file on which a write failed, and why.
+    failed: Option<(String, String)>,
+    /// Only who has the files takes the next job, which keeps their order.
+    jobs: Receiver<Job>,
+}
+
 impl Writer {
-    /// Starts the thread. `done` takes its answers.
-    pub fn start(folder: &str, done: impl Fn(Input) + Send + 'static) -> io::Result<Self> {
+    /// Starts the first thread. `done` takes the answers.
+    pub fn start(folder: &str, done: impl Fn(Input) + Send + Sync + 'static) -> io::Result<Self> {
         let (sender, jobs) = channel();
-        let journal = Journal { folder: PathBuf::from(folder), open: None };
-        let builder = thread::Builder::new().name("campana-journal".into());
-        builder.stack_size(WRITER_STACK).spawn(move || journal.work(&jobs, done))?;
-        Ok(Self(sender))
+        let journal =
+            Mutex::new(Journal { folder: PathBuf::from(folder), open: None, failed: None, jobs });
+        let shared = Arc::new(Shared { journal, done: Box::new(done) });
+        Ok(Self { threads: Pool::new("campana-journal", 2, WRITER_STACK)?, jobs: sender, shared })
     }
 
     /// Has bytes appended.
@@ -148,7 +171,7 @@ impl Writer {
         self.put(Job::Remove(name));
     }
 
-    /// Waits until everything it was told is done, unless the disk hangs.
+    /// Waits until everything it was told is written or removed, unless the disk hangs.
     pub fn finish(&self) {
         let (sender, done) = channel();
         self.put(Job::Finish(sender));
@@ -156,41 +179,37 @@ impl Writer {
     }
 
     fn put(&self, job: Job) {
-        // The thread ends with the process; one that is gone has panicked, and the node notices
-        // that no answer comes.
-        self.0.send(job).ok();
+        self.jobs.send(job).expect("this holds the other end, too");
+        let shared = self.shared.clone();
+        self.threads.run(move || shared.do_next());
     }
 }
 
-struct Journal {
-    folder: PathBuf,
-    open: Option<(String, File)>,
+impl Shared {
+    fn do_next(&self) {
+        let mut journal = self.journal.lock().unwrap_or_else(PoisonError::into_inner);
+        match journal.jobs.try_recv().expect("there is a job for each call") {
+            Job::Append(append) => {
+                let written = journal.write(&append);
+                drop(journal);
+                let result =
+                    written.and_then(|file| if append.sync { file.sync_data() } else { Ok(()) });
+                let result = result.map_err(|e| format!("write {}: {e}", append.file));
+                (self.done)(Input::Appended(append.id, result));
+            }
+            Job::Finish(sender) => drop(sender.send(())),
+            Job::Remove(name) => journal.remove(&name),
+        }
+    }
 }
 
 impl Journal {
-    fn work(mut self, jobs: &Receiver<Job>, done: impl Fn(Input)) {
-        for job in jobs {
-            match job {
-                Job::Append(append) => {
-                    let result = self.append(&append);
-                    if result.is_err() {
-                        self.open = None;
-                    }
-                    let result = result.map_err(|e| format!("write {}: {e}", append.file));
-                    done(Input::Appended(append.id, result));
-                }
-                Job::Finish(sender) => drop(sender.send(())),
-                Job::Remove(name) => self.remove(&name),
-            }
-        }
-    }
-
     /// Removes a file without a wait for those who append meanwhile: its name goes at once, and
     /// its hundreds of megabytes are given back by whoever closes it last.
     fn remove(&mut self, name: &str) {
         let file = match self.open.take_if(|(open, _)| open == name) {
             Some((_, file)) => Ok(file),
-            None => File::open(self.folder.join(name)),
+            None => File::open(self.folder.join(name)).map(Arc::new),
         };
         // One that stays is removed at the next start.
         remove(&self.folder, name).ok();
@@ -199,20 +218,29 @@ impl Journal {
         closer.spawn(move || drop(file)).ok();
     }
 
-    fn append(&mut self, append: &Append) -> io::Result<()> {
+    /// Writes the bytes of an append, and returns the file for its sync.
+    fn write(&mut self, append: &Append) -> io::Result<Arc<File>> {
         let is_new = append.offset == 0;
-        if is_new || self.open.as_ref().is_none_or(|(name, _)| *name != append.file) {
-            let path = self.folder.join(&append.file);
-            let mut options = OpenOptions::new();
-            let file = options.write(true).create(is_new).truncate(is_new).open(path)?;
-            if is_new {
-                File::open(&self.folder)?.sync_all()?;
+        let (name, file) = match self.open.take() {
+            Some(open) if !is_new && open.0 == append.file => open,
+            _ => {
+                let path = self.folder.join(&append.file);
+                let mut options = OpenOptions::new();
+                let file = options.write(true).create(is_new).truncate(is_new).open(path)?;
+                if is_new {
+                    File::open(&self.folder)?.sync_all()?;
+                }
+                (append.file.clone(), Arc::new(file))
             }
-            self.open = Some((append.file.clone(), file));
+        };
+        // After a write that broke off, the one that overtakes it would leave a hole.
+        if let Some((_, why)) = self.failed.as_ref().filter(|(failed, _)| *failed == name) {
+            return Err(io::Error::other(why.clone()));
         }
-        let Some((_, file)) = &self.open else { return Ok(()) };
-        file.write_all_at(&append.bytes, append.offset)?;
-        if append.sync { file.sync_data() } else { Ok(()) }
+        file.write_all_at(&append.bytes, append.offset)
+            .inspect_err(|e| self.failed = Some((name.clone(), e.to_string())))?;
+        self.open = Some((name, file.clone()));
+        Ok(file)
     }
 }
 
@@ -248,10 +276,12 @@ mod tests {
         writer.remove("new".into());
         writer.remove("none".into());
         writer.finish();
-        for id in 1..=3 {
-            let answer = answers.try_recv().expect("all were answered");
-            assert!(matches!(answer, Input::Appended(AppendId(it), Ok(())) if it == id));
-        }
+        let mut answered = [(); 3].map(|()| match answers.recv_timeout(Duration::from_secs(60)) {
+            Ok(Input::Appended(AppendId(id), Ok(()))) => id,
+            other => panic!("{other:?}"),
+        });
+        answered.sort_unstable();
+        assert_eq!(answered, [1, 2, 3]);
         let left =
             fs::read_dir(&folder).expect("it is there").map(|it| it.expect("read").file_name());
         assert_eq!(left.collect::<Vec<_>>(), ["newer"]);

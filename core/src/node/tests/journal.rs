@@ -284,3 +284,60 @@ fn no_step_of_a_checkpoint_loses_anything() {
     assert!(rig.world.saved.is_some());
     assert!(rig.world.journals.len() < 5, "{:?}", rig.world.journals.keys());
 }
+
+/// Returns a node whose disk is busy with the sync of one silence, while another one waits.
+fn beside_a_sync(may_overtake: bool) -> Rig {
+    let mut rig = Rig::new(CONFIG);
+    if may_overtake {
+        rig.node.let_writes_overtake_syncs();
+    }
+    rig.post(&[("alertname", "Known")], None);
+    rig.world.replies.clear();
+    rig.world.syncs = Some(Vec::new());
+    silence(&mut rig, "S1");
+    silence(&mut rig, "S2");
+    rig
+}
+
+/// Ends the one sync that is under way, and returns the replies since the last one.
+fn end_sync(rig: &mut Rig, result: Result<(), String>) -> Vec<Reply> {
+    let syncs = rig.world.syncs.replace(Vec::new()).expect("syncs take time");
+    assert_eq!(syncs.len(), 1);
+    rig.input(Input::Appended(syncs[0], result));
+    core::mem::take(&mut rig.world.replies)
+}
+
+#[test]
+fn a_repetition_does_not_wait_for_the_changes_of_others() {
+    let mut rig = beside_a_sync(false);
+    rig.post(&[("alertname", "Known")], None);
+    assert!(matches!(rig.world.replies[..], [Reply::AlertsPosted(_)]));
+    rig.post(&[("alertname", "New")], None);
+    assert_eq!(rig.world.replies.len(), 1, "one append at a time, unless the runtime allows more");
+}
+
+#[test]
+fn a_new_alert_overtakes_a_sync_and_a_silence_does_not() {
+    let mut rig = beside_a_sync(true);
+    rig.post(&[("alertname", "New")], None);
+    assert!(matches!(rig.world.replies[..], [Reply::AlertsPosted(_)]));
+    rig.world.replies.clear();
+    let saved = recover(files(&rig.world), false).expect("readable").saved;
+    assert_eq!((saved.alerts.len(), saved.silences.len()), (2, 2));
+    // The second silence was written along with the alert, after the first sync had begun.
+    for _ in 0..2 {
+        assert!(matches!(end_sync(&mut rig, Ok(()))[..], [Reply::SilencePut(Ok(_))]));
+    }
+}
+
+#[test]
+fn a_sync_that_fails_after_it_was_overtaken_confirms_nothing() {
+    let mut rig = beside_a_sync(true);
+    rig.post(&[("alertname", "New")], None);
+    rig.world.disk_error = Some("broken".into());
+    let replies = end_sync(&mut rig, Err("broken".into()));
+    assert!(matches!(
+        replies[..],
+        [Reply::AlertsPosted(_), Reply::NotStored(_), Reply::NotStored(_)]
+    ));
+}

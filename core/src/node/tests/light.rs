@@ -43,6 +43,7 @@ fn what_may_take_long_is_handed_over() {
 fn a_burst_does_not_keep_inputs_waiting() {
     // Each integration always has a place, so that all are told at once.
     let receivers = FLUSHES_PER_CALL_MAX;
+    let hooks = LIGHT_WORK_PER_TURN_MAX / receivers + 1;
     let mut config = String::from(
         "route: {receiver: r0, group_by: [alertname], group_wait: 2s, group_interval: 1h, routes: [",
     );
@@ -51,8 +52,9 @@ fn a_burst_does_not_keep_inputs_waiting() {
     }
     config += "]}\nreceivers:\n";
     for receiver in 0..receivers {
-        let hook = format!("{{url: 'http://127.0.0.1:{}/'}}", receiver + 1);
-        config += &format!("- {{name: r{receiver}, webhook_configs: [{hook}, {hook}]}}\n");
+        let hook = |n| format!("{{url: 'http://127.0.0.1:{}/'}}, ", receiver * hooks + n + 1);
+        let list: String = (0..hooks).map(hook).collect();
+        config += &format!("- {{name: r{receiver}, webhook_configs: [{list}]}}\n");
     }
     let mut rig = Rig::new(&config);
     for group in 0..FLUSHES_PER_CALL_MAX {
@@ -62,7 +64,7 @@ fn a_burst_does_not_keep_inputs_waiting() {
     }
     let before = rig.world.works;
     rig.until(4000);
-    let told = 2 * FLUSHES_PER_CALL_MAX;
+    let told = hooks * FLUSHES_PER_CALL_MAX;
     assert_eq!(rig.world.sent.len(), told, "all are told");
     assert_eq!(
         rig.world.works - before,
