@@ -2,7 +2,7 @@
 //! told of late.
 
 use alloc::{
-    collections::BTreeMap,
+    collections::{BTreeMap, btree_map::Entry},
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -138,8 +138,8 @@ struct Waits {
 
 impl Waits {
     fn insert(&mut self, group_key: &Arc<str>, since: i64) {
-        if !self.groups.contains_key(group_key) {
-            self.groups.insert(group_key.clone(), since);
+        if let Entry::Vacant(free) = self.groups.entry(group_key.clone()) {
+            free.insert(since);
             *self.ages.entry(since).or_default() += 1;
         }
     }

@@ -1,22 +1,22 @@
-//! Timers: one indexed binary heap, so that a timer can be moved or dropped in logarithmic time.
+//! Timers, which can be moved or dropped in logarithmic time.
+//!
+//! They stand in a tree, where most come at one end and leave at the other. A heap would move one
+//! on each of its levels for every timer that fires, and each move is a wait for memory.
 
-use alloc::vec::Vec;
+use alloc::collections::BTreeSet;
 
 use crate::{map::Map, time::Instant};
-
-/// Timers for which there is room when none is armed. What a burst took beyond that is given back.
-const KEPT: usize = 1024;
 
 /// Timers keyed by `K`, at most one a key. Equal instants fire in the order of their keys.
 #[derive(Clone, Debug)]
 pub struct Timers<K> {
-    heap: Vec<(Instant, K)>,
-    places: Map<K, usize>,
+    order: BTreeSet<(Instant, K)>,
+    by_key: Map<K, Instant>,
 }
 
 impl<K> Default for Timers<K> {
     fn default() -> Self {
-        Self { heap: Vec::new(), places: Map::default() }
+        Self { order: BTreeSet::new(), by_key: Map::default() }
     }
 }
 
@@ -28,83 +28,50 @@ impl<K: Copy + Ord + core::hash::Hash> Timers<K> {
 
     /// Arms the key's timer, or moves it when it is armed already.
     pub fn set(&mut self, key: K, at: Instant) {
-        let place = match self.places.get(&key) {
-            Some(&place) => place,
-            None => {
-                self.heap.push((at, key));
-                self.heap.len() - 1
+        if let Some(before) = self.by_key.insert(key, at) {
+            if before == at {
+                return;
             }
-        };
-        self.settle(place, (at, key));
+            self.order.remove(&(before, key));
+        }
+        self.order.insert((at, key));
     }
 
     /// Disarms the key's timer and returns when it would have fired.
     pub fn clear(&mut self, key: K) -> Option<Instant> {
-        let place = self.places.remove(&key)?;
-        let (at, _) = self.heap.swap_remove(place);
-        if let Some(&moved) = self.heap.get(place) {
-            self.settle(place, moved);
-        }
-        if self.heap.is_empty() && self.heap.capacity() > KEPT {
-            *self = Self::default();
-        }
+        let at = self.by_key.remove(&key)?;
+        self.order.remove(&(at, key));
         Some(at)
     }
 
     /// Takes the earliest timer that is due at `now`, with the instant it was set to.
     pub fn pop_due(&mut self, now: Instant) -> Option<(Instant, K)> {
-        let &(at, key) = self.heap.first()?;
-        if at > now {
+        if self.next_at()? > now {
             return None;
         }
-        self.clear(key);
+        let (at, key) = self.order.pop_first()?;
+        self.by_key.remove(&key);
         Some((at, key))
     }
 
     /// Returns when the earliest timer fires.
     pub fn next_at(&self) -> Option<Instant> {
-        self.heap.first().map(|&(at, _)| at)
+        self.order.first().map(|&(at, _)| at)
     }
 
     /// Returns when the key's timer fires.
     pub fn get(&self, key: K) -> Option<Instant> {
-        self.places.get(&key).map(|&place| self.heap[place].0)
+        self.by_key.get(&key).copied()
     }
 
     /// Returns the number of armed timers.
     pub fn len(&self) -> usize {
-        self.heap.len()
+        self.order.len()
     }
 
     /// Tells whether no timer is armed.
     pub fn is_empty(&self) -> bool {
-        self.heap.is_empty()
-    }
-
-    /// Finds a timer's place, from one that is free on.
-    fn settle(&mut self, mut place: usize, timer: (Instant, K)) {
-        while place > 0 && timer < self.heap[(place - 1) / 2] {
-            let parent = (place - 1) / 2;
-            self.put(place, self.heap[parent]);
-            place = parent;
-        }
-        loop {
-            let child = 2 * place + 1;
-            let Some(&left) = self.heap.get(child) else { break };
-            let right = self.heap.get(child + 1).filter(|right| **right < left);
-            let (child, least) = right.map_or((child, left), |right| (child + 1, *right));
-            if timer <= least {
-                break;
-            }
-            self.put(place, least);
-            place = child;
-        }
-        self.put(place, timer);
-    }
-
-    fn put(&mut self, place: usize, timer: (Instant, K)) {
-        self.heap[place] = timer;
-        self.places.insert(timer.1, place);
+        self.order.is_empty()
     }
 }
 

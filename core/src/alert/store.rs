@@ -84,6 +84,8 @@ pub struct Store {
     no_routes: Arc<[RouteId]>,
     /// The link that came last. The alerts of a rule have the same one and come in a row.
     last_url: Arc<str>,
+    /// The annotations that came last, which are the same, too, unless they name the alert.
+    last_annotations: Labels,
 }
 
 impl Store {
@@ -95,6 +97,7 @@ impl Store {
             limit: NameLimit::new(name_limit),
             no_routes: Arc::default(),
             last_url: Arc::default(),
+            last_annotations: Labels::empty(),
         }
     }
 
@@ -147,7 +150,7 @@ impl Store {
         }
         let alert = Alert {
             labels: Labels::from_packed(posted.labels),
-            annotations: Labels::from_packed(posted.annotations),
+            annotations: shared_set(posted.annotations, &mut self.last_annotations),
             generator_url: shared(posted.generator_url, &mut self.last_url),
             starts_at,
             ends_at,
@@ -184,6 +187,10 @@ impl Store {
         // The limit was asked when the alert came in; it must not drop what was accepted then.
         self.limit.admit(&alert.labels, fingerprint, None, alert.ends_at.at, now);
         share(&mut alert.generator_url, &mut self.last_url);
+        if alert.annotations != self.last_annotations {
+            self.last_annotations = alert.annotations;
+        }
+        alert.annotations = self.last_annotations.clone();
         Some(self.insert(alert, fingerprint))
     }
 
@@ -318,7 +325,7 @@ impl Store {
         // A wall clock that jumped back must not make the newer post look older.
         old.updated_at = old.updated_at.max(now);
         if old.annotations.as_bytes() != posted.annotations {
-            old.annotations = Labels::from_packed(posted.annotations);
+            old.annotations = shared_set(posted.annotations, &mut self.last_annotations);
             change = Change::Life;
         }
         if &*old.generator_url != posted.generator_url {
@@ -370,6 +377,14 @@ fn shared(text: &str, last: &mut Arc<str>) -> Arc<str> {
     }
     if **last != *text {
         *last = Arc::from(text);
+    }
+    last.clone()
+}
+
+/// As [`shared`], for a set in packed form.
+fn shared_set(packed: &[u8], last: &mut Labels) -> Labels {
+    if last.as_bytes() != packed {
+        *last = Labels::from_packed(packed);
     }
     last.clone()
 }
@@ -479,6 +494,31 @@ mod tests {
     fn life(store: &Store, id: AlertId) -> (i64, i64) {
         let alert = &store.get(id).expect("stored").alert;
         (alert.starts_at.at.parts().0, alert.ends_at.at.parts().0)
+    }
+
+    #[test]
+    fn alerts_in_a_row_share_equal_annotations_also_after_a_start() {
+        let now = secs(1).at;
+        let mut batch = AlertBatch::new();
+        for (instance, text) in [("a", "same"), ("b", "same"), ("c", "other")] {
+            let labels = Labels::from_pairs([("instance", instance)]);
+            batch.push_labels(&labels, &Labels::from_pairs([("summary", text)]), "", (None, None));
+        }
+        let mut store = Store::new(0);
+        for posted in batch.iter() {
+            store.upsert(&posted, (secs(1), secs(9), false), now).expect("no limit");
+        }
+        let saved = store.iter().map(|(_, Entry { alert, .. })| Alert {
+            annotations: Labels::from_pairs(alert.annotations.iter()),
+            ..alert.clone()
+        });
+        let mut restored = Store::new(0);
+        restored.restore(saved.collect(), now);
+        for store in [store, restored] {
+            let sets: Vec<&Labels> = store.iter().map(|(_, it)| &it.alert.annotations).collect();
+            assert!(core::ptr::eq(sets[0].as_bytes(), sets[1].as_bytes()));
+            assert_eq!([1, 2].map(|n| sets[n].get("summary")), [Some("same"), Some("other")]);
+        }
     }
 
     #[test]

@@ -175,7 +175,13 @@ impl Groups {
         let known = find(&self.by_labels, &self.table, route.id, packed);
         if let Some(group) = known {
             let members = &self.table.get(group.0).expect("indexed groups exist").members;
-            let Err(place) = members.binary_search(&id) else { return Placed::Stayed(group) };
+            // A new alert mostly has the highest id, and each step of a search waits for memory.
+            let found = if members.last() < Some(&id) {
+                Err(members.len())
+            } else {
+                members.binary_search(&id)
+            };
+            let Err(place) = found else { return Placed::Stayed(group) };
             let members = &mut self.table.get_mut(group.0).expect("seen above").members;
             Arc::make_mut(members).insert(place, id);
             return Placed::Joined(group);
