@@ -32,6 +32,7 @@ mod bulk;
 mod exchange;
 mod formula;
 mod gossip;
+mod inbound;
 mod member;
 mod merge;
 mod part;
@@ -58,6 +59,7 @@ use core::net::SocketAddr;
 
 pub use self::{
     advertise::{Advertised, advertised, local_addresses, own_addresses},
+    inbound::{Read, Unread},
     state::{Given, Listed, Record, Wanted},
     types::{
         Effect, Oversized, Peer, Secured, Settings, Source, Stats, Status, StreamCommand,
@@ -79,7 +81,7 @@ use self::{
 };
 use crate::{
     event::Event,
-    id::{Counter, ResolveId, StreamId},
+    id::{Counter, ResolveId, StreamId, WorkId},
     limits::{GOSSIP_NAMES_TOLD_MAX, GOSSIP_QUEUE_MAX},
     rng::Rng,
     time::{Deadline, Instant, Now, Reason},
@@ -174,6 +176,11 @@ pub struct Cluster {
     probe_missed: bool,
     relays: BTreeMap<u32, Relay>,
     exchanges: BTreeMap<StreamId, Exchange>,
+    /// The most bytes of a message that are read as they come.
+    inline_max: usize,
+    /// Streams with more, which wait to be read elsewhere, and the computation that reads one.
+    unread: VecDeque<StreamId>,
+    reading: Option<WorkId>,
     dials: VecDeque<Dial>,
     rest: Rest,
     /// When a peer was last answered with the state.
@@ -229,6 +236,9 @@ impl Cluster {
             probe_missed: false,
             relays: BTreeMap::new(),
             exchanges: BTreeMap::new(),
+            inline_max: usize::MAX,
+            unread: VecDeque::new(),
+            reading: None,
             dials: VecDeque::new(),
             rest: Rest::default(),
             answered: None,

@@ -508,7 +508,13 @@ impl Deliveries {
 
     /// Handles what is due. Poll afterwards.
     pub fn on_timeout(&mut self, now: Instant) {
-        while let Some((_, id)) = self.timers.pop_due(now) {
+        self.time_out_some(now, usize::MAX);
+    }
+
+    /// As [`on_timeout`](Self::on_timeout), for so many deliveries. Tells whether more are due.
+    pub(crate) fn time_out_some(&mut self, now: Instant, count: usize) -> bool {
+        for _ in 0..count {
+            let Some((_, id)) = self.timers.pop_due(now) else { break };
             let Some(delivery) = self.table.get_mut(&id) else { continue };
             let deadline = delivery.plan.deadline;
             match &delivery.state {
@@ -535,9 +541,13 @@ impl Deliveries {
                 }
             }
         }
+        if self.timers.next_at().is_some_and(|at| at <= now) {
+            return true;
+        }
         while let Some(place) = self.gates.pop_due(now) {
             self.let_in(now, place);
         }
+        false
     }
 
     /// Ends every delivery without a result, such as at a shutdown. Poll afterwards.

@@ -107,7 +107,7 @@ pub struct Node {
     started_at: Timestamp,
     /// The latest `now` seen, to notice a monotonic clock that goes back.
     now: Now,
-    /// Whether the last call left ripe groups behind.
+    /// Whether the last call left ripe groups or deliveries behind.
     has_backlog: bool,
 }
 
@@ -312,8 +312,9 @@ impl Node {
     fn on_timeout(&mut self, now: Now) {
         self.has_backlog = false;
         self.with_cluster(now, Cluster::on_timeout);
+        let mut are_deliveries_due = false;
         if self.regrouping.is_none() {
-            self.deliveries.on_timeout(now.instant);
+            are_deliveries_due = self.deliveries.time_out_some(now.instant, self.chores.timers());
             self.pump(now);
         }
         self.repeat_claims(now);
@@ -333,7 +334,12 @@ impl Node {
         }
         self.do_chores(now);
         self.maintain(now);
-        self.flush_due(now);
+        // What is under way comes before what begins: who waited in vain must not lose its turn.
+        if are_deliveries_due {
+            self.has_backlog = true;
+        } else {
+            self.flush_due(now);
+        }
         self.stand_in(now);
     }
 
@@ -387,6 +393,9 @@ impl Node {
             Done::State(state) => {
                 self.with_cluster(now, |cluster, at| cluster.give_state(at, state.0));
             }
+            Done::StreamRead(read) => {
+                self.with_cluster(now, |cluster, at| cluster.on_read(at, *read))
+            }
             Done::Panicked(text) => self.on_panicked(now, id, text),
             Done::Part(parted) => self.on_part(now, id, parted),
         }
@@ -395,8 +404,12 @@ impl Node {
     /// A job that panicked fails like any other; the node goes on.
     fn on_panicked(&mut self, now: Now, id: WorkId, err: String) {
         self.log(Event::WorkPanicked { err: err.clone() });
+        let was_reading = self.cluster.as_mut().is_some_and(|cluster| cluster.on_read_lost(id));
         // The state of a peer may have been in it.
         self.with_cluster(now, |cluster, at| cluster.end_merge(at, id));
+        if was_reading {
+            return;
+        }
         if self.deliveries.on_work_lost(now.instant, id) {
             self.pump(now);
         } else if self.reloads.is_parsing(id) {

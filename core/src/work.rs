@@ -13,7 +13,7 @@ impl Work {
     pub fn run(self) -> Done {
         match self {
             Self::DecodeRecords { key, data, source } => {
-                Done::Records(Box::new(Records::decode(&key, &data)), source)
+                Done::Records(Box::new(Records::decode(&key, &data).sorted()), source)
             }
             Self::Free(garbage) => {
                 drop(garbage);
@@ -29,6 +29,7 @@ impl Work {
             }
             Self::PackHistory(job) => Done::HistoryPacked(Box::new(job.run())),
             Self::Part(part) => Done::Part(part.go_on()),
+            Self::ReadStream(unread) => Done::StreamRead(Box::new(unread.read())),
             Self::Regroup(mut job) => {
                 job.options = Arc::new(undisturbed(&job.options));
                 Done::Regrouped(Box::new(job.run()))

@@ -8,6 +8,7 @@ use super::{
     Cluster, Effect, Leaving, StreamCommand, StreamEvent, Timer,
     bulk::{Batch, Written},
     formula::push_pull_interval,
+    inbound::{Inbound, Message, Outcome, Parts, Read, Theirs, Unread},
     member::{MemberId, below_span},
     part,
     rest::{Heard, Told},
@@ -17,7 +18,7 @@ use super::{
 };
 use crate::{
     event::Event,
-    id::StreamId,
+    id::{Counter, StreamId, WorkId},
     limits::{
         GOSSIP_ANSWERS_MAX, GOSSIP_BULK_STREAMS_MAX, GOSSIP_DIALS_MAX, GOSSIP_HELD_BYTES_MAX,
         GOSSIP_PIPES_MAX, GOSSIP_STREAMS_MAX,
@@ -72,7 +73,7 @@ pub(super) struct Dial {
 pub(super) struct Exchange {
     pub(super) peer: SocketAddr,
     began: Instant,
-    reader: StreamReader,
+    inbound: Inbound,
     /// Whether the peer began to give its state.
     has_begun: bool,
     /// Whether our state, or a piece of it, was written.
@@ -92,7 +93,7 @@ pub(super) enum Kind {
     /// A peer opened it and has not said everything.
     Served,
     /// A peer gave its state and waits for ours.
-    Answering(PushPull),
+    Answering(Theirs),
     /// A full exchange of ours.
     Sync(Why),
     /// A TCP ping of ours, with its number.
@@ -105,7 +106,15 @@ pub(super) enum Kind {
 
 impl Exchange {
     const fn new(began: Instant, peer: SocketAddr, reader: StreamReader, kind: Kind) -> Self {
-        Self { peer, began, reader, has_begun: false, is_given: false, next: None, kind }
+        Self {
+            peer,
+            began,
+            inbound: Inbound::new(reader),
+            has_begun: false,
+            is_given: false,
+            next: None,
+            kind,
+        }
     }
 
     /// Tells whether the peer has done its part when it closes the stream without a word.
@@ -135,11 +144,13 @@ impl Cluster {
             StreamEvent::Data(bytes) if matches!(exchange.kind, Kind::Framed(_)) => {
                 self.take_frames(now, id, &bytes);
             }
-            StreamEvent::Data(bytes) => match exchange.reader.push(&bytes) {
-                None => self.hold(now, id),
-                Some(Ok(message)) => self.on_stream_message(now, id, message),
-                Some(Err(error)) => self.on_stream_error(now, id, &error),
-            },
+            StreamEvent::Data(bytes) => {
+                let outcome = exchange.inbound.push(&bytes, self.inline_max);
+                self.take_outcome(now, id, outcome);
+            }
+            StreamEvent::Closed | StreamEvent::Failed(_) if exchange.inbound.is_behind() => {
+                exchange.inbound.end.get_or_insert(event);
+            }
             // The receiver of records closes when it has read them: that is their receipt. Who
             // sends packets may stop at any time.
             StreamEvent::Closed if exchange.may_close() => self.end_exchange(now, id, Ok(())),
@@ -151,11 +162,59 @@ impl Cluster {
         }
     }
 
+    /// Leaves messages of more bytes than this to [`next_unread`](Self::next_unread).
+    pub(crate) fn set_inline_max(&mut self, bytes: usize) {
+        self.inline_max = bytes;
+    }
+
+    /// Takes what is to be read elsewhere next, unless something is being read.
+    pub(crate) fn next_unread(&mut self, ids: &mut Counter) -> Option<(WorkId, Unread)> {
+        while self.reading.is_none() {
+            let id = self.unread.pop_front()?;
+            if let Some(unread) = self.exchanges.get_mut(&id).and_then(|it| it.inbound.lend(id)) {
+                return Some((*self.reading.insert(WorkId(ids.next())), unread));
+            }
+        }
+        None
+    }
+
+    /// Takes what was read elsewhere. Poll afterwards.
+    pub(crate) fn on_read(&mut self, now: Instant, read: Read) {
+        self.now = now;
+        self.reading = None;
+        let id = read.stream;
+        if let Some(exchange) = self.exchanges.get_mut(&id) {
+            let end = exchange.inbound.end.take();
+            let outcome = exchange.inbound.take_back(read);
+            self.take_outcome(now, id, outcome);
+            if let Some(end) = end {
+                self.take_stream_event(now, id, end);
+            }
+        }
+        self.finish(now);
+    }
+
+    /// Tells whether a computation that panicked was reading. Its stream is left to time out.
+    pub(crate) fn on_read_lost(&mut self, work: WorkId) -> bool {
+        self.reading.take_if(|reading| *reading == work).is_some()
+    }
+
+    fn take_outcome(&mut self, now: Instant, id: StreamId, outcome: Outcome) {
+        match outcome {
+            None => self.hold(now, id),
+            Some(Ok(message)) => self.on_stream_message(now, id, message),
+            Some(Err(error)) => self.on_stream_error(now, id, &error),
+        }
+    }
+
     /// Keeps what a peer has sent until the rest is there, unless too much is kept already.
     fn hold(&mut self, now: Instant, id: StreamId) {
-        let held: usize = self.exchanges.values().map(|exchange| exchange.reader.held()).sum();
+        let held: usize = self.exchanges.values().map(|exchange| exchange.inbound.held()).sum();
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
-        exchange.has_begun |= exchange.reader.held() > STATE_BEGUN_BYTES;
+        exchange.has_begun |= exchange.inbound.held() > STATE_BEGUN_BYTES;
+        if exchange.inbound.is_behind() && !self.unread.contains(&id) {
+            self.unread.push_back(id);
+        }
         if held > GOSSIP_HELD_BYTES_MAX {
             self.stats.limited.increase();
             self.end_exchange(now, id, Err("too many bytes of unfinished streams".into()));
@@ -223,11 +282,11 @@ impl Cluster {
         self.command(id, StreamCommand::Write(bytes));
     }
 
-    fn on_stream_message(&mut self, now: Instant, id: StreamId, message: StreamMessage) {
+    fn on_stream_message(&mut self, now: Instant, id: StreamId, message: Message) {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
         let peer = exchange.peer;
         let result = match (&exchange.kind, message) {
-            (Kind::Served, StreamMessage::Ping(ping)) => {
+            (Kind::Served, Message::Other(StreamMessage::Ping(ping))) => {
                 if self.is_me(&ping.node) {
                     let ack = Ack { seq_no: ping.seq_no, payload: Vec::new() };
                     let bytes = encode_stream(&[], &StreamMessage::Ack(ack));
@@ -237,11 +296,11 @@ impl Cluster {
                     Err("ping for another name".into())
                 }
             }
-            (Kind::Served, StreamMessage::User(bytes)) => {
+            (Kind::Served, Message::Other(StreamMessage::User(bytes))) => {
                 self.on_update(peer, &bytes, Source::Stream);
                 Ok(())
             }
-            (Kind::Served, StreamMessage::PushPull(theirs)) => {
+            (Kind::Served, Message::State(theirs)) => {
                 exchange.kind = Kind::Answering(theirs);
                 let is_answering = |e: &&Exchange| matches!(e.kind, Kind::Answering(_));
                 if self.exchanges.values().filter(is_answering).count() <= GOSSIP_ANSWERS_MAX {
@@ -250,16 +309,16 @@ impl Cluster {
                 self.stats.limited.increase();
                 Err("too many exchanges".into())
             }
-            (Kind::Sync(why), StreamMessage::PushPull(theirs)) => {
+            (Kind::Sync(why), Message::State(theirs)) => {
                 let why = *why;
                 let next = exchange.next;
                 self.merge_answer(now, Told { peer, why, next }, theirs)
             }
-            (Kind::Ping(seq), StreamMessage::Ack(ack)) if *seq == ack.seq_no => {
+            (Kind::Ping(seq), Message::Other(StreamMessage::Ack(ack))) if *seq == ack.seq_no => {
                 self.on_tcp_ack(ack.seq_no);
                 Ok(())
             }
-            (Kind::Sync(_), StreamMessage::Err(error)) => Err(error),
+            (Kind::Sync(_), Message::Other(StreamMessage::Err(error))) => Err(error),
             _ => Err("unexpected message".into()),
         };
         self.end_exchange(now, id, result);
@@ -295,7 +354,7 @@ impl Cluster {
                     Form::Tell { join: *why != Why::Periodic, nodes, asks }
                 }
             },
-            Kind::Answering(peer) => {
+            Kind::Answering(Theirs { whole: peer, .. }) => {
                 let outline = Outline::find(&peer.user_state).ok().flatten();
                 if let Some(outline) = outline {
                     theirs = Sums::decode(outline.sums);
@@ -358,7 +417,7 @@ impl Cluster {
         let Some(exchange) = self.exchanges.get(&id) else { return };
         let (join, answers) = match &exchange.kind {
             Kind::Sync(why) => (*why != Why::Periodic, false),
-            Kind::Answering(theirs) => (theirs.join, true),
+            Kind::Answering(theirs) => (theirs.whole.join, true),
             _ => return,
         };
         let user_state = part::encode_full(state);
@@ -403,11 +462,12 @@ impl Cluster {
         now: Instant,
         from: SocketAddr,
         nodes: Vec<PushNode>,
-        user_state: &[u8],
+        state_bytes: usize,
+        parts: Parts,
     ) -> Result<(), String> {
         self.merge_nodes(now, nodes)?;
-        self.stats.full_states_received.add(user_state.len());
-        let parts = part::decode_full(user_state).map_err(|error| {
+        self.stats.full_states_received.add(state_bytes);
+        let parts = parts.map_err(|error| {
             self.refuse(from, &error);
             alloc::format!("{error}")
         })?;
@@ -464,6 +524,7 @@ impl Cluster {
     pub(super) fn drop_exchange(&mut self, id: StreamId) -> Option<Exchange> {
         let exchange = self.exchanges.remove(&id)?;
         self.timers.clear(Timer::Stream(id));
+        self.unread.retain(|unread| *unread != id);
         self.command(id, StreamCommand::Close);
         if matches!(exchange.kind, Kind::Pipe) {
             self.forget_pipe(exchange.peer);

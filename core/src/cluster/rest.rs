@@ -17,6 +17,7 @@ use core::{net::SocketAddr, time::Duration};
 use super::{
     Cluster, Effect, Leaving, Timer,
     exchange::{Kind, Why},
+    inbound::Theirs,
     member::{Member, MemberId},
 };
 use crate::{
@@ -26,7 +27,7 @@ use crate::{
     time::Instant,
     wire::{
         gossip::{Outline, Place},
-        memberlist::{NodeState, PushPull},
+        memberlist::NodeState,
     },
 };
 
@@ -157,10 +158,10 @@ impl Cluster {
         &mut self,
         now: Instant,
         told: Told,
-        theirs: PushPull,
+        Theirs { whole: theirs, parts }: Theirs,
     ) -> Result<(), String> {
         let Told { peer, why, next } = told;
-        self.merge_full(now, peer, theirs.nodes, &theirs.user_state)?;
+        self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
         let outline = Outline::find(&theirs.user_state).map_err(|error| error.to_string())?;
         let member = self.learn_asks(peer, outline.is_some());
         // Who answers a question with the place it was asked for would be asked without end.
@@ -182,11 +183,11 @@ impl Cluster {
         &mut self,
         now: Instant,
         heard: Heard,
-        theirs: PushPull,
+        Theirs { whole: theirs, parts }: Theirs,
     ) -> Result<(), String> {
         let Heard { peer, next, differs } = heard;
         let names: Vec<String> = theirs.nodes.iter().map(|node| node.name.clone()).collect();
-        self.merge_full(now, peer, theirs.nodes, &theirs.user_state)?;
+        self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
         let outline = Outline::find(&theirs.user_state).map_err(|error| error.to_string())?;
         if let Some(outline) = outline {
             let member = self.members.id(outline.from).and_then(|id| self.members.get(id));

@@ -11,7 +11,8 @@ use super::{part, sums::Sums};
 use crate::{
     id::StreamId,
     limits::{
-        GOSSIP_BULK_MESSAGE_BYTES, GOSSIP_PIECE_BYTES, GOSSIP_STATE_SENT_MAX, MESH_RECORD_BYTES_MAX,
+        GOSSIP_BULK_MESSAGE_BYTES, GOSSIP_PIECE_BYTES, GOSSIP_PIECE_BYTES_MAX,
+        GOSSIP_PIECE_BYTES_PER_RECORD, GOSSIP_STATE_SENT_MAX, MESH_RECORD_BYTES_MAX,
     },
     time::Timestamp,
     wire::{
@@ -22,6 +23,9 @@ use crate::{
 
 /// Bytes that the length before a record takes, where the record is about as large as it may be.
 pub(super) const LENGTH_BYTES: usize = 4;
+
+/// Records that are put in order at once: a piece has room for about so many small ones.
+const SORTED_AT_ONCE: usize = if cfg!(test) { 50 } else { 32 << 10 };
 
 /// A record of the whole state, as its owner keeps it.
 pub trait Record {
@@ -114,6 +118,7 @@ impl Wanted {
     /// Chooses from all records of the states `keys`, and makes the message.
     pub fn give<R: Record>(self, keys: &[&'static str], mut records: Vec<Listed<R>>) -> Given {
         let sums = self.sums(&records);
+        let room = self.room(records.len());
         let mut differs = false;
         if let Some(theirs) = &self.theirs {
             let mut ours = theirs.like();
@@ -125,8 +130,7 @@ impl Wanted {
             records.clear();
         }
         records.retain(|record| record.place() > self.after);
-        records.sort_unstable_by_key(Listed::place);
-        let mut chosen = self.choose(keys, &records);
+        let mut chosen = self.choose(keys, &mut records, room);
         if matches!(self.form, Form::Tell { asks: true, .. }) && chosen.next.is_some() {
             chosen.parts.iter_mut().for_each(|(_, data)| data.clear());
             chosen.next = Some(Place::default());
@@ -147,21 +151,32 @@ impl Wanted {
         sums.encode()
     }
 
-    /// Encodes as many records as there is room for, in their order.
-    fn choose<R: Record>(&self, keys: &[&'static str], records: &[Listed<R>]) -> Chosen {
-        let room = match self.form {
+    /// Returns how many bytes of a state with so many records travel at once.
+    fn room(&self, records: usize) -> usize {
+        match self.form {
             Form::Tell { asks: false, .. } | Form::Answer { asks: false, .. } => {
                 GOSSIP_STATE_SENT_MAX
             }
             Form::Feed => GOSSIP_BULK_MESSAGE_BYTES,
-            Form::Tell { .. } | Form::Ask { .. } | Form::Answer { .. } => GOSSIP_PIECE_BYTES,
-        };
+            Form::Tell { .. } | Form::Ask { .. } => GOSSIP_PIECE_BYTES,
+            Form::Answer { .. } => (records * GOSSIP_PIECE_BYTES_PER_RECORD)
+                .clamp(GOSSIP_PIECE_BYTES, GOSSIP_PIECE_BYTES_MAX),
+        }
+    }
+
+    /// Encodes as many records as there is room for, in their order.
+    fn choose<R: Record>(
+        &self,
+        keys: &[&'static str],
+        records: &mut [Listed<R>],
+        room: usize,
+    ) -> Chosen {
         let mut chosen = Chosen::default();
         chosen.parts.extend(keys.iter().map(|&key| (key, Vec::new())));
         let mut last = self.after;
         let mut bytes = 0;
         let mut last_key = None;
-        for listed in records {
+        for listed in in_order(records) {
             let part = chosen.parts.iter_mut().find(|(key, _)| *key == listed.key);
             let (key, data) = part.expect("the caller names the keys of its records");
             let start = data.len();
@@ -219,4 +234,17 @@ impl Wanted {
         };
         (state_bytes, encode(&self.label, &StreamMessage::PushPull(message)))
     }
+}
+
+/// Returns records in the order in which they travel. They are sorted as far as they are asked for:
+/// of a million, one piece takes a few percent.
+fn in_order<R>(mut rest: &mut [Listed<R>]) -> impl Iterator<Item = &Listed<R>> {
+    let blocks = core::iter::from_fn(move || {
+        let last = rest.len().min(SORTED_AT_ONCE).checked_sub(1)?;
+        rest.select_nth_unstable_by_key(last, Listed::place);
+        let block = rest.split_off_mut(..=last)?;
+        block.sort_unstable_by_key(Listed::place);
+        Some(&*block)
+    });
+    blocks.flatten()
 }

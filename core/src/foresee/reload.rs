@@ -38,6 +38,8 @@ pub fn answer(rehearsal: Rehearsal) -> String {
 /// if there is one.
 fn told(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> {
     let mut run = Run::of(view.at, node, Ears::default());
+    // Where a large list grows, the allocator may copy it while others wait for memory.
+    run.world.told.reserve(view.groups.len());
     if let Some(config) = config {
         run.node.apply(view.at, config);
     }

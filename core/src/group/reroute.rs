@@ -75,9 +75,11 @@ impl Groups {
             let identity = (route.key.clone(), route.receiver.clone(), group.labels.clone());
             before.entry(identity).or_default().push_back(id);
         }
-        let mut change = Change::default();
-        let mut homeless = Vec::new();
-        for mut next in wanted(new, alerts) {
+        let wanted = wanted(new, alerts);
+        // Where a large list grows, the allocator may copy it while others wait for memory.
+        let [kept, rekeyed, made, mut homeless] = [wanted.len(); 4].map(Vec::with_capacity);
+        let mut change = Change { kept, rekeyed, made, dropped: Vec::new() };
+        for mut next in wanted {
             let route = new.route(next.route);
             let identity = (route.key.clone(), route.receiver.clone(), next.labels.clone());
             next.id = before.get_mut(&identity).and_then(VecDeque::pop_front);

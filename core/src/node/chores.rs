@@ -14,7 +14,12 @@ use core::ops::Range;
 
 use super::{Node, Records};
 use crate::{
-    cluster::Source, id::WorkId, limits::CHORE_HELPING, nflog, silence::Silence, time::Now,
+    cluster::Source,
+    id::WorkId,
+    limits::{CHORE_HELPING, GOSSIP_INLINE_BYTES_MAX},
+    nflog,
+    silence::Silence,
+    time::Now,
 };
 
 /// To merge a record, to forget a silence or to place an alert takes as long as to look at so many
@@ -101,6 +106,11 @@ impl Chores {
         self.helping
     }
 
+    /// Returns how many timers of deliveries, or of their claims, fire in one call.
+    pub(super) const fn timers(&self) -> usize {
+        self.helping.div_ceil(4)
+    }
+
     /// Returns the indexes of the next helping, of a table that ends at `end`.
     pub(super) fn next(&self, next: u32, end: u32) -> Range<u32> {
         first_of(next..end, self.helping)
@@ -118,10 +128,13 @@ fn first_of(indexes: Range<u32>, count: usize) -> Range<u32> {
 }
 
 impl Node {
-    /// Lets chores look at no more than so many things in one call. For simulations, in which a few
-    /// alerts are to be as good as many.
+    /// Lets chores look at no more than so many things in one call, and as much less of a peer's
+    /// message be read at once. For simulations, in which a few alerts are to be as good as many.
     pub fn set_helping(&mut self, helping: usize) {
         self.chores.helping = helping.max(1);
+        if let Some(cluster) = &mut self.cluster {
+            cluster.set_inline_max(helping.saturating_mul(GOSSIP_INLINE_BYTES_MAX / CHORE_HELPING));
+        }
     }
 
     /// Takes a chore up: its first helping is done at once, unless others come before it or all of

@@ -22,7 +22,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
+use core::{ops::Bound, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
@@ -39,6 +39,10 @@ use crate::{
 
 /// The key of what only campana's own peers understand; others ignore it.
 pub(super) const CLAIMS: &str = "campana/claims";
+
+/// Where many claims were heard, so many are looked at for each new one, whether they are over: all
+/// of them before a quarter more have come.
+const SWEPT_PER_CLAIM: usize = 4;
 
 /// One peer's word that it is its turn at one delivery.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,6 +131,8 @@ pub(super) struct Claims {
     turn: Duration,
     gossip_interval: Duration,
     heard: BTreeMap<nflog::Key, Vec<Heard>>,
+    /// The last of them that a sweep looked at.
+    swept: Option<nflog::Key>,
     turns: BTreeMap<nflog::Key, Turns>,
     own: Timers<DeliveryId>,
     /// The deliveries that wait for the claims of others.
@@ -239,8 +245,8 @@ impl Claims {
     /// a notification sent twice. Returns the delivery that waited for a claim which was taken
     /// back.
     pub(super) fn hear(&mut self, now: Instant, claim: Claim) -> Option<DeliveryId> {
-        if self.heard.len() >= CLAIMS_MAX {
-            self.heard.retain(|_, all| all.iter().any(|heard| heard.until > now));
+        if self.heard.len() >= CLAIMS_MAX / 2 {
+            self.sweep_some(now);
         }
         if claim.life.is_zero() {
             let all = self.heard.get_mut(&claim.key)?;
@@ -262,6 +268,21 @@ impl Claims {
             all.push(new);
         }
         None
+    }
+
+    /// Forgets the claims that are over among the next few, and begins anew after the last one.
+    fn sweep_some(&mut self, now: Instant) {
+        let after = self.swept.take().map_or(Bound::Unbounded, Bound::Excluded);
+        let mut over = Vec::new();
+        for (key, all) in self.heard.range((after, Bound::Unbounded)).take(SWEPT_PER_CLAIM) {
+            if all.iter().all(|heard| heard.until <= now) {
+                over.push(key.clone());
+            }
+            self.swept = Some(key.clone());
+        }
+        for key in over {
+            self.heard.remove(&key);
+        }
     }
 
     /// Returns the fresh claim that comes first, of peers that `is_there` accepts.
@@ -365,9 +386,10 @@ impl Node {
         }
     }
 
-    /// Repeats the claims that are due.
+    /// Repeats a helping of the claims that are due.
     pub(super) fn repeat_claims(&mut self, now: Now) {
-        while let Some(id) = self.claims.pop_due(now.instant) {
+        for _ in 0..self.chores.timers() {
+            let Some(id) = self.claims.pop_due(now.instant) else { break };
             self.claim(now, id);
         }
     }
@@ -434,6 +456,34 @@ mod tests {
         let others = claims.first(at(6), &key, |peer| **peer != *"b").map(|heard| heard.peer);
         assert_eq!(others.as_deref(), Some("c"));
     }
+
+    #[test]
+    fn claims_that_are_over_make_room_a_few_at_a_time() {
+        let claim = |index: usize| Claim {
+            key: nflog::Key {
+                group_key: "g".into(),
+                receiver: "r".into(),
+                integration: "webhook".into(),
+                index: index as u32,
+            },
+            peer: "a".into(),
+            used: 0,
+            life: Duration::from_secs(5),
+            replaces: None,
+        };
+        let start = Instant::from_nanos(0);
+        let mut claims = Claims::default();
+        for index in 0..CLAIMS_MAX + 10 {
+            claims.hear(start, claim(index));
+        }
+        assert_eq!(claims.heard.len(), CLAIMS_MAX);
+        claims.swept = None;
+        let later = start + Duration::from_secs(6);
+        claims.hear(later, claim(CLAIMS_MAX));
+        assert_eq!(claims.heard.len(), CLAIMS_MAX + 1 - SWEPT_PER_CLAIM);
+        assert!(claims.first(later, &claim(CLAIMS_MAX).key, |_| true).is_some());
+    }
+
     #[test]
     fn a_word_taken_back_does_not_count() {
         let key = nflog::Key {

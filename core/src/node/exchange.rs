@@ -24,6 +24,9 @@ pub(super) const NFLOG: &str = "nfl";
 /// The key of the silences.
 pub(super) const SILENCES: &str = "sil";
 
+/// Hardly any record is shorter on the wire.
+const RECORD_BYTES: usize = 80;
+
 /// Records that came from a peer, decoded.
 #[derive(Debug, Default)]
 pub struct Records {
@@ -138,6 +141,8 @@ impl Records {
         let mut records = Self::default();
         match key {
             NFLOG => {
+                // Where a large list grows, the allocator may copy it while others wait for memory.
+                records.nflog.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::nflog_records(data) {
                     match record.map_err(|e| e.to_string()).and_then(|record| {
                         nflog::wire::from_wire(record).map_err(|e| e.to_string())
@@ -148,6 +153,7 @@ impl Records {
                 }
             }
             SILENCES => {
+                records.silences.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::silence_records(data) {
                     match record.map_err(|e| e.to_string()).and_then(|record| {
                         silence::wire::from_wire(&record).map_err(|e| e.to_string())
@@ -164,6 +170,12 @@ impl Records {
             _ => {}
         }
         records
+    }
+
+    /// Puts entries into the order of the log, where each is then found near the one before.
+    pub(crate) fn sorted(mut self) -> Self {
+        self.nflog.make_contiguous().sort_by(|(a, _), (b, _)| a.cmp(b));
+        self
     }
 
     fn note(&mut self, error: String) {

@@ -5,7 +5,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 use super::{Node, Start};
 use crate::{
-    alert::Store,
+    alert::{RouteLists, Store},
     cli::Options,
     config::Config,
     group::{Change, Groups, Routed},
@@ -64,13 +64,13 @@ impl Node {
     /// Says what another configuration would make of the groups.
     pub(crate) fn compare_groups(&self, config: &Config) -> Change {
         let alerts = self.alerts.iter().filter(|(_, entry)| entry.groups > 0);
-        let routes: Vec<(AlertId, Vec<RouteId>)> = alerts
-            .map(|(id, entry)| {
-                let mut found = Vec::new();
-                config.tree.matches(&entry.alert.labels, &mut found);
-                (id, found)
-            })
-            .collect();
+        let mut routes: Vec<(AlertId, Arc<[RouteId]>)> = Vec::with_capacity(self.alerts.len());
+        let (mut lists, mut found) = (RouteLists::default(), Vec::new());
+        for (id, entry) in alerts {
+            found.clear();
+            config.tree.matches(&entry.alert.labels, &mut found);
+            routes.push((id, lists.share(&found)));
+        }
         let routed = routes.iter().filter_map(|(id, routes)| {
             let alert = &self.alerts.get(*id)?.alert;
             let starts_at = alert.starts_at.at;

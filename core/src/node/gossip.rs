@@ -29,6 +29,7 @@ impl Node {
             self.watchers.metrics.gossip.add_state(key);
             self.with_cluster(now, |cluster, _| cluster.add_state(key));
         }
+        self.with_cluster(now, |cluster, _| cluster.set_inline_max(GOSSIP_INLINE_BYTES_MAX));
         self.with_cluster(now, Cluster::join);
     }
 
@@ -94,6 +95,10 @@ impl Node {
     }
 
     fn merge_entry(&mut self, now: Now, key: nflog::Key, entry: nflog::Entry, source: Source) {
+        // A full exchange brings many that are known for each that is not.
+        if self.nflog.get(&key) == Some(&entry) {
+            return;
+        }
         self.renew_belief(now, &key, &entry);
         let overlooked = self.overlooked(&key, &entry);
         let told = self.watchers.history.is_some().then(|| entry.clone());
@@ -165,6 +170,11 @@ impl Node {
                     self.log(event);
                 }
             }
+        }
+        if let Some(cluster) = &mut self.cluster
+            && let Some((id, unread)) = cluster.next_unread(&mut self.ids.work)
+        {
+            self.outputs.push_back(Output::Work(id, Work::ReadStream(Box::new(unread))));
         }
     }
 

@@ -17,7 +17,7 @@ use crate::{
     api::{self, Reply},
     cli::Options,
     client::{Answer, Exchange, SendError, grpc::Call, smtp::Session},
-    cluster::{Source, StreamCommand, StreamEvent},
+    cluster::{self, Source, StreamCommand, StreamEvent},
     config::{Config, ConfigError, Needs, TemplateFile},
     delivery::{StepDone, StepWork},
     event::Event,
@@ -74,7 +74,8 @@ pub enum Input {
 #[derive(Debug)]
 pub enum Output {
     /// Write bytes at a place of a journal file, sync the file where that is asked for, and the
-    /// directory where the file is new. At most one is under way.
+    /// directory where the file is new. At most one is under way, unless
+    /// [writes may overtake syncs](super::Node::let_writes_overtake_syncs).
     Append(Append),
     /// Give up an exchange or a mail; its [`Input::Sent`] will be ignored.
     Cancel(SendId),
@@ -158,6 +159,8 @@ pub enum Work {
     PackHistory(Box<Packing>),
     /// Go on with what is done in parts.
     Part(Box<dyn Part>),
+    /// Read a large message of a peer.
+    ReadStream(Box<cluster::Unread>),
     /// Find out which groups a reload makes of very many alerts.
     Regroup(Box<Regroup>),
     /// Say what a reload would change.
@@ -239,6 +242,8 @@ pub enum Done {
     State(EncodedState),
     /// What the step asks for.
     Step(Box<StepDone>),
+    /// What a large message of a peer says.
+    StreamRead(Box<cluster::Read>),
 }
 
 impl Work {

@@ -19,7 +19,7 @@ use crate::{
     config::{Config, ConfigError, TemplateFile},
     event::Event,
     group::{Groups, Next, Routed},
-    id::{AlertId, Asker, CallId, GroupId, ReadId, WorkId},
+    id::{Asker, CallId, GroupId, ReadId, WorkId},
     route::Tree,
     time::Now,
 };
@@ -302,7 +302,8 @@ impl Node {
     /// Puts all alerts into the groups that the routes of now make. Returns the groups that do not
     /// live on, ascending.
     pub(super) fn regroup(&mut self, now: Now, old: &Config) -> Vec<GroupId> {
-        let ids: Vec<AlertId> = self.alerts.iter().map(|(id, _)| id).collect();
+        let mut ids = Vec::with_capacity(self.alerts.len());
+        ids.extend(self.alerts.iter().map(|(id, _)| id));
         self.route_lists = Default::default();
         for &id in &ids {
             self.find_routes(id);

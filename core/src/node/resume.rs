@@ -67,8 +67,8 @@ impl Node {
 
     /// Returns of every group of a configuration when it flushes next, ascending.
     pub(super) fn group_states(&self, now: Now, config: &Config) -> Vec<(GroupMark, GroupState)> {
-        let states = self.groups.iter().map(|(_, group)| state(now, group, &config.tree));
-        let mut states: Vec<(GroupMark, GroupState)> = states.collect();
+        let mut states = Vec::with_capacity(self.groups.len());
+        states.extend(self.groups.iter().map(|(_, group)| state(now, group, &config.tree)));
         states.sort_unstable();
         states
     }

@@ -175,6 +175,16 @@ impl StreamReader {
         None
     }
 
+    /// Makes room for so many bytes more.
+    pub(crate) fn reserve(&mut self, bytes: usize) {
+        self.buffer.reserve(bytes);
+    }
+
+    /// Returns how many bytes have to come at least before it can read on.
+    pub(crate) const fn missing(&self) -> usize {
+        self.wanted.saturating_sub(self.buffer.len())
+    }
+
     /// Returns how many bytes are held.
     pub const fn held(&self) -> usize {
         self.buffer.len()
