@@ -158,7 +158,8 @@ impl Client {
         loop {
             let (mut link, kept) = match self.take(key) {
                 Some(link) => (link, true),
-                None => (connect(self, way, key).await?, false),
+                // Boxed, or every request would carry the kilobytes of a TLS handshake around.
+                None => (Box::pin(connect(self, way, key)).await?, false),
             };
             if kept && !link.is_alive().await {
                 continue;

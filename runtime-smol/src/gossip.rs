@@ -33,6 +33,9 @@ const PACKET_BYTES_MAX: usize = 65_536;
 /// What is read from a stream at once.
 const READ_BYTES: usize = 16 << 10;
 
+/// What is written to a stream at once.
+const WRITE_BYTES: usize = 128 << 10;
+
 /// A stream that tells the peer when this side has closed it. An `Async` tells nothing until it is
 /// dropped, and a peer that sent records waits for the word.
 fn closing(stream: Async<TcpStream>) -> smol::net::TcpStream {
@@ -272,6 +275,8 @@ impl Gossip {
             if is_last {
                 return;
             }
+            // There may be megabytes more.
+            future::yield_now().await;
         }
     }
 
@@ -284,7 +289,13 @@ impl Gossip {
     ) -> bool {
         while let Ok(bytes) = commands.recv().await {
             let write = async {
-                writer.write_all(&bytes).await?;
+                for (number, piece) in bytes.chunks(WRITE_BYTES).enumerate() {
+                    // The system would take megabytes in one go, and clients wait for the thread.
+                    if number > 0 {
+                        future::yield_now().await;
+                    }
+                    writer.write_all(piece).await?;
+                }
                 writer.flush().await
             };
             let late = async {

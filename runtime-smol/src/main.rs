@@ -12,13 +12,12 @@ mod pace;
 mod serve;
 mod signal;
 mod target;
+mod threads;
 mod wire;
 
 use std::{
-    future::Future,
     process::ExitCode,
     sync::{Mutex, OnceLock},
-    thread,
     time::{Duration, Instant},
 };
 
@@ -31,7 +30,6 @@ use campana_core::{
     node::Node,
 };
 use campana_host::{
-    caught::caught,
     ready,
     start::{self, Started, unfit},
     storage::Writer,
@@ -66,8 +64,9 @@ fn serve(started: Started) -> Result<(), Event> {
     let signals = signal::take().map_err(|e| unfit("signals", &e))?;
     let node = Node::new(clock.now(), started.start);
 
-    let executor = workers(cores, "io", true)?;
-    let compute = workers(cores, "compute", false)?;
+    let [executor, senders, compute] = [(); 3].map(|()| leak(Executor::new()));
+    threads::wait(cores, [executor, senders]).map_err(|e| unfit("threads", &e))?;
+    threads::compute(cores, compute).map_err(|e| unfit("threads", &e))?;
     let mailbox: &'static Mailbox = leak(Mailbox::new());
     let web: Option<&'static WebConfig> = started.web.map(|web| leak(web) as _);
     let server: &'static Server = leak(Server {
@@ -110,10 +109,10 @@ fn serve(started: Started) -> Result<(), Event> {
     let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
     let runtime = Runtime {
         journal: journal.map_err(|e| unfit("threads", &e))?,
-        executor,
+        senders,
         compute,
         mailbox,
-        client: leak(Client::new(executor, names, options.egress.clone())),
+        client: leak(Client::new(senders, names, options.egress.clone())),
         mailer: leak(Mailer::new(names, options.egress.clone())),
         gossip,
         clock,
@@ -144,30 +143,6 @@ fn serve(started: Started) -> Result<(), Event> {
 /// How many clients may be connected: a part of the files that may be open.
 fn connections_max(files_max: usize) -> usize {
     CONNECTIONS_MAX.min(files_max.saturating_mul(CONNECTIONS_SHARE) / 100)
-}
-
-/// Starts threads that run tasks. At least two, so that one long task does not stop everything.
-fn workers(
-    cores: usize,
-    name: &str,
-    with_reactor: bool,
-) -> Result<&'static Executor<'static>, Event> {
-    let executor: &'static Executor<'static> = leak(Executor::new());
-    for _ in 0..cores.max(2) {
-        let work = move || {
-            // A task that panics was reported by the hook; its thread goes on with the others.
-            while caught(|| block_on(executor.run(future::pending::<()>()), with_reactor)).is_err()
-            {
-            }
-        };
-        let builder = thread::Builder::new().name(format!("campana-{name}"));
-        builder.spawn(work).map_err(|e| unfit("threads", &e))?;
-    }
-    Ok(executor)
-}
-
-fn block_on<T>(future: impl Future<Output = T>, with_reactor: bool) -> T {
-    if with_reactor { async_io::block_on(future) } else { future::block_on(future) }
 }
 
 /// What lives as long as the process.

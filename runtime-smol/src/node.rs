@@ -169,8 +169,8 @@ impl Mailbox {
 
 /// Where outputs are carried out.
 pub(crate) struct Runtime {
-    /// Runs what mostly waits.
-    pub(crate) executor: &'static Executor<'static>,
+    /// Runs what waits for receivers.
+    pub(crate) senders: &'static Executor<'static>,
     /// Runs what computes.
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) mailbox: &'static Mailbox,
@@ -200,14 +200,15 @@ struct Open {
 /// Runs the node on this thread until it has stopped.
 pub(crate) fn run(mut node: Node, runtime: &Runtime) {
     runtime.mailbox.owner.set(thread::current()).expect("the node has one owner");
+    node.let_writes_overtake_syncs();
     let open = RefCell::new(Open::default());
     let mut acting = Acting { runtime, open: &open, stopped: false };
     let mut tidy = Tidy::default();
     while !acting.stopped {
         let next = || next_input(runtime.mailbox, &open);
         let now = runtime.clock.now();
-        tidy.poll(now.instant);
         let deadline = drive::turn(&mut node, now, next, &mut acting);
+        tidy.poll(now.instant, deadline);
         let readers = std::mem::take(&mut open.borrow_mut().views);
         if !readers.is_empty() {
             let view = node.view();
@@ -261,8 +262,8 @@ impl Acting<'_> {
         dialogue: Box<dyn Dialogue>,
         at: campana_core::time::Instant,
     ) {
-        let &Runtime { executor, mailbox, mailer, clock, .. } = self.runtime;
-        let task = executor.spawn(async move {
+        let &Runtime { senders, mailbox, mailer, clock, .. } = self.runtime;
+        let task = senders.spawn(async move {
             let result = mailer.deliver(dialogue, clock.system(at)).await;
             mailbox.push(Input::Sent(id, result));
         });
@@ -282,7 +283,7 @@ impl Acting<'_> {
 
 impl Execute for Acting<'_> {
     fn execute(&mut self, output: Output) {
-        let &Runtime { executor, compute, mailbox, client, clock, log, .. } = self.runtime;
+        let &Runtime { senders, compute, mailbox, client, clock, log, .. } = self.runtime;
         let mut open = self.open.borrow_mut();
         match output {
             Output::Append(append) => self.runtime.journal.append(append),
@@ -316,7 +317,7 @@ impl Execute for Acting<'_> {
                 self.on_disk(move || Input::Saved(id, files::save(&storage, name, &bytes)));
             }
             Output::Send(id, exchange, at) => {
-                let task = executor.spawn(async move {
+                let task = senders.spawn(async move {
                     let result = client.deliver(*exchange, clock.system(at)).await;
                     mailbox.push(Input::Sent(id, result));
                 });
@@ -328,6 +329,7 @@ impl Execute for Acting<'_> {
             Output::Work(id, work) => {
                 open.works += 1;
                 let task = compute.spawn(async move {
+                    memory::share_heap();
                     mailbox.push(Input::Worked(id, finish(work)));
                 });
                 task.detach();

@@ -160,14 +160,15 @@ impl Open {
 
 /// Runs the node on this thread until it has stopped and the last requests were answered.
 pub(crate) fn run(mut node: Node, inbox: &Receiver<Message>, runtime: &Runtime, gate: &Gate) {
+    node.let_writes_overtake_syncs();
     let open = RefCell::new(Open::default());
     let mut acting = Acting { runtime, open: &open, stopped: None };
     let mut tidy = Tidy::default();
     loop {
         let next = || next_input(inbox, &open);
         let now = runtime.clock.now();
-        tidy.poll(now.instant);
         let deadline = drive::turn(&mut node, now, next, &mut acting);
+        tidy.poll(now.instant, deadline);
         let readers = std::mem::take(&mut open.borrow_mut().views);
         if !readers.is_empty() {
             let view = node.view();
@@ -293,7 +294,10 @@ impl Execute for Acting<'_> {
             Output::Work(id, work) => {
                 open.works += 1;
                 let mailbox = mailbox.clone();
-                compute.run(move || mailbox.push(Input::Worked(id, finish(work))));
+                compute.run(move || {
+                    memory::share_heap();
+                    mailbox.push(Input::Worked(id, finish(work)));
+                });
             }
         }
     }

@@ -1,0 +1,65 @@
+//! The threads that run tasks, and whose turn it is on them.
+
+use std::{io, thread};
+
+use campana_host::caught::caught;
+use smol::{Executor, future};
+
+/// Turns after which a busy thread asks the system which sockets have news. An executor by itself
+/// does so after 200 tasks, which may take ten milliseconds.
+const TURNS_PER_LOOK: usize = 8;
+
+/// Starts the threads for tasks that mostly wait. Two executors take turns on them, so that a
+/// client waits for one of the notifications of a storm and not for all, nor they for all clients.
+pub(crate) fn wait(cores: usize, executors: [&'static Executor<'static>; 2]) -> io::Result<()> {
+    start(cores, "campana-io", move || async_io::block_on(take_turns(executors)))
+}
+
+/// Starts the threads for tasks that compute.
+pub(crate) fn compute(cores: usize, executor: &'static Executor<'static>) -> io::Result<()> {
+    start(cores, "campana-compute", || future::block_on(executor.run(future::pending())))
+}
+
+/// Starts at least two threads, so that one long task does not stop everything.
+fn start(cores: usize, name: &str, run: impl Fn() + Copy + Send + 'static) -> io::Result<()> {
+    for _ in 0..cores.max(2) {
+        // A task that panics was reported by the hook; its thread goes on with the others.
+        let work = move || while caught(run).is_err() {};
+        thread::Builder::new().name(name.into()).spawn(work)?;
+    }
+    Ok(())
+}
+
+async fn take_turns(executors: [&Executor<'_>; 2]) {
+    let mut turns = 0;
+    loop {
+        let has_run = executors.map(Executor::try_tick).contains(&true);
+        turns += 1;
+        if !has_run {
+            future::or(executors[0].tick(), executors[1].tick()).await;
+            turns = 0;
+        } else if turns == TURNS_PER_LOOK {
+            future::yield_now().await;
+            turns = 0;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Mutex;
+
+    use super::*;
+
+    #[test]
+    fn few_tasks_do_not_wait_for_the_many_of_the_other_executor() {
+        let order = Mutex::new(String::new());
+        let note = async |letter| order.lock().expect("nobody panics").push(letter);
+        let (many, few) = (Executor::new(), Executor::new());
+        let mut tasks: Vec<_> = (0..12).map(|_| many.spawn(note('m'))).collect();
+        (0..2).for_each(|_| few.spawn(note('f')).detach());
+        let last = tasks.pop().expect("there are twelve");
+        future::block_on(future::or(last, take_turns([&many, &few])));
+        assert_eq!(*order.lock().expect("nobody panics"), "mfmfmmmmmmmmmm");
+    }
+}
