@@ -28,6 +28,8 @@ pub struct Client {
     stream: BufReader<TcpStream>,
     host: String,
     body: Vec<u8>,
+    /// Whether the pieces of a long answer are dropped.
+    forgets: bool,
 }
 
 impl Client {
@@ -40,7 +42,13 @@ impl Client {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(PATIENCE))?;
         let stream = BufReader::with_capacity(1 << 17, stream);
-        Ok(Self { stream, host: to.to_string(), body: Vec::new() })
+        Ok(Self { stream, host: to.to_string(), body: Vec::new(), forgets: false })
+    }
+
+    /// Lets it keep nothing of long answers: to find room for a gigabyte holds up the machine.
+    #[must_use]
+    pub fn forgetful(self) -> Self {
+        Self { forgets: true, ..self }
     }
 
     /// Gets a page.
@@ -59,12 +67,17 @@ impl Client {
         self.ask("POST", path, body)
     }
 
-    /// Deletes something.
+    /// Makes a request that has to succeed.
     ///
     /// # Errors
-    /// As [`Self::get`].
-    pub fn delete(&mut self, path: &str) -> io::Result<Answer> {
-        self.ask("DELETE", path, b"")
+    /// As [`Self::get`], or that the status is not 200.
+    pub fn demand(&mut self, method: &str, path: &str, body: &[u8]) -> Result<Answer, String> {
+        let answer = self.ask(method, path, body).map_err(|e| format!("{path}: {e}"))?;
+        if answer.status != 200 {
+            let text = String::from_utf8_lossy(&self.body);
+            return Err(format!("{path} was answered {}: {text}", answer.status));
+        }
+        Ok(answer)
     }
 
     /// Returns the last answer's body.
@@ -115,6 +128,9 @@ impl Client {
             line.clear();
             self.stream.read_line(&mut line)?;
             let size = usize::from_str_radix(line.trim(), 16).map_err(|_| bad())?;
+            if self.forgets {
+                self.body.clear();
+            }
             let end = self.body.len();
             self.body.resize(end + size, 0);
             self.stream.read_exact(&mut self.body[end..])?;
@@ -152,14 +168,5 @@ pub fn post_all(
 
 fn post_some(to: SocketAddr, path: &str, bodies: &[Vec<u8>]) -> Result<Vec<Duration>, String> {
     let mut client = Client::connect(to).map_err(|e| e.to_string())?;
-    let mut took = Vec::with_capacity(bodies.len());
-    for body in bodies {
-        let answer = client.post(path, body).map_err(|e| e.to_string())?;
-        if answer.status != 200 {
-            let text = String::from_utf8_lossy(client.body()).into_owned();
-            return Err(format!("{path} was answered {}: {text}", answer.status));
-        }
-        took.push(answer.took);
-    }
-    Ok(took)
+    bodies.iter().map(|body| Ok(client.demand("POST", path, body)?.took)).collect()
 }

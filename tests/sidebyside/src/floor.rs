@@ -3,8 +3,8 @@
 
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
-    net::{Ipv4Addr, TcpListener, TcpStream},
-    thread,
+    net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
+    thread::{self, JoinHandle},
     time::Duration,
 };
 
@@ -32,16 +32,9 @@ const NOTIFICATION: usize = 1500;
 pub fn floor() -> Result<(f64, f64), String> {
     let ends = load::from_now(Duration::from_secs(3600));
     let bodies = load::alerts(0, ALERTS, Groups::Some(1000), &ends);
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(|e| e.to_string())?;
-    let address = listener.local_addr().map_err(|e| e.to_string())?;
-    let server = thread::spawn(move || -> io::Result<f64> {
-        let answering: io::Result<Vec<_>> = (0..CONNECTIONS)
-            .map(|_| listener.accept().map(|(stream, _)| thread::spawn(|| answer(stream))))
-            .collect();
-        answering?.into_iter().map(|one| one.join().expect("it does not panic")).sum()
-    });
-    post_all(address, "/api/v2/alerts", &bodies, CONNECTIONS)?;
-    let taken = server.join().expect("it does not panic").map_err(|e| e.to_string())?;
+    let bare = Bare::open(CONNECTIONS)?;
+    post_all(bare.address, "/api/v2/alerts", &bodies, CONNECTIONS)?;
+    let taken = bare.close()?;
 
     let sink = Sink::open().map_err(|e| e.to_string())?;
     let to = sink.url().trim_start_matches("http://").trim_end_matches("/hook").parse();
@@ -54,6 +47,32 @@ pub fn floor() -> Result<(f64, f64), String> {
     }
     let told = processor_time() - began;
     Ok((micros_each(taken, ALERTS), micros_each(told, NOTIFICATIONS)))
+}
+
+/// A server that reads the JSON of posts, answers, and does nothing else.
+pub(crate) struct Bare {
+    pub(crate) address: SocketAddr,
+    thread: JoinHandle<io::Result<f64>>,
+}
+
+impl Bare {
+    /// Starts one that takes so many connections.
+    pub(crate) fn open(connections: usize) -> Result<Self, String> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(|e| e.to_string())?;
+        let address = listener.local_addr().map_err(|e| e.to_string())?;
+        let thread = thread::spawn(move || {
+            let answering: io::Result<Vec<_>> = (0..connections)
+                .map(|_| listener.accept().map(|(stream, _)| thread::spawn(|| answer(stream))))
+                .collect();
+            answering?.into_iter().map(|one| one.join().expect("it does not panic")).sum()
+        });
+        Ok(Self { address, thread })
+    }
+
+    /// Waits until all clients have left, and returns the seconds of processor time it took.
+    pub(crate) fn close(self) -> Result<f64, String> {
+        self.thread.join().expect("it does not panic").map_err(|e| e.to_string())
+    }
 }
 
 /// Answers the posts of a connection, whose JSON it reads, and returns the processor time.

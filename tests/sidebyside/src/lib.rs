@@ -6,6 +6,7 @@
 
 pub mod client;
 mod curve;
+mod dictionary;
 mod figures;
 mod floor;
 mod load;
@@ -21,8 +22,11 @@ use std::{
     time::{Duration, Instant},
 };
 
+use tempfile::TempDir;
+
 pub use self::{
     curve::draw_growth,
+    dictionary::dictionary,
     figures::{Figures, Goal, Row},
     floor::floor,
     page::write_page,
@@ -94,6 +98,11 @@ impl Bench {
     /// Starts a server with a configuration and flags besides the usual ones.
     fn start(&self, which: Which, config: &str, flags: &[&str]) -> Result<Server, String> {
         Server::start(which, &self.plan.programs[&which], config, flags)
+    }
+
+    /// As [`Self::start`], in a folder that was prepared.
+    fn start_in(&self, which: Which, folder: TempDir, flags: &[&str]) -> Result<Server, String> {
+        Server::start_in(which, &self.plan.programs[&which], folder, flags)
     }
 
     /// Starts the program for small hosts, when it is the turn of the one that it is a build of.

@@ -1,12 +1,15 @@
 //! What is posted: alerts of a realistic size, and silences.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fmt::Write as _,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
+use campana_core::{
+    nflog,
+    time::{Stamp, Timestamp, rfc3339::write_millis},
+};
 
 /// Alerts of a POST, as Prometheus sends them.
 pub(super) const BATCH: usize = 64;
@@ -31,17 +34,20 @@ pub(super) fn before_now(span: Duration) -> String {
 }
 
 fn at(time: SystemTime) -> String {
-    let since = time.duration_since(UNIX_EPOCH).expect("it is after 1970");
-    let time = Timestamp::from_parts(since.as_secs() as i64, since.subsec_nanos());
     let mut text = String::new();
-    write_millis(&mut text, Stamp::utc(time));
+    write_millis(&mut text, Stamp::utc(timestamp(time)));
     text
+}
+
+fn timestamp(time: SystemTime) -> Timestamp {
+    let since = time.duration_since(UNIX_EPOCH).expect("it is after 1970");
+    Timestamp::from_parts(since.as_secs() as i64, since.subsec_nanos())
 }
 
 type Pairs<const N: usize> = [(&'static str, String); N];
 
 /// Ten labels and two annotations of 100 bytes: the texts of an alert.
-fn texts(n: usize, groups: Groups) -> (Pairs<10>, Pairs<2>) {
+pub(super) fn texts(n: usize, groups: Groups) -> (Pairs<10>, Pairs<2>) {
     let group = match groups {
         Groups::Some(count) => n % count,
         Groups::Each => n,
@@ -81,6 +87,13 @@ pub(super) fn since(
 ) -> Vec<Vec<u8>> {
     let numbers: Vec<usize> = (from..to).collect();
     numbers.chunks(BATCH).map(|part| body(part, groups, starts, ends, "")).collect()
+}
+
+/// Returns the bodies of POSTs which say that these alerts have just ended.
+pub(super) fn ended(numbers: impl Iterator<Item = usize>, groups: Groups) -> Vec<Vec<u8>> {
+    let [starts, ends] = [2000, 1].map(|millis| before_now(Duration::from_millis(millis)));
+    let numbers: Vec<usize> = numbers.collect();
+    numbers.chunks(BATCH).map(|part| body(part, groups, &starts, &ends, "")).collect()
 }
 
 /// As [`alerts`], with a label more on each: ` "name":"value",`.
@@ -154,4 +167,23 @@ pub(super) fn silences(from: usize, to: usize) -> Vec<Vec<u8>> {
         .into_bytes()
     };
     (from..to).map(silence).collect()
+}
+
+/// Returns a notification log as Alertmanager leaves it, with so many records of groups that are
+/// gone. `told_at` says when each was written.
+pub(super) fn log(records: usize, told_at: impl Fn(usize) -> SystemTime) -> Vec<u8> {
+    let mut file = Vec::new();
+    for n in 0..records {
+        let key = nflog::Key {
+            group_key: format!("{{}}:{{alertname=\"Gone{n:07}\"}}").into(),
+            receiver: "team".into(),
+            integration: "webhook".into(),
+            index: 0,
+        };
+        let at = timestamp(told_at(n));
+        let until = at + Duration::from_secs(86_400);
+        let entry = nflog::Entry::new(at, until, Vec::new(), vec![n as u64], BTreeMap::new());
+        nflog::wire::to_wire(&key, &entry).encode(&mut file);
+    }
+    file
 }

@@ -10,7 +10,7 @@ use std::{
 };
 
 use campana_sidebyside::{
-    Bench, Figures, Plan, Row, Which, draw, draw_growth, find, floor, names, write_page,
+    Bench, Figures, Plan, Row, Which, dictionary, draw, draw_growth, find, floor, names, write_page,
 };
 use campana_tests::drivers::{PEERS, built_program, peer};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -31,6 +31,7 @@ options: --rounds N    rounds of each scenario (5)
          --dry         print the page, write nothing
          --page        measure nothing, write the page of the kept figures anew
          --floor       measure what JSON and HTTP alone cost on this machine
+         --dictionary  measure what a dictionary of labels would save and cost
          --list        name the scenarios";
 
 /// The sizes that are measured unless some are left out.
@@ -81,6 +82,14 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
             "--floor" => {
                 let (taken, told) = floor()?;
                 println!("{taken:.2} µs for an alert taken in, {told:.1} µs for a notification");
+                return Ok(None);
+            }
+            "--dictionary" => {
+                for (how, (bytes, micros)) in
+                    ["packed", "with a dictionary"].iter().zip(dictionary())
+                {
+                    println!("{how}: {bytes} bytes and {micros:.2} µs for a new alert");
+                }
                 return Ok(None);
             }
             "--list" => {

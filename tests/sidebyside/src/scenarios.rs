@@ -24,7 +24,7 @@ pub struct Scenario {
     pub play: fn(&mut Bench) -> Result<(), String>,
 }
 
-const ALL: [Scenario; 15] = [
+const ALL: [Scenario; 16] = [
     Scenario {
         name: "idle",
         about: "A server with one route that nobody uses, two seconds after its start.",
@@ -59,6 +59,12 @@ const ALL: [Scenario; 15] = [
         about: "Silences with two matchers (one is a pattern) that match nothing; then new alerts \
                 and one question for all of them.",
         play: silences::silences,
+    },
+    Scenario {
+        name: "import",
+        about: "50,000 such silences: to campana in lists of 1,000, as `campanactl` sends them, \
+                and to Alertmanager one by one over 8 connections, as `amtool` does.",
+        play: silences::import,
     },
     Scenario {
         name: "inhibition",
@@ -107,8 +113,11 @@ const ALL: [Scenario; 15] = [
     },
     Scenario {
         name: "pauses",
-        about: "The longest wait of a small post, one each millisecond, while the server does \
-                something large: alerts in groups of four, and a silence for every twenty of them.",
+        about: "The longest wait of a post of one known alert, one each millisecond, while the \
+                server does something large. It has alerts in groups of four, as many records in \
+                its log, and a silence for every twenty; 50 new alerts come each second. *The bare \
+                server* only reads JSON and answers. It gets the same posts at the same time, and \
+                shows how long the busy machine keeps anybody waiting.",
         play: pauses::pauses,
     },
 ];

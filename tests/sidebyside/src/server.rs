@@ -2,6 +2,7 @@
 
 use std::{
     fmt, fs,
+    io::{self, Write as _},
     net::SocketAddr,
     path::Path,
     process::{Command, Stdio},
@@ -78,8 +79,34 @@ impl Server {
     /// # Errors
     /// Why it did not come up.
     pub fn start(which: Which, path: &Path, config: &str, flags: &[&str]) -> Result<Self, String> {
-        let folder = tempfile::tempdir().map_err(|e| e.to_string())?;
-        fs::write(folder.path().join("config.yml"), config).map_err(|e| e.to_string())?;
+        Self::start_in(which, path, Self::prepare(config, &[])?, flags)
+    }
+
+    /// Makes the folder of a server. `log` is a notification log as Alertmanager leaves it, or
+    /// empty.
+    pub(crate) fn prepare(config: &str, log: &[u8]) -> Result<TempDir, String> {
+        let prepare = || -> io::Result<TempDir> {
+            let folder = tempfile::tempdir()?;
+            fs::write(folder.path().join("config.yml"), config)?;
+            if !log.is_empty() {
+                fs::create_dir(folder.path().join("data"))?;
+                let mut file = fs::File::create(folder.path().join("data/nflog"))?;
+                file.write_all(log)?;
+                // Or the system would write it while something is measured.
+                file.sync_all()?;
+            }
+            Ok(folder)
+        };
+        prepare().map_err(|e| e.to_string())
+    }
+
+    /// As [`Self::start`], in a folder that was [prepared](Self::prepare).
+    pub(crate) fn start_in(
+        which: Which,
+        path: &Path,
+        folder: TempDir,
+        flags: &[&str],
+    ) -> Result<Self, String> {
         let mut flags: Vec<String> = flags.iter().map(|&flag| flag.to_owned()).collect();
         if !flags.iter().any(|flag| flag.starts_with("--cluster.listen-address")) {
             flags.push("--cluster.listen-address=".into());
@@ -104,6 +131,15 @@ impl Server {
         }
         (self.program, self.ready_after) = spawn(&self.path, self.folder.path(), &self.flags)?;
         Ok(())
+    }
+
+    /// Lets it run only while nothing else wants to, as if it were on another machine.
+    pub(crate) fn stand_back(&self) -> Result<(), String> {
+        let pid = self.program.id().to_string();
+        let status =
+            Command::new("chrt").args(["--idle", "--all-tasks", "--pid", "0", &pid]).status();
+        let status = status.map_err(|e| format!("chrt: {e} (it comes with util-linux)"))?;
+        if status.success() { Ok(()) } else { Err(format!("chrt: {status}")) }
     }
 
     /// Replaces the configuration file, for the next reload.

@@ -14,7 +14,7 @@ use super::{
         load::{self, Groups},
         micros_each, percentile,
     },
-    MIB, quiet,
+    MIB, notify, quiet,
 };
 
 const HOUR: Duration = Duration::from_secs(3600);
@@ -181,6 +181,9 @@ pub(super) fn memory(bench: &mut Bench) -> Result<(), String> {
             bench.note(&what, "×", Goal::Most(2.0, 2.0), which, each / least);
             Ok(())
         })?;
+    }
+    if bench.has_size(100_000) {
+        notify::memory_when_told(bench, 100_000)?;
     }
     Ok(())
 }

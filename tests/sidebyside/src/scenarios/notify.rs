@@ -21,6 +21,9 @@ use campana_tests::sink::Sink;
 
 const ALERTS: &str = "/api/v2/alerts";
 
+/// What a notification may cost.
+const CPU_GOAL: Goal = Goal::Part(1.0 / 12.0);
+
 /// Waits until a sink got so many requests.
 ///
 /// # Errors
@@ -54,7 +57,7 @@ pub(super) fn notify(bench: &mut Bench) -> Result<(), String> {
             let wall = began.elapsed().as_secs_f64();
             server.rest()?;
             let each = micros_each(server.cpu()? - cpu, size);
-            bench.note(&format!("{size}: CPU each"), "µs", Goal::Part(0.1), which, each);
+            bench.note(&format!("{size}: CPU each"), "µs", CPU_GOAL, which, each);
             bench.note(&format!("{size}: all told"), "s", Goal::None, which, wall);
             let most = server.peak()? / MIB;
             bench.note(&format!("{size}: most memory"), "MiB", Goal::Part(0.05), which, most);
@@ -78,6 +81,28 @@ pub(super) fn compare(sink: &Sink, size: usize) -> (usize, usize) {
         *told.entry(body["groupKey"].to_string()).or_default() += 1;
     }
     (size.saturating_sub(told.len()), told.values().map(|times| times - 1).sum())
+}
+
+/// Notes the memory of alerts in a group each that were told. They come a thousand at a time, so
+/// that notifications which wait are not part of it.
+pub(super) fn memory_when_told(bench: &mut Bench, size: usize) -> Result<(), String> {
+    let bodies = load::alerts(0, size, Groups::Each, &load::from_now(Duration::from_secs(3600)));
+    let what = format!("{size} in a group each, told once");
+    bench.each(&what, |bench, which| {
+        let sink = Sink::open().map_err(|e| e.to_string())?;
+        let server = bench.start(which, &config(&sink.url(), "1s", "10h"), &[])?;
+        let idle = server.resident()?;
+        let mut posted = 0;
+        for some in bodies.chunks(16) {
+            post_all(server.address(), ALERTS, some, 1)?;
+            posted = size.min(posted + some.len() * load::BATCH);
+            wait_for(&sink, posted, Duration::from_secs(60))?;
+        }
+        server.rest()?;
+        let each = (server.resident()? - idle) / size as f64;
+        bench.note(&what, "bytes per alert", Goal::Most(1200.0, 1200.0), which, each);
+        Ok(())
+    })
 }
 
 pub(super) fn latency(bench: &mut Bench) -> Result<(), String> {
@@ -121,7 +146,7 @@ pub(super) fn resolve(bench: &mut Bench) -> Result<(), String> {
         wait_for(&sink, SIZE * 2, Duration::from_secs(120))?;
         let wall = began.elapsed().as_secs_f64();
         let each = micros_each(server.cpu()? - cpu, SIZE);
-        bench.note("CPU each", "µs", Goal::Part(0.1), which, each);
+        bench.note("CPU each", "µs", CPU_GOAL, which, each);
         bench.note("all told", "s", Goal::None, which, wall);
         let each = micros_each(idle, SIZE);
         bench.note("CPU of a tick with nothing to say", "µs", Goal::None, which, each);

@@ -1,239 +1,326 @@
 //! How long a small post waits while the server does something large.
 
+mod probe;
+
 use std::{
-    sync::atomic::{AtomicBool, Ordering},
     thread,
     time::{Duration, Instant, SystemTime},
 };
 
+use self::probe::Waits;
 use super::{
     super::{
         Bench, Goal, Server, Which,
         client::{Client, post_all},
         load::{self, Groups},
+        percentile,
     },
-    config, gossip, notify, quiet,
+    gossip, notify, quiet,
 };
 use campana_tests::{cluster::free_address, sink::Sink};
 
-const SIZES: [usize; 2] = [10_000, 1_000_000];
+/// How much a server knows, and how many seconds after its start it does what nobody can ask for.
+#[derive(Clone, Copy)]
+struct Size {
+    alerts: usize,
+    storm: u64,
+    checkpoint: u64,
+    collection: u64,
+    /// Seconds between two turns of the groups that are told.
+    interval: u64,
+}
 
-/// Alertmanager looks at every silence for every alert, which would take it some minutes beyond.
+const SIZES: [Size; 2] = [
+    Size { alerts: 10_000, storm: 3, checkpoint: 13, collection: 18, interval: 1 },
+    Size { alerts: 1_000_000, storm: 17, checkpoint: 37, collection: 56, interval: 3 },
+];
+
+/// Alertmanager looks at every silence for every alert, which would take it hours beyond.
 const PEER_MAX: usize = 10_000;
 
 /// Alerts of a group, and alerts for each silence that matches none of them.
 const EACH: usize = 4;
 const PER_SILENCE: usize = 20;
 
+/// One of so many groups is told.
+const PER_TOLD: usize = 5;
+
 /// Until everything is there over more connections than the usual four: that is not measured.
 const FILLING: usize = 64;
 
-/// The time between two small posts, and how long they go on before something large begins and
-/// after it was answered.
-const PACE: Duration = Duration::from_millis(1);
-const MARGIN: Duration = Duration::from_millis(500);
-
-/// Until the alerts end.
-const LIFE: Duration = Duration::from_secs(3 * 3600);
+const SECOND: Duration = Duration::from_secs(1);
+const HOUR: Duration = Duration::from_secs(3600);
 
 /// How long something large may take.
 const PATIENCE: Duration = Duration::from_secs(300);
 
+const ALERTS: &str = "/api/v2/alerts";
+const SILENCES: &str = "/api/v2/silences";
+
+const TOO_SLOW: &str = "what comes before took too long on this machine; raise the times in SIZES";
+
 type Outcome = Result<(), String>;
 
-/// A server that knows a lot, and what is posted to it meanwhile.
-struct Measured {
-    server: Server,
-    small: Vec<u8>,
-    size: usize,
+/// One round of one program at one size.
+struct Round<'a> {
+    bench: &'a mut Bench,
+    which: Which,
+    size: Size,
+    load: &'a Load,
+    waits: Waits,
+}
+
+/// What a server is to know.
+struct Load {
+    alerts: Vec<Vec<u8>>,
+    silences: Vec<Vec<u8>>,
+    /// One of the alerts, of a group that is not told.
+    known: Vec<u8>,
+    /// The notification log, and the same an hour later: a quarter was told again.
+    logs: [Vec<u8>; 2],
 }
 
 pub(super) fn pauses(bench: &mut Bench) -> Outcome {
     for size in SIZES {
-        if bench.has_size(size) {
-            bench.each(&format!("{size} alerts"), |bench, which| {
-                if which == Which::Alertmanager && size > PEER_MAX {
-                    return Ok(());
-                }
-                ask(bench, which, size)?;
-                live(bench, which, size)
-            })?;
+        if !bench.has_size(size.alerts) {
+            continue;
         }
+        let load = Load::new(size.alerts);
+        bench.each(&format!("{} alerts", size.alerts), |bench, which| {
+            if which == Which::Alertmanager && size.alerts > PEER_MAX {
+                return Ok(());
+            }
+            let mut round = Round { bench, which, size, load: &load, waits: Waits::default() };
+            round.ask()?;
+            round.live()?;
+            round.sum_up();
+            Ok(())
+        })?;
     }
     Ok(())
 }
 
-/// Asks a server that knows a lot for one large thing after the other.
-fn ask(bench: &mut Bench, which: Which, size: usize) -> Outcome {
-    let server = bench.start(which, &quiet(), &[])?;
-    fill(&server, size, &load::before_now(Duration::from_secs(60)))?;
-    server.rest()?;
-    let server = Measured::new(server, size);
-    server.during(bench, "nothing else", &mut |_, _| Ok(()))?;
-    server.during(bench, "all alerts are read", &mut |_, client| get(client, "/api/v2/alerts"))?;
-    let one = "/api/v2/alerts?filter=alertname%3DHighRequestLatency0000000";
-    server.during(bench, "the alerts of one name are read", &mut |_, client| get(client, one))?;
-    server.during(bench, "a scrape", &mut |_, client| get(client, "/metrics"))?;
-    let path = "/-/reload";
-    server.during(bench, "a reload of the same file", &mut |_, client| post(client, path, b""))?;
-    if which != Which::Alertmanager {
-        let path = "/-/reload?dry_run=true";
-        server.during(bench, "a dry run of a reload", &mut |_, client| post(client, path, b""))?;
+impl Load {
+    fn new(alerts: usize) -> Self {
+        let groups = Groups::Some(alerts / EACH);
+        let (starts, ends) = (load::before_now(SECOND), load::from_now(HOUR * 9));
+        let now = SystemTime::now();
+        let again = |n: usize| if n.is_multiple_of(4) { now } else { now - HOUR };
+        Self {
+            alerts: load::since(0, alerts, groups, &starts, &ends),
+            silences: load::silences(0, alerts / PER_SILENCE),
+            known: load::since(1, 2, groups, &starts, &ends).remove(0),
+            logs: [load::log(alerts, |_| now - HOUR), load::log(alerts, again)],
+        }
     }
-    let all = silence_for_all();
-    let mut id = String::new();
-    server.during(bench, "a silence for everything is made", &mut |_, client| {
-        post(client, "/api/v2/silences", all.as_bytes())?;
-        let answer: serde_json::Value =
-            serde_json::from_slice(client.body()).map_err(|e| e.to_string())?;
-        id = answer["silenceID"].as_str().ok_or("the answer has no id")?.to_owned();
-        Ok(())
-    })?;
-    server.during(bench, "it is ended", &mut |_, client| {
-        let answer = client.delete(&format!("/api/v2/silence/{id}")).map_err(|e| e.to_string())?;
-        if answer.status == 200 { Ok(()) } else { Err(format!("answered {}", answer.status)) }
-    })?;
-    let other = config("http://127.0.0.1:9/", "10h", "10h")
-        .replace("[alertname]", "[alertname, namespace]");
-    server.server.write_config(&other)?;
-    server.during(bench, "a reload with other groups", &mut |_, client| post(client, path, b""))
 }
 
-/// Lets a server that knows a lot do what is due, and meet another member.
-fn live(bench: &mut Bench, which: Which, size: usize) -> Outcome {
-    // All groups are due when everything is there, and all are told when the checkpoint begins.
-    let (wait, maintenance) = if size > PEER_MAX { ("20s", "75s") } else { ("4s", "15s") };
-    let sink = Sink::open().map_err(|e| e.to_string())?;
-    let address = free_address();
-    let flags = [
-        format!("--cluster.listen-address={address}"),
-        format!("--data.maintenance-interval={maintenance}"),
-        "--cluster.settle-timeout=1s".into(),
-    ];
-    let server = bench.start(
-        which,
-        &config(&sink.url(), wait, "10h"),
-        &flags.each_ref().map(|flag| &**flag),
-    )?;
-    fill(&server, size, &load::before_now(Duration::ZERO))?;
-    let groups = size / EACH;
-    let server = Measured::new(server, size);
-    server.during(bench, &format!("{groups} groups are due and told"), &mut |_, _| {
-        notify::wait_for(&sink, groups, PATIENCE)
-    })?;
-    server.during(bench, "a checkpoint", &mut |_, _| {
-        let (began, end) = (SystemTime::now(), Instant::now() + PATIENCE);
-        while server.server.saved_at().is_none_or(|at| at < began) {
-            if Instant::now() > end {
-                return Err("it makes no checkpoint".into());
-            }
-            thread::sleep(Duration::from_millis(100));
-        }
-        Ok(())
-    })?;
-    server.during(bench, "a member joins", &mut |bench, _| {
+impl Round<'_> {
+    /// Asks a server for one large thing after the other, and lets it meet other members.
+    fn ask(&mut self) -> Outcome {
+        let address = free_address();
+        let server = &self.start(&quiet(), &[&format!("--cluster.listen-address={address}")])?;
+        self.fill(server)?;
+        server.rest()?;
+        self.during(server, "nothing else", |_| Ok(()))?;
+        let one = "/api/v2/alerts?filter=alertname%3DHighRequestLatency0000000";
+        self.request(server, "the alerts of one name are read", "GET", one)?;
+        self.request(server, "all alerts are read", "GET", ALERTS)?;
+        self.request(server, "a scrape", "GET", "/metrics")?;
+        self.request(server, "a reload of the same file", "POST", "/-/reload")?;
+
         let peer = format!("--cluster.peer={address}");
-        let own = format!("--cluster.listen-address={}", free_address());
-        let joined = bench.start(which, &quiet(), &[&own, &peer])?;
-        let end = Instant::now() + PATIENCE;
-        while gossip::active(&joined)? < (size / PER_SILENCE) as f64 {
-            if Instant::now() > end {
-                return Err("the other member does not get the silences".into());
-            }
-            thread::sleep(Duration::from_millis(100));
+        self.meet(server, "a member joins", &peer, &[])?;
+        self.meet(server, "a member is back after an hour apart", &peer, &self.load.logs[1])?;
+
+        if self.which != Which::Alertmanager {
+            self.request(server, "a dry run of a reload", "POST", "/-/reload?dry_run=true")?;
         }
-        // The log comes after them.
-        joined.rest()
-    })
-}
-
-/// Gives a server its alerts and silences.
-fn fill(server: &Server, size: usize, starts: &str) -> Outcome {
-    let silences = load::silences(0, size / PER_SILENCE);
-    post_all(server.address(), "/api/v2/silences", &silences, FILLING)?;
-    let ends = load::from_now(LIFE);
-    for first in (0..size).step_by(100_000) {
-        let last = size.min(first + 100_000);
-        let bodies = load::since(first, last, Groups::Some(size / EACH), starts, &ends);
-        post_all(server.address(), "/api/v2/alerts", &bodies, FILLING)?;
+        server.write_config(&quiet().replace("[alertname]", "[alertname, namespace]"))?;
+        self.request(server, "a reload with other groups", "POST", "/-/reload")
     }
-    Ok(())
-}
 
-impl Measured {
-    fn new(server: Server, size: usize) -> Self {
-        let groups = Groups::Some(size / EACH);
-        let small = load::alerts(0, 1, groups, &load::from_now(LIFE)).remove(0);
-        Self { server, small, size }
+    /// Starts another member with a log of its own, until both have what the other one knows.
+    fn meet(&mut self, server: &Server, what: &str, peer: &str, log: &[u8]) -> Outcome {
+        let own = format!("--cluster.listen-address={}", free_address());
+        let flags = [&own, peer, "--cluster.gossip-interval=20ms", "--cluster.settle-timeout=5m"];
+        let silences = self.load.silences.len() as f64;
+        let folder = Server::prepare(&quiet(), log)?;
+        let mut member = None;
+        self.during(server, what, |bench| {
+            let member = member.insert(bench.start_in(server.which, folder, &flags)?);
+            member.stand_back()?;
+            until("the other member does not get the state", || {
+                let mut client = member.connect()?;
+                client.demand("GET", "/api/v2/status", b"")?;
+                let is_settled = json(&client)?["cluster"]["status"] == "ready";
+                Ok(is_settled && gossip::active(member)? >= silences)
+            })?;
+            member.rest()
+        })?;
+        // It says goodbye, so that nobody goes on looking for it.
+        member.map_or(Ok(()), |mut member| member.program.stop().map(drop))
+    }
+
+    /// Lets a server do what is due.
+    fn live(&mut self) -> Outcome {
+        let Size { alerts, storm, checkpoint, collection, interval } = self.size;
+        let sink = Sink::open().map_err(|e| e.to_string())?;
+        let flags = [
+            &*format!("--dispatch.start-delay={storm}s"),
+            &format!("--data.maintenance-interval={checkpoint}s"),
+            &format!("--alerts.gc-interval={collection}s"),
+        ];
+        let server = &self.start(&lively(&sink.url(), interval), &flags)?;
+        let began = Instant::now();
+        let at = |seconds| began + Duration::from_secs(seconds);
+        self.fill(server)?;
+
+        let told = alerts / EACH / PER_TOLD;
+        self.when(server, at(storm), &format!("{told} groups are due at once"), || {
+            notify::wait_for(&sink, told, PATIENCE)
+        })?;
+        self.silence(server)?;
+        let saved_at = server.saved_at();
+        self.when(server, at(checkpoint), "a checkpoint", || {
+            until("it makes no checkpoint", || Ok(server.saved_at() > saved_at))
+        })?;
+
+        let ended = load::ended((0..alerts).step_by(PER_TOLD), Groups::Some(alerts / EACH));
+        post_all(server.address(), ALERTS, &ended, 4)?;
+        notify::wait_for(&sink, told * 2, PATIENCE)?;
+        let what = format!("{} alerts that ended are collected", alerts / PER_TOLD);
+        self.when(server, at(collection), &what, || {
+            sleep_until(at(collection + 1));
+            Ok(())
+        })
+    }
+
+    /// Mutes everything, each time until the groups that are told have seen it.
+    fn silence(&mut self, server: &Server) -> Outcome {
+        let turn = Duration::from_secs(self.size.interval);
+        let mut client = server.connect()?;
+        self.during(server, "a silence for everything is made", |_| {
+            client.demand("POST", SILENCES, &silence_for_all(HOUR))?;
+            thread::sleep(turn);
+            Ok(())
+        })?;
+        let answer = json(&client)?;
+        let id = answer["silenceID"].as_str().ok_or("the answer has no id")?;
+        self.during(server, "it is ended", |_| {
+            client.demand("DELETE", &format!("/api/v2/silence/{id}"), b"")?;
+            thread::sleep(turn / 3);
+            Ok(())
+        })?;
+        client.demand("POST", SILENCES, &silence_for_all(turn + SECOND / 2))?;
+        thread::sleep(turn);
+        self.during(server, "another one expires", |_| {
+            thread::sleep(turn / 2);
+            Ok(())
+        })
+    }
+
+    /// Starts a server that has the log.
+    fn start(&self, config: &str, flags: &[&str]) -> Result<Server, String> {
+        self.bench.start_in(self.which, Server::prepare(config, &self.load.logs[0])?, flags)
+    }
+
+    /// Gives a server its alerts and silences.
+    fn fill(&self, server: &Server) -> Outcome {
+        post_all(server.address(), ALERTS, &self.load.alerts, 4)?;
+        post_all(server.address(), SILENCES, &self.load.silences, FILLING).map(drop)
+    }
+
+    /// Measures while a request is answered.
+    fn request(&mut self, server: &Server, what: &str, method: &str, path: &str) -> Outcome {
+        let mut client = server.connect()?.forgetful();
+        self.during(server, what, |_| client.demand(method, path, b"").map(drop))
+    }
+
+    /// Measures what a server begins by itself at a moment, until it has ended.
+    fn when(
+        &mut self,
+        server: &Server,
+        at: Instant,
+        what: &str,
+        wait: impl FnOnce() -> Outcome,
+    ) -> Outcome {
+        // Its clock began before it was ready.
+        let earliest = at - server.ready_after.min(SECOND);
+        if Instant::now() > earliest {
+            return Err(format!("{what}: {TOO_SLOW}"));
+        }
+        sleep_until(earliest - SECOND / 4);
+        self.during(server, what, |_| wait())
     }
 
     /// Notes how long a small post takes at most while something is done.
     fn during(
-        &self,
-        bench: &mut Bench,
+        &mut self,
+        server: &Server,
         what: &str,
-        work: &mut dyn FnMut(&Bench, &mut Client) -> Outcome,
+        work: impl FnOnce(&Bench) -> Outcome,
     ) -> Outcome {
-        let longest = longest_wait(&self.server, &self.small, &mut |client| work(bench, client))?;
-        let what = format!("{}: {what}", self.size);
-        let millis = longest.as_secs_f64() * 1000.0;
-        bench.note(&what, "ms", Goal::Most(5.0, 5.0), self.server.which, millis);
+        let bench = &*self.bench;
+        let [own, bare] = self.waits.measure(server.address(), &self.load.known, || work(bench))?;
+        self.note(what, Goal::Most(5.0, 5.0), own);
+        if self.size.alerts > PEER_MAX {
+            self.note(&format!("{what}: *the bare server*"), Goal::None, bare);
+        }
         Ok(())
+    }
+
+    /// Notes how long posts took beside all of it.
+    fn sum_up(&mut self) {
+        let Waits { known, new, bare } = std::mem::take(&mut self.waits);
+        for (what, mut took) in [("known", known), ("new", new), ("*the bare server*", bare)] {
+            let what = format!("all of these, 99 % of the posts: {what}");
+            self.note(&what, Goal::None, percentile(&mut took, 99));
+        }
+    }
+
+    fn note(&mut self, what: &str, goal: Goal, took: Duration) {
+        let what = format!("{}: {what}", self.size.alerts);
+        self.bench.note(&what, "ms", goal, self.which, took.as_secs_f64() * 1000.0);
     }
 }
 
-/// Returns the longest time that a small post took before, during and after some work.
-fn longest_wait(
-    server: &Server,
-    body: &[u8],
-    work: &mut dyn FnMut(&mut Client) -> Outcome,
-) -> Result<Duration, String> {
-    let is_over = AtomicBool::new(false);
-    let mut client = server.connect()?;
-    thread::scope(|scope| {
-        let poster = scope.spawn(|| -> Result<Duration, String> {
-            let mut client = server.connect()?;
-            let mut longest = Duration::ZERO;
-            while !is_over.load(Ordering::Relaxed) {
-                let answer = client.post("/api/v2/alerts", body).map_err(|e| e.to_string())?;
-                longest = longest.max(answer.took);
-                thread::sleep(PACE);
-            }
-            Ok(longest)
-        });
-        thread::sleep(MARGIN);
-        let outcome = work(&mut client);
-        thread::sleep(MARGIN);
-        is_over.store(true, Ordering::Relaxed);
-        let longest = poster.join().expect("a client does not panic")?;
-        outcome.map(|()| longest)
-    })
+/// A configuration under which every fifth group is told, and has a turn every few seconds.
+fn lively(url: &str, interval: u64) -> String {
+    format!(
+        "route: {{receiver: team, group_by: [alertname], group_wait: 10h, repeat_interval: 4d, \
+         routes: [{{matchers: ['service=~\".*[05]\"'], group_wait: 0s, \
+         group_interval: {interval}s}}]}}\n\
+         receivers: [{{name: team, webhook_configs: [{{url: '{url}'}}]}}]\n"
+    )
 }
 
-fn get(client: &mut Client, path: &str) -> Outcome {
-    let answer = client.get(path).map_err(|e| e.to_string())?;
-    if answer.status == 200 {
-        Ok(())
-    } else {
-        Err(format!("{path} was answered {}", answer.status))
-    }
-}
-
-fn post(client: &mut Client, path: &str, body: &[u8]) -> Outcome {
-    let answer = client.post(path, body).map_err(|e| e.to_string())?;
-    if answer.status == 200 {
-        Ok(())
-    } else {
-        Err(format!("{path} was answered {}", answer.status))
-    }
-}
-
-fn silence_for_all() -> String {
-    let starts = load::before_now(Duration::from_secs(1));
-    let ends = load::from_now(Duration::from_secs(3600));
+fn silence_for_all(lasts: Duration) -> Vec<u8> {
+    let (starts, ends) = (load::before_now(SECOND), load::from_now(lasts));
     format!(
         "{{\"matchers\":[{{\"name\":\"alertname\",\"value\":\".+\",\"isRegex\":true}}],\
          \"startsAt\":\"{starts}\",\"endsAt\":\"{ends}\",\"createdBy\":\"somebody\",\
          \"comment\":\"everything\"}}"
     )
+    .into()
+}
+
+fn json(client: &Client) -> Result<serde_json::Value, String> {
+    serde_json::from_slice(client.body()).map_err(|e| e.to_string())
+}
+
+fn sleep_until(at: Instant) {
+    thread::sleep(at.saturating_duration_since(Instant::now()));
+}
+
+/// Waits until something holds; `otherwise` is the error.
+fn until(otherwise: &str, mut holds: impl FnMut() -> Result<bool, String>) -> Outcome {
+    let end = Instant::now() + PATIENCE;
+    while !holds()? {
+        if Instant::now() > end {
+            return Err(otherwise.into());
+        }
+        thread::sleep(Duration::from_millis(200));
+    }
+    Ok(())
 }

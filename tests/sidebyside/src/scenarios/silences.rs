@@ -4,15 +4,18 @@ use std::time::{Duration, Instant};
 
 use super::{
     super::{
-        Bench, Goal,
+        Bench, Goal, Which,
         client::post_all,
         load::{self, Groups},
         micros_each,
     },
-    quiet,
+    gossip, quiet,
 };
 
 const PATH: &str = "/api/v2/silences";
+
+/// What a silence may cost.
+const CPU_GOAL: Goal = Goal::Part(0.2);
 
 pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
     // Alertmanager looks at every silence for every alert: fewer alerts where that takes minutes.
@@ -30,7 +33,7 @@ pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
             post_all(server.address(), PATH, &silences, 4)?;
             server.rest()?;
             let each = micros_each(server.cpu()? - cpu, size);
-            bench.note(&format!("{size}: CPU per silence"), "µs", Goal::None, which, each);
+            bench.note(&format!("{size}: CPU per silence"), "µs", CPU_GOAL, which, each);
             let cpu = server.cpu()?;
             let began = Instant::now();
             post_all(server.address(), "/api/v2/alerts", &bodies, 4)?;
@@ -49,4 +52,31 @@ pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
         })?;
     }
     Ok(())
+}
+
+pub(super) fn import(bench: &mut Bench) -> Result<(), String> {
+    const SIZE: usize = 50_000;
+    let silences = load::silences(0, SIZE);
+    let list = |some: &[Vec<u8>]| [b"[", &*some.join(&b','), b"]"].concat();
+    let lists: Vec<Vec<u8>> = silences.chunks(1000).map(list).collect();
+    bench.each(&format!("{SIZE} silences"), |bench, which| {
+        let server = bench.start(which, &quiet(), &[])?;
+        let cpu = server.cpu()?;
+        let began = Instant::now();
+        if which == Which::Alertmanager {
+            post_all(server.address(), PATH, &silences, 8)?;
+        } else {
+            post_all(server.address(), "/api/v2/silences/import", &lists, 1)?;
+        }
+        let wall = began.elapsed().as_secs_f64();
+        server.rest()?;
+        let each = micros_each(server.cpu()? - cpu, SIZE);
+        let active = gossip::active(&server)?;
+        if active != SIZE as f64 {
+            return Err(format!("{active} of {SIZE} silences are active"));
+        }
+        bench.note("all confirmed", "s", Goal::Most(3.0, 3.0), which, wall);
+        bench.note("CPU per silence", "µs", CPU_GOAL, which, each);
+        Ok(())
+    })
 }
