@@ -20,7 +20,10 @@ use std::{
 
 use campana_counts::{
     operations::{OPERATIONS, Operation},
-    pauses::{self, Crowd, Size},
+    pauses::{
+        self, Crowd, Meter, Size, Worker,
+        peers::{MEETINGS, Pair},
+    },
     table::{self, Counts, Row},
 };
 use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
@@ -165,7 +168,13 @@ fn measure(operation: &Operation) -> Result<Row, String> {
 /// Has one node do everything that is large, and returns the longest piece of each.
 fn measure_large() -> Result<Vec<Row>, String> {
     let after = format!("--dump-after={COUNTED}");
-    let (said, profile) = count("longest", &[&after, "--combine-dumps=yes", "--dump-line=no"])?;
+    // What the allocator does in one piece depends on all that came before, down to the length of
+    // this program's path. It is left out; its calls and their bytes have budgets of their own.
+    let before = format!("--zero-before={COUNTED}");
+    let apart = ["malloc", "calloc", "realloc", "free"].map(|it| format!("--toggle-collect={it}"));
+    let mut options = vec![&*before, &after, "--combine-dumps=yes", "--dump-line=no"];
+    options.extend(apart.iter().map(String::as_str));
+    let (said, profile) = count("longest", &options)?;
     let mut counted = instructions(&profile);
     let mut rows = Vec::new();
     for line in said.lines() {
@@ -224,23 +233,32 @@ fn perform(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Does everything that is large. Prints of each thing its pieces, and the most allocations and
-/// bytes of one.
+/// Does everything that is large.
 fn perform_large() -> Result<(), String> {
-    let mut crowd = Crowd::new(Size::of(CROWD));
+    let size = Size::of(CROWD);
+    let mut crowd = Crowd::new(size, Worker::Owner);
     for operation in pauses::OPERATIONS {
-        let (mut pieces, mut allocations, mut bytes) = (0, 0, 0);
-        (operation.play)(&mut crowd, &mut |piece| {
-            let region = Region::new(ALLOCATOR);
-            measured(piece);
-            let stats = region.change();
-            pieces += 1;
-            allocations = allocations.max(stats.allocations + stats.reallocations);
-            bytes = bytes.max(stats.bytes_allocated);
-        });
-        println!("{} {pieces} {allocations} {bytes}", operation.name);
+        perform_pieces(operation.name, |meter| (operation.play)(&mut crowd, meter));
+    }
+    for (name, meeting) in MEETINGS {
+        let mut pair = Pair::new(meeting, size, || Worker::Owner);
+        perform_pieces(name, |meter| pair.meet(meter));
     }
     Ok(())
+}
+
+/// Does something large. Prints its pieces, and the most allocations and bytes of one.
+fn perform_pieces(name: &str, play: impl FnOnce(Meter<'_>)) {
+    let (mut pieces, mut allocations, mut bytes) = (0, 0, 0);
+    play(&mut |piece| {
+        let region = Region::new(ALLOCATOR);
+        measured(piece);
+        let stats = region.change();
+        pieces += 1;
+        allocations = allocations.max(stats.allocations + stats.reallocations);
+        bytes = bytes.max(stats.bytes_allocated);
+    });
+    println!("{name} {pieces} {allocations} {bytes}");
 }
 
 /// Does what is counted.

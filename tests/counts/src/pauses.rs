@@ -25,7 +25,7 @@ use campana_core::{
     time::{Instant, Now},
 };
 
-use self::worker::Worker;
+pub use self::worker::{Worker, tidy};
 use crate::load::{self, START};
 
 /// Measures one piece of work, which it does exactly once.
@@ -42,13 +42,15 @@ pub struct Size {
     pub silences: usize,
     /// Records of its notification log about groups that are gone.
     pub records: usize,
+    /// How many of those are an hour older than they could be.
+    pub stale: usize,
 }
 
 impl Size {
     /// Returns the size with so many alerts, and everything else in proportion.
     pub const fn of(alerts: usize) -> Self {
         let groups = alerts / 4;
-        Self { alerts, groups, silences: alerts / 20, records: alerts - groups }
+        Self { alerts, groups, silences: alerts / 20, records: alerts - groups, stale: 0 }
     }
 }
 
@@ -158,30 +160,33 @@ pub struct Crowd {
 
 impl Crowd {
     /// Makes a node that knows so much, and whose groups have not flushed yet.
-    pub fn new(size: Size) -> Self {
-        Self::make(size, None)
+    pub fn new(size: Size, worker: Worker) -> Self {
+        Self::make(size, None, worker)
     }
 
     /// As [`new`](Self::new), for a member of a cluster.
-    fn member(size: Size, number: usize) -> Self {
+    fn member(size: Size, number: usize, worker: Worker) -> Self {
         let own = peers::address(number);
         let mut settings = Settings::new(format!("01HF0000000000000000{number:06}"), own);
         if number > 0 {
             settings.peers = vec![peers::address(0).to_string()];
         }
-        Self::make(size, Some(settings))
+        Self::make(size, Some(settings), worker)
     }
 
-    fn make(size: Size, gossip: Option<Settings>) -> Self {
+    fn make(size: Size, gossip: Option<Settings>, worker: Worker) -> Self {
         let until = START + RETENTION;
-        let entry = nflog::Entry::new(START, until, vec![1], Vec::new(), Default::default());
+        let entry = |n: usize| {
+            let at = if n < size.stale { START - Duration::from_secs(3600) } else { START };
+            nflog::Entry::new(at, until, vec![1], Vec::new(), Default::default())
+        };
         let key = |n: usize| nflog::Key {
             group_key: format!("{{}}:{{alertname=\"A{n:07}\"}}").into(),
             receiver: "hook".into(),
             integration: "webhook".into(),
             index: 0,
         };
-        let nflog = (0..size.records).map(|n| (key(n), entry.clone())).collect();
+        let nflog = (0..size.records).map(|n| (key(n), entry(n))).collect();
         let options = Options {
             config_file: Some("c.yml".into()),
             data_retention: RETENTION,
@@ -204,7 +209,7 @@ impl Crowd {
             config: CONFIG,
             inputs: VecDeque::new(),
             work: VecDeque::new(),
-            worker: Worker::new(),
+            worker,
             silence: None,
             posts: 0,
             sent: Vec::new(),

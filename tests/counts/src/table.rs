@@ -20,7 +20,7 @@ pub struct Row {
 /// Instructions and allocations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Instructions, those of the allocator included.
+    /// Instructions, those of the allocator included except in the longest pieces.
     pub instructions: u64,
     /// Allocations, and reallocations.
     pub allocations: u64,

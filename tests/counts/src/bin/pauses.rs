@@ -5,9 +5,13 @@
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
-use std::{hint, process::ExitCode, time::Duration};
+use std::{process::ExitCode, time::Duration};
 
-use campana_counts::pauses::{Crowd, OPERATIONS, Size, peers::Pair};
+use campana_counts::pauses::{
+    Crowd, OPERATIONS, Size, Worker,
+    peers::{MEETINGS, Pair},
+    tidy,
+};
 use nix::time::{ClockId, clock_gettime};
 
 fn main() -> ExitCode {
@@ -22,7 +26,7 @@ fn main() -> ExitCode {
         "operation", "longest ms", "above 5", "all ms", "pieces"
     );
     if OPERATIONS.iter().any(|operation| is_wanted(operation.name)) {
-        let mut crowd = Crowd::new(Size::of(alerts));
+        let mut crowd = Crowd::new(Size::of(alerts), Worker::thread());
         for operation in OPERATIONS {
             let mut pieces = Vec::new();
             (operation.play)(&mut crowd, &mut |piece| pieces.push(timed(piece)));
@@ -31,12 +35,11 @@ fn main() -> ExitCode {
             }
         }
     }
-    if is_wanted("peer-joins") {
-        let (mut here, mut there) = (Vec::new(), Vec::new());
-        Pair::new(Size::of(alerts))
-            .join(&mut |piece| here.push(timed(piece)), &mut |piece| there.push(timed(piece)));
-        print("peer-joins", &here);
-        print("peer-joins-there", &there);
+    for (name, meeting) in MEETINGS.into_iter().filter(|(name, _)| is_wanted(name)) {
+        let mut pieces = Vec::new();
+        Pair::new(meeting, Size::of(alerts), Worker::thread)
+            .meet(&mut |piece| pieces.push(timed(piece)));
+        print(name, &pieces);
     }
     ExitCode::SUCCESS
 }
@@ -53,8 +56,7 @@ fn print(name: &str, pieces: &[Duration]) {
 /// Does a piece of work, and returns the processor time that it took.
 fn timed(piece: &mut dyn FnMut()) -> Duration {
     let begin = processor_time();
-    // As the programs do: the allocator joins what the piece before has freed.
-    drop(hint::black_box(Vec::<u8>::with_capacity(4096)));
+    tidy();
     piece();
     processor_time().saturating_sub(begin)
 }

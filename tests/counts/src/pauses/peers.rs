@@ -14,12 +14,25 @@ use campana_core::{
     time::Instant,
 };
 
-use super::{Crowd, Meter, Size};
+use super::{Crowd, Meter, Size, Worker};
 
 /// Returns where a member is.
 pub(super) fn address(member: usize) -> SocketAddr {
     (Ipv4Addr::new(10, 0, 0, 1 + member as u8), 9094).into()
 }
+
+/// How the second member comes to the first.
+#[derive(Clone, Copy, Debug)]
+pub enum Meeting {
+    /// It knows nothing.
+    Joins,
+    /// It was away for an hour, in which a quarter of the log has changed.
+    Returns,
+}
+
+/// Both ways, with their names.
+pub const MEETINGS: [(&str, Meeting); 2] =
+    [("peer-joins", Meeting::Joins), ("peer-returns", Meeting::Returns)];
 
 /// Two members.
 #[derive(Debug)]
@@ -31,33 +44,34 @@ pub struct Pair {
 }
 
 impl Pair {
-    /// Makes a member that knows so much and one that knows nothing but where the first one is.
-    pub fn new(size: Size) -> Self {
-        let nothing = Size { alerts: 0, groups: 0, silences: 0, records: 0 };
-        let members = [Crowd::member(size, 0), Crowd::member(nothing, 1)];
+    /// Makes a member that knows so much, and one that is about to meet it.
+    pub fn new(meeting: Meeting, size: Size, worker: fn() -> Worker) -> Self {
+        let nothing = Size::of(0);
+        let other = match meeting {
+            Meeting::Joins => nothing,
+            Meeting::Returns => Size { records: size.records, stale: size.records / 4, ..nothing },
+        };
+        let members = [Crowd::member(size, 0, worker()), Crowd::member(other, 1, worker())];
         Self { members, streams: BTreeMap::new(), accepted: 0 }
     }
 
-    /// Lets time pass until the second one knows the log of the first one. The second meter is for
-    /// the member that joins.
-    pub fn join<'a>(&mut self, first: Meter<'a>, second: Meter<'a>) {
-        let wanted = self.members[0].node.nflog().len();
+    /// Lets time pass until the second one knows the log of the first one. The meter is for both.
+    pub fn meet(&mut self, meter: Meter<'_>) {
         let end = self.members[0].now.instant + Duration::from_secs(3600);
-        let mut meters = [first, second];
-        while self.members[1].node.nflog().len() < wanted {
+        while self.members[0].node.nflog().iter().ne(self.members[1].node.nflog().iter()) {
             let deadlines = self.members.iter().filter_map(|it| it.node.deadline());
             let next = deadlines.map(|it| it.at).min().expect("members meet now and then");
-            assert!(next < end, "it has {} of {wanted}", self.members[1].node.nflog().len());
-            self.play(next, &mut meters);
+            assert!(next < end, "their logs still differ after an hour");
+            self.play(next, meter);
         }
     }
 
-    fn play(&mut self, at: Instant, meters: &mut [Meter<'_>; 2]) {
+    fn play(&mut self, at: Instant, meter: Meter<'_>) {
         let now = at.max(self.members[0].now.instant);
         self.members.iter_mut().for_each(|it| it.set(now));
         loop {
-            for (member, meter) in self.members.iter_mut().zip(&mut *meters) {
-                member.settle(&mut **meter);
+            for member in &mut self.members {
+                member.settle(meter);
             }
             let sent = self.members.each_mut().map(|it| std::mem::take(&mut it.sent));
             if sent.iter().all(Vec::is_empty) {
@@ -89,12 +103,16 @@ impl Pair {
                 (Some(connected), Some(Input::Stream(there, accepted)))
             }
             Output::Stream(id, command) => {
-                let there = self.streams.get(&(from, id)).copied();
-                let event = match command {
-                    StreamCommand::Write(bytes) => StreamEvent::Data(bytes),
-                    _ => StreamEvent::Closed,
+                let Some(&there) = self.streams.get(&(from, id)) else { return };
+                let events = match command {
+                    // As they are read from a socket.
+                    StreamCommand::Write(bytes) => {
+                        bytes.chunks(64 << 10).map(|it| StreamEvent::Data(it.to_vec())).collect()
+                    }
+                    _ => vec![StreamEvent::Closed],
                 };
-                (None, there.map(|there| Input::Stream(there, event)))
+                let inputs = events.into_iter().map(|event| Input::Stream(there, event));
+                return self.members[to].inputs.extend(inputs);
             }
             _ => (None, None),
         };
