@@ -220,6 +220,15 @@ impl Journal {
 
     /// Writes the bytes of an append, and returns the file for its sync.
     fn write(&mut self, append: &Append) -> io::Result<Arc<File>> {
+        // After a write that failed, the one that overtakes it would leave a hole.
+        if let Some((_, why)) = self.failed.as_ref().filter(|(name, _)| *name == append.file) {
+            return Err(io::Error::other(why.clone()));
+        }
+        self.open_and_write(append)
+            .inspect_err(|e| self.failed = Some((append.file.clone(), e.to_string())))
+    }
+
+    fn open_and_write(&mut self, append: &Append) -> io::Result<Arc<File>> {
         let is_new = append.offset == 0;
         let (name, file) = match self.open.take() {
             Some(open) if !is_new && open.0 == append.file => open,
@@ -233,12 +242,7 @@ impl Journal {
                 (append.file.clone(), Arc::new(file))
             }
         };
-        // After a write that broke off, the one that overtakes it would leave a hole.
-        if let Some((_, why)) = self.failed.as_ref().filter(|(failed, _)| *failed == name) {
-            return Err(io::Error::other(why.clone()));
-        }
-        file.write_all_at(&append.bytes, append.offset)
-            .inspect_err(|e| self.failed = Some((name.clone(), e.to_string())))?;
+        file.write_all_at(&append.bytes, append.offset)?;
         self.open = Some((name, file.clone()));
         Ok(file)
     }
@@ -286,6 +290,30 @@ mod tests {
             fs::read_dir(&folder).expect("it is there").map(|it| it.expect("read").file_name());
         assert_eq!(left.collect::<Vec<_>>(), ["newer"]);
         assert_eq!(fs::read(folder.join("newer")).expect("there"), b"newer");
+        fs::remove_dir_all(folder).expect("removed");
+    }
+
+    #[test]
+    fn nothing_is_written_behind_a_write_that_failed() {
+        let folder = std::env::temp_dir().join(format!("campana-hole-{}", std::process::id()));
+        fs::create_dir_all(&folder).expect("a directory");
+        let mut journal =
+            Journal { folder: folder.clone(), open: None, failed: None, jobs: channel().1 };
+        let mut write = |file: &str, offset| {
+            let append =
+                Append { id: AppendId(0), file: file.into(), offset, bytes: vec![7], sync: false };
+            journal.write(&append).map(drop).map_err(|e| e.to_string())
+        };
+        assert_eq!(write("a", 0), Ok(()));
+        let why = write("a", 1 << 63).expect_err("no file is that long");
+        assert_eq!(write("a", 2), Err(why));
+        assert_eq!(fs::read(folder.join("a")).expect("there"), [7]);
+        // One that could not even be made is not written when it is there.
+        let why = write("new/b", 0).expect_err("no such directory");
+        fs::create_dir(folder.join("new")).expect("a directory");
+        fs::write(folder.join("new/b"), []).expect("a file");
+        assert_eq!(write("new/b", 1), Err(why));
+        assert_eq!(write("c", 0), Ok(()));
         fs::remove_dir_all(folder).expect("removed");
     }
 }
