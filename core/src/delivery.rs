@@ -25,6 +25,7 @@ use alloc::{
 use core::time::Duration;
 
 pub use self::plan::{Basis, Errand, Hashes, Plan};
+pub(crate) use self::state::IntentWrite;
 use self::{
     gate::{Gates, News, Turn},
     queue::{Lane, Queues, lane_of},
@@ -297,6 +298,18 @@ impl Deliveries {
     /// Returns the delivery that a step belongs to.
     pub fn delivery_at_work(&self, id: WorkId) -> Option<DeliveryId> {
         self.by_work.get(&id).copied()
+    }
+
+    /// Notes the write that a delivery's next attempt waits for.
+    pub(crate) fn set_intent_write(&mut self, id: DeliveryId, write: IntentWrite) {
+        if let Some(delivery) = self.table.get_mut(&id) {
+            delivery.intent_write = Some(write);
+        }
+    }
+
+    /// Takes the write that a step waits for.
+    pub(crate) fn take_intent_write(&mut self, step: WorkId) -> Option<IntentWrite> {
+        self.table.get_mut(self.by_work.get(&step)?)?.intent_write.take()
     }
 
     /// Gives a delivery that waits for its decision other things to say, which are true as of a

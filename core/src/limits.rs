@@ -300,6 +300,10 @@ pub const JOURNAL_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 /// do not wait for ever for a disk that hangs.
 pub const JOURNAL_PATIENCE: Duration = Duration::from_secs(10);
 
+/// How long a notification waits until what it is about to say is written. A write takes less than
+/// a millisecond; where the disk hangs, the page matters more than the record of it.
+pub const INTENT_PATIENCE: Duration = Duration::from_millis(100);
+
 /// How soon a checkpoint is begun after an append failed: what was gathered is not on disk, and
 /// only a checkpoint brings the journal back.
 pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);

@@ -44,12 +44,22 @@ pub(super) struct Word {
     pub(super) stored: BTreeMap<String, nflog::Value>,
 }
 
+/// The write of what a delivery is about to say, for which its next attempt waits.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct IntentWrite {
+    /// The number of the journal's append that holds it.
+    pub(crate) append: u64,
+    /// When the attempt begins without it.
+    pub(crate) until: Instant,
+}
+
 #[derive(Debug)]
 pub(super) struct Delivery {
     pub(super) plan: Plan,
     /// What the log's word was, until the first attempt after it makes a job of it: many wait for
     /// their place.
     pub(super) word: Option<Word>,
+    pub(super) intent_write: Option<IntentWrite>,
     pub(super) job: Option<Arc<Job>>,
     pub(super) state: State,
     pub(super) attempts: u32,
@@ -80,6 +90,7 @@ impl Delivery {
         Self {
             attempt_began: None,
             word: None,
+            intent_write: None,
             job: None,
             state: State::Waiting,
             attempts: 0,

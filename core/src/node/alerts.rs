@@ -2,7 +2,7 @@
 
 use alloc::{string::ToString as _, vec::Vec};
 
-use super::{Node, disk::Promised, happened::Happened};
+use super::{Node, Output, disk::Promised, happened::Happened};
 use crate::{
     alert::{self, AlertBatch, Change, Rejected, Upserted},
     api::Reply,
@@ -20,6 +20,7 @@ impl Node {
         let resolve_timeout = self.config.resolve_timeout;
         let is_recorded = self.watchers.recorder.as_ref().is_some_and(|it| it.is_open());
         let mut firing = 0;
+        let mut waits = false;
         let mut known = core::mem::take(&mut self.scratch.known);
         self.alerts.find_all(batch, &mut known);
         for (posted, &known) in batch.iter().zip(&known) {
@@ -38,6 +39,7 @@ impl Node {
             match self.alerts.upsert_found(known, &posted, times, now.wall) {
                 Ok(Upserted::Known(id, change)) => {
                     self.disk.note_alert(now.instant, id, change);
+                    waits |= self.disk.holds_up(id);
                     if change == Change::Life {
                         self.remember_alert(now, id);
                     }
@@ -53,6 +55,7 @@ impl Node {
                 }
                 Ok(Upserted::New(id)) => {
                     self.disk.note_alert(now.instant, id, Change::Life);
+                    waits = true;
                     self.remember_alert(now, id);
                     // One that has ended already may be older than this process, and makes its
                     // group wait.
@@ -72,7 +75,11 @@ impl Node {
         let ended = batch.len() as u64 - firing;
         self.report(now, &Happened::Posted { firing, ended, errors: &errors });
         let reply = Reply::AlertsPosted(errors);
-        self.promise(Promised::Reply(call, reply, "the alerts were taken"));
+        if waits {
+            self.promise(Promised::Reply(call, reply, "the alerts were taken"));
+        } else {
+            self.outputs.push_back(Output::Reply(call, reply));
+        }
     }
 
     /// Computes the routes of an alert.

@@ -142,7 +142,9 @@ impl Node {
             }
         };
         let key = plan.log_key.clone();
-        self.disk.note_intent(now.instant, &key, &intent.entry());
+        if let Some(write) = self.disk.note_intent(now.instant, &key, &intent.entry()) {
+            self.deliveries.set_intent_write(id, write);
+        }
         self.intents.put(key, intent, |_, _| true);
     }
 

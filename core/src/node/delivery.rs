@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, vec::Vec};
 use core::time::Duration;
 
-use super::{Node, Output, Work, belief::Belief, happened::Happened};
+use super::{Node, Output, belief::Belief, happened::Happened};
 use crate::{
     alert::Alert,
     delivery::{Basis, Effect, End, Finished, Plan},
@@ -54,9 +54,7 @@ impl Node {
             Effect::Send(id, exchange, deadline) => {
                 self.send_traced(now, id, exchange, deadline);
             }
-            Effect::Work(id, work) => {
-                self.outputs.push_back(Output::Work(id, Work::Step(work)));
-            }
+            Effect::Work(id, work) => self.run_step(now, id, work),
         }
     }
 

@@ -4,21 +4,27 @@
 //! to this node's memory, to the disk and to the peers at the same time, and to the operator once
 //! it is on disk: it is a fact, and the more places know it, the less likely it is told again. A
 //! disk that hangs thus keeps no peer from learning that the receiver knows.
+//!
+//! What a notification is about to say, its intent, is written before it leaves, unless that takes
+//! longer than [`INTENT_PATIENCE`].
 
-use alloc::{borrow::Cow, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    borrow::Cow, boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec,
+};
 
-use super::{Node, Output, happened::Happened};
+use super::{Node, Output, Work, happened::Happened};
 use crate::{
     alert::{Change, Store},
     api::Reply,
     cli::Options,
+    delivery::{IntentWrite, StepWork},
     event::Event,
-    id::{AlertId, AppendId, CallId, Counter, SaveId},
-    limits::JOURNAL_RETRY,
+    id::{AlertId, AppendId, CallId, Counter, SaveId, WorkId},
+    limits::{INTENT_PATIENCE, JOURNAL_RETRY},
     nflog,
     persist::{Append, Journal, Promise, Record, Round, Saved, Schedule, Urgency},
     silence::{self, Silences},
-    time::{Deadline, Instant, Now, Timestamp},
+    time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
 /// The journal, the checkpoint under way, and who waits for them.
@@ -32,8 +38,8 @@ pub(super) struct Disk {
     until_written: VecDeque<(u64, Promised)>,
     /// Whether an append may be begun while the one before it is synced.
     may_overtake: bool,
-    /// Whether an intent was noted that the journal has not been asked to write yet.
-    has_intents: bool,
+    /// The first steps of notifications whose intents are not written yet.
+    steps: VecDeque<(IntentWrite, WorkId, Box<StepWork>)>,
     save_ids: Counter,
     /// The first journal file that the checkpoint under way does not cover.
     covered_to: u64,
@@ -98,7 +104,7 @@ impl Disk {
             until_synced: VecDeque::new(),
             until_written: VecDeque::new(),
             may_overtake: false,
-            has_intents: false,
+            steps: VecDeque::new(),
             save_ids: Counter::default(),
             covered_to: 0,
             saved_at: None,
@@ -111,6 +117,11 @@ impl Disk {
 
     pub(super) fn note_alert(&mut self, now: Instant, id: AlertId, change: Change) {
         self.journal.note_alert(now, id, change);
+    }
+
+    /// Tells whether the answer to a post of an alert waits for the journal.
+    pub(super) fn holds_up(&self, id: AlertId) -> bool {
+        self.journal.holds_up(id)
     }
 
     pub(super) fn note_silence(&mut self, now: Instant, silences: &Silences, id: &silence::Id) {
@@ -126,16 +137,30 @@ impl Disk {
         }
     }
 
-    /// Notes what is about to be told. That is handed to the disk before it is told.
-    pub(super) fn note_intent(&mut self, now: Instant, key: &nflog::Key, intent: &nflog::Entry) {
+    /// Notes what is about to be told, and returns what it has to wait for before it is.
+    pub(super) fn note_intent(
+        &mut self,
+        now: Instant,
+        key: &nflog::Key,
+        intent: &nflog::Entry,
+    ) -> Option<IntentWrite> {
         let record = Record::Log(Cow::Borrowed(key), Cow::Borrowed(intent));
         self.note(now, &record, Urgency::Soon);
-        self.has_intents = true;
+        Some(IntentWrite { append: self.journal.unwritten()?, until: now + INTENT_PATIENCE })
     }
 
-    /// Tells, once, that intents were noted.
-    pub(super) fn take_intents(&mut self) -> bool {
-        core::mem::take(&mut self.has_intents)
+    /// Tells whether a notification still waits for the write of its intent.
+    fn is_awaited(&self, now: Instant, write: IntentWrite) -> bool {
+        now < write.until && self.error().is_none() && !self.journal.has_done(write.append, false)
+    }
+
+    /// Takes the next step of a notification that waits no longer.
+    fn next_step(&mut self, now: Instant) -> Option<(WorkId, Box<StepWork>)> {
+        let (write, ..) = self.steps.front()?;
+        if self.is_awaited(now, *write) {
+            return None;
+        }
+        self.steps.pop_front().map(|(_, id, step)| (id, step))
     }
 
     /// Takes what is to happen once the changes noted so far are on disk, and gives it back where
@@ -172,7 +197,8 @@ impl Disk {
         if append.is_some() || !self.may_overtake {
             return append;
         }
-        self.journal.overtake(now, alerts, !self.until_written.is_empty())
+        let is_awaited = !self.until_written.is_empty() || !self.steps.is_empty();
+        self.journal.overtake(now, alerts, is_awaited)
     }
 
     /// Returns what happens to everybody who waits, now that the disk has failed, and has a
@@ -251,7 +277,9 @@ impl Disk {
 
     /// Returns when the journal wants to be looked after.
     pub(super) fn deadline(&self) -> Option<Deadline> {
-        self.journal.deadline()
+        let step = self.steps.front().map(|(write, ..)| write.until);
+        let step = step.map(|at| Deadline { at, reason: Reason::Journal });
+        earliest_of([self.journal.deadline(), step])
     }
 
     /// Returns when the next round is due.
@@ -262,8 +290,8 @@ impl Disk {
 
 impl Node {
     /// Lets a second [`Output::Append`] begin while one that syncs is under way, so that posts of
-    /// new alerts wait for no sync. For runtimes that write appends in the order in which they are
-    /// asked for; the answers may come in any.
+    /// new alerts and notifications wait for no sync. For runtimes that write appends in the order
+    /// in which they are asked for; the answers may come in any.
     pub fn let_writes_overtake_syncs(&mut self) {
         self.disk.may_overtake = true;
     }
@@ -276,8 +304,21 @@ impl Node {
         }
     }
 
-    /// Returns the bytes that are to be written now.
+    /// Has a step of a notification run, once its intent is written.
+    pub(super) fn run_step(&mut self, now: Now, id: WorkId, step: Box<StepWork>) {
+        match self.deliveries.take_intent_write(id) {
+            Some(write) if self.disk.is_awaited(now.instant, write) => {
+                self.disk.steps.push_back((write, id, step));
+            }
+            _ => self.outputs.push_back(Output::Work(id, Work::Step(step))),
+        }
+    }
+
+    /// Returns what has waited for the journal, and then the bytes that are to be written now.
     pub(super) fn poll_journal(&mut self) -> Option<Output> {
+        if let Some((id, step)) = self.disk.next_step(self.now.instant) {
+            return Some(Output::Work(id, Work::Step(step)));
+        }
         if self.disk.error().is_some() && !self.watchers.metrics.journal.has_failed() {
             self.on_journal_failed(self.now);
             return self.outputs.pop_front();

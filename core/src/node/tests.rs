@@ -55,6 +55,8 @@ struct Seen {
     disk_error: Option<String>,
     /// Whether appends are never answered.
     disk_hangs: bool,
+    /// What the disk was asked for while it hung.
+    hung: Vec<persist::Append>,
     /// The appends that are written and wait for their sync, where syncs take time.
     syncs: Option<Vec<crate::id::AppendId>>,
     events: Vec<Event>,
@@ -108,7 +110,10 @@ impl World for Seen {
                 None
             }
             Output::Read(id, _) => Some(Input::Read(id, Ok(self.config.clone().into_bytes()))),
-            Output::Append(_) if self.disk_hangs => None,
+            Output::Append(append) if self.disk_hangs => {
+                self.hung.push(append);
+                None
+            }
             Output::Append(append) => {
                 let result = match &self.disk_error {
                     Some(error) => Err(error.clone()),

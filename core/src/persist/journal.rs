@@ -205,14 +205,9 @@ impl Journal {
         match self.sync {
             Some(Sync::Always) => {}
             Some(Sync::Mixed) if !about_alerts => {}
-            // Repetitions do not wait for what others have changed.
-            Some(_) if about_alerts && !self.changes.has_whole() => return Promise::Kept,
             // A start or an end waits until it is handed to the system, so that only the host's end
             // can lose it.
-            Some(_) if self.is_good() && self.urgency > Urgency::Later => {
-                return Promise::Written(self.next);
-            }
-            _ => return Promise::Kept,
+            _ => return self.unwritten().map_or(Promise::Kept, Promise::Written),
         }
         if let Health::Failed { err, .. } = &self.health {
             return Promise::Broken(err.clone());
@@ -223,6 +218,25 @@ impl Journal {
         // The same change may have been noted just before, by somebody else.
         let flying = self.flying.as_ref().filter(|flying| flying.sync);
         flying.map_or(Promise::Kept, |flying| Promise::After(flying.number))
+    }
+
+    /// Returns the append with which everything urgent that was noted is written, unless it is.
+    pub(crate) fn unwritten(&self) -> Option<u64> {
+        if !self.is_good() {
+            return None;
+        }
+        if self.urgency > Urgency::Later {
+            return Some(self.next);
+        }
+        // The same change may have been noted just before, by somebody else.
+        let last = self.overtaking.as_ref().or(self.flying.as_ref())?.number;
+        (!self.has_done(last, false)).then_some(last)
+    }
+
+    /// Tells whether the answer to a post of an alert waits for the journal. A repetition does not,
+    /// unless that is promised or what it repeats is not written yet.
+    pub(crate) fn holds_up(&self, id: AlertId) -> bool {
+        self.sync == Some(Sync::Always) || self.changes.is_unwritten(id)
     }
 
     /// Tells whether an append is written, and on disk where that is asked for.
@@ -253,6 +267,7 @@ impl Journal {
             self.due = self.due.filter(|_| !is_due);
             // Whoever waits for this append waits for nothing.
             self.durable = self.next;
+            self.changes.on_written(self.next);
             self.next += 1;
             return None;
         }
@@ -330,6 +345,7 @@ impl Journal {
             return Some(Err(err));
         }
         self.written = self.written.max(flying.number);
+        self.changes.on_written(self.written);
         if flying.sync {
             self.durable = flying.number;
             if flying.generation == self.generation {
@@ -453,7 +469,7 @@ impl Journal {
         let with_compact = with_compact || self.has_many_repetitions();
         let pending = &mut self.pending;
         // An alert that is gone by now had ended, and everybody was told.
-        self.changes.take_whole(|id| {
+        self.changes.take_whole(self.next, |id| {
             if let Some(entry) = alerts.get(id) {
                 Record::Alert(alloc::borrow::Cow::Borrowed(&entry.alert)).encode(pending);
             }

@@ -3,6 +3,7 @@
 use super::*;
 use crate::{
     event::Event,
+    limits::JOURNAL_REPETITIONS,
     persist::{Found, Sync, recover},
 };
 
@@ -340,4 +341,110 @@ fn a_sync_that_fails_after_it_was_overtaken_confirms_nothing() {
         replies[..],
         [Reply::AlertsPosted(_), Reply::NotStored(_), Reply::NotStored(_)]
     ));
+}
+
+/// Returns a node that knows one alert, and whose disk has stopped answering.
+fn beside_a_write(sync: Sync) -> Rig {
+    let options = Options { storage_sync: sync, ..Options::default() };
+    let mut rig = Rig::with_options(options, CONFIG, Saved::default(), 0);
+    rig.node.let_writes_overtake_syncs();
+    rig.post(&[("alertname", "Known")], None);
+    silence(&mut rig, "S");
+    rig.until(1500);
+    rig.world.disk_hangs = true;
+    rig
+}
+
+/// Lets the disk do what it was asked for while it hung.
+fn end_writes(rig: &mut Rig) {
+    rig.world.disk_hangs = false;
+    for append in core::mem::take(&mut rig.world.hung) {
+        let answer = rig.world.carry_out(rig.now, Output::Append(append));
+        rig.input(answer.expect("an append is answered"));
+    }
+}
+
+#[test]
+fn a_second_post_of_a_new_alert_waits_for_the_write_of_the_first() {
+    for sync in [Sync::Mixed, Sync::Interval, Sync::Never] {
+        let mut rig = beside_a_write(sync);
+        rig.world.replies.clear();
+        rig.post(&[("alertname", "New")], None);
+        rig.post(&[("alertname", "New")], None);
+        rig.post(&[("alertname", "Newer")], None);
+        rig.post(&[("alertname", "Newer")], None);
+        assert!(rig.world.replies.is_empty(), "{sync:?}");
+        rig.post(&[("alertname", "Known")], None);
+        assert_eq!(rig.world.replies.len(), 1, "{sync:?}: that one is written");
+        end_writes(&mut rig);
+        assert_eq!(rig.world.replies.len(), 5, "{sync:?}");
+    }
+}
+
+#[test]
+fn a_second_end_of_a_silence_waits_for_the_write_of_the_first() {
+    for sync in [Sync::Mixed, Sync::Always, Sync::Interval, Sync::Never] {
+        let mut rig = beside_a_write(sync);
+        let Some(Reply::SilencePut(Ok(id))) = rig.world.replies.pop() else { panic!("a silence") };
+        rig.world.replies.clear();
+        for ms in [1510, 1520] {
+            rig.until(ms);
+            rig.input(Input::Call(CallId(9), Call::ExpireSilence(id.clone())));
+        }
+        assert!(rig.world.replies.is_empty(), "{sync:?}");
+        end_writes(&mut rig);
+        let replies = &rig.world.replies[..];
+        assert!(matches!(replies, [Reply::SilenceExpired(Ok(_)), Reply::SilenceExpired(Ok(_))]));
+    }
+}
+
+#[test]
+fn a_notification_leaves_when_its_intent_is_written() {
+    let mut rig = beside_a_write(Sync::Mixed);
+    rig.until(2030);
+    assert!(rig.sent_at().is_empty());
+    end_writes(&mut rig);
+    assert_eq!(rig.sent_at(), [2030]);
+}
+
+#[test]
+fn a_disk_that_hangs_holds_a_notification_up_for_a_tenth_of_a_second() {
+    let mut rig = beside_a_write(Sync::Mixed);
+    rig.until(3000);
+    assert_eq!(rig.sent_at(), [2100]);
+}
+
+#[test]
+fn a_disk_that_fails_holds_a_notification_up_no_longer() {
+    let mut rig = beside_a_write(Sync::Mixed);
+    rig.until(2030);
+    rig.world.disk_error = Some("broken".into());
+    end_writes(&mut rig);
+    assert_eq!(rig.sent_at(), [2030]);
+}
+
+#[test]
+fn an_intent_overtakes_a_sync() {
+    let mut rig = beside_a_sync(true);
+    rig.until(2000);
+    assert_eq!(rig.sent_at(), [2000]);
+    assert_eq!(recover(files(&rig.world), false).expect("readable").saved.nflog.len(), 1);
+}
+
+#[test]
+fn many_repetitions_are_written_before_their_second_is_over() {
+    let mut rig = Rig::new(CONFIG);
+    let post = |rig: &mut Rig, n: usize| {
+        rig.post(&[("alertname", "A"), ("n", &alloc::format!("{n}"))], None);
+    };
+    let repeated = |rig: &Rig| {
+        let saved = recover(files(&rig.world), false).expect("readable").saved;
+        saved.alerts.iter().filter(|alert| alert.updated_at == at(100).wall).count()
+    };
+    (0..=JOURNAL_REPETITIONS).for_each(|n| post(&mut rig, n));
+    rig.until(100);
+    (0..JOURNAL_REPETITIONS).for_each(|n| post(&mut rig, n));
+    assert_eq!(repeated(&rig), 0);
+    post(&mut rig, JOURNAL_REPETITIONS);
+    assert_eq!(repeated(&rig), JOURNAL_REPETITIONS + 1);
 }
