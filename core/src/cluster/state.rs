@@ -248,3 +248,46 @@ fn in_order<R>(mut rest: &mut [Listed<R>]) -> impl Iterator<Item = &Listed<R>> {
     });
     blocks.flatten()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    struct Kilobyte;
+
+    impl Record for Kilobyte {
+        fn encode(&self, out: &mut Vec<u8>) {
+            out.extend_from_slice(&[0; 1024]);
+        }
+
+        fn name(&self) -> String {
+            String::new()
+        }
+    }
+
+    #[test]
+    fn pieces_grow_with_the_state_up_to_a_limit() {
+        // The peer has all but the last 10 MiB.
+        for (count, mebibytes) in [(20_000, 2), (1 << 19, 4), (1_200_000, 8)] {
+            let listed = |name| Listed {
+                key: "t",
+                rank: 0,
+                name,
+                version: 0,
+                changed_at: Timestamp::EPOCH,
+                record: Kilobyte,
+            };
+            let wanted = Wanted {
+                stream: StreamId(1),
+                form: Form::Answer { join: false, nodes: Vec::new(), asks: true },
+                label: Vec::new(),
+                from: "a".into(),
+                theirs: None,
+                after: listed(count - 10_240).place(),
+            };
+            let given = wanted.give(&["t"], (0..count).map(listed).collect());
+            assert!(given.state_bytes.abs_diff(mebibytes << 20) < 2048, "{}", given.state_bytes);
+            assert!(given.next.is_some());
+        }
+    }
+}

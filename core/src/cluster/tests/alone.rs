@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use super::super::{Cluster, Effect, Settings, Source, StreamCommand, StreamEvent};
 use super::net::{KEY, ms};
 use crate::{
-    id::StreamId,
+    id::{Counter, StreamId},
     rng::{Rng, Seed, Stream},
     time::{Instant, Now, Timestamp},
     wire::memberlist::{
@@ -62,6 +62,32 @@ fn streams_are_answered_in_upstreams_form() {
     // Too much of anything is closed; unknown ids are ignored.
     cluster.on_stream(NOW, id, StreamEvent::Data(bytes));
     assert_eq!(effects(&mut cluster), []);
+}
+
+#[test]
+fn a_stream_whose_reading_panicked_holds_up_no_other_and_is_closed() {
+    let mut cluster = lone("a");
+    cluster.set_inline_max(0);
+    let ping = Ping { seq_no: 42, node: "a".into(), source: None, source_node: String::new() };
+    let bytes = encode_stream(&[], &StreamMessage::Ping(ping));
+    let [first, second] = [1, 2].map(StreamId::accepted);
+    for id in [first, second] {
+        cluster.on_stream(NOW, id, StreamEvent::Accepted { from: FROM });
+        cluster.on_stream(NOW, id, StreamEvent::Data(bytes.clone()));
+    }
+    effects(&mut cluster);
+    let mut ids = Counter::default();
+    let (lost, _) = cluster.next_unread(&mut ids).expect("the first");
+    assert!(cluster.next_unread(&mut ids).is_none(), "one at a time");
+    assert!(cluster.on_read_lost(lost));
+
+    let (_, unread) = cluster.next_unread(&mut ids).expect("the second");
+    cluster.on_read(NOW, unread.read());
+    let out = effects(&mut cluster);
+    assert!(matches!(out[0], Effect::Stream(id, StreamCommand::Write(_)) if id == second));
+    cluster.on_timeout(NOW + Duration::from_secs(10));
+    let out = effects(&mut cluster);
+    assert!(out.contains(&Effect::Stream(first, StreamCommand::Close)), "{out:?}");
 }
 
 #[test]
