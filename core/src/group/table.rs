@@ -348,10 +348,22 @@ impl Groups {
     /// Sets when a group flushes next, and how many flushes it has begun, where an earlier run of
     /// the program knew.
     pub fn resume(&mut self, id: GroupId, at: Instant, flushes: u64) {
+        self.resume_with_timer(id, at, flushes, at);
+    }
+
+    /// As [`resume`](Self::resume) and then [`look_after_start`](Self::look_after_start), for a
+    /// group that was just made. Its timer mostly stays where it is.
+    pub(crate) fn resume_at_start(&mut self, id: GroupId, at: Instant, flushes: u64, now: Instant) {
+        let look = self.warms_until(now).unwrap_or(now);
+        self.resume_with_timer(id, at, flushes, at.min(look));
+        self.look_after_start(id, now);
+    }
+
+    fn resume_with_timer(&mut self, id: GroupId, at: Instant, flushes: u64, timer: Instant) {
         if let Some(group) = self.table.get_mut(id.0) {
             group.next_flush = at;
             group.flushes = flushes;
-            self.timers.set(id, at);
+            self.timers.set(id, timer);
         }
     }
 

@@ -103,12 +103,13 @@ impl Node {
                 let wait = next_flush.since(now.wall).min(longest);
                 // A tick that was missed is made up at once, or when the warm-up ends.
                 let at = if wait.is_zero() { group.next_flush } else { now.instant + wait };
-                self.groups.resume(id, at, flushes);
-            }
-            // The configuration may be another one, and silences may have ended. A group that has
-            // not flushed yet waits for its alerts all the same.
-            if self.groups.get(id).is_some_and(|group| group.flushes > 0) {
-                self.groups.look_after_start(id, now.instant);
+                // The configuration may be another one, and silences may have ended. A group that
+                // has not flushed yet waits for its alerts all the same.
+                if flushes > 0 {
+                    self.groups.resume_at_start(id, at, flushes, now.instant);
+                } else {
+                    self.groups.resume(id, at, flushes);
+                }
             }
             self.note_group(now, id);
         }
