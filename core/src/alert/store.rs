@@ -187,10 +187,7 @@ impl Store {
         // The limit was asked when the alert came in; it must not drop what was accepted then.
         self.limit.admit(&alert.labels, fingerprint, None, alert.ends_at.at, now);
         share(&mut alert.generator_url, &mut self.last_url);
-        if alert.annotations != self.last_annotations {
-            self.last_annotations = alert.annotations;
-        }
-        alert.annotations = self.last_annotations.clone();
+        share(&mut alert.annotations, &mut self.last_annotations);
         Some(self.insert(alert, fingerprint))
     }
 

@@ -26,6 +26,6 @@ pub fn read_shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<str
 }
 
 /// Replaces a text by the last one, where they are equal: what comes in a row shares it.
-pub(crate) fn share(text: &mut Arc<str>, last: &mut Arc<str>) {
+pub(crate) fn share<T: Clone + PartialEq>(text: &mut T, last: &mut T) {
     if text == last { *text = last.clone() } else { *last = text.clone() }
 }

@@ -96,11 +96,14 @@ impl Node {
 
     fn merge_entry(&mut self, now: Now, key: nflog::Key, entry: nflog::Entry, source: Source) {
         // A full exchange brings many that are known for each that is not.
-        if self.nflog.get(&key) == Some(&entry) {
-            return;
-        }
-        self.renew_belief(now, &key, &entry);
-        let overlooked = self.overlooked(&key, &entry);
+        let overlooked = match self.nflog.get(&key) {
+            Some(ours) if *ours == entry => return,
+            Some(_) => {
+                self.renew_belief(now, &key, &entry);
+                self.overlooked(&key, &entry)
+            }
+            None => None,
+        };
         let told = self.watchers.history.is_some().then(|| entry.clone());
         if self.nflog.merge(now.wall, key.clone(), entry) {
             if let Some(told) = told {
