@@ -189,6 +189,12 @@ impl Node {
     /// Takes the next output; call until it returns `None`.
     #[must_use = "outputs must be carried out"]
     pub fn poll(&mut self) -> Option<Output> {
+        // What is about to be told is handed to the disk before it is handed to the receiver.
+        if self.disk.take_intents()
+            && let Some(output) = self.poll_journal()
+        {
+            return Some(output);
+        }
         self.outputs.pop_front().or_else(|| self.poll_journal())
     }
 

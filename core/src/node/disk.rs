@@ -6,7 +6,7 @@
 //! disk that hangs thus keeps no peer from learning that the receiver knows.
 //!
 //! What a notification is about to say, its intent, is written before it leaves, unless that takes
-//! longer than [`INTENT_PATIENCE`].
+//! longer than [`INTENT_PATIENCE`] or the runtime does not let writes overtake syncs.
 
 use alloc::{
     borrow::Cow, boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec,
@@ -38,6 +38,8 @@ pub(super) struct Disk {
     until_written: VecDeque<(u64, Promised)>,
     /// Whether an append may be begun while the one before it is synced.
     may_overtake: bool,
+    /// Where it may not: whether an intent was noted that the journal has not been asked to write.
+    has_intents: bool,
     /// The first steps of notifications whose intents are not written yet.
     steps: VecDeque<(IntentWrite, WorkId, Box<StepWork>)>,
     save_ids: Counter,
@@ -104,6 +106,7 @@ impl Disk {
             until_synced: VecDeque::new(),
             until_written: VecDeque::new(),
             may_overtake: false,
+            has_intents: false,
             steps: VecDeque::new(),
             save_ids: Counter::default(),
             covered_to: 0,
@@ -146,7 +149,16 @@ impl Disk {
     ) -> Option<IntentWrite> {
         let record = Record::Log(Cow::Borrowed(key), Cow::Borrowed(intent));
         self.note(now, &record, Urgency::Soon);
+        if !self.may_overtake {
+            self.has_intents = true;
+            return None;
+        }
         Some(IntentWrite { append: self.journal.unwritten()?, until: now + INTENT_PATIENCE })
+    }
+
+    /// Tells, once, that intents were noted for which nobody waits.
+    pub(super) fn take_intents(&mut self) -> bool {
+        core::mem::take(&mut self.has_intents)
     }
 
     /// Tells whether a notification still waits for the write of its intent.
@@ -290,8 +302,11 @@ impl Disk {
 
 impl Node {
     /// Lets a second [`Output::Append`] begin while one that syncs is under way, so that posts of
-    /// new alerts and notifications wait for no sync. For runtimes that write appends in the order
-    /// in which they are asked for; the answers may come in any.
+    /// new alerts wait for no sync. For runtimes that write appends in the order in which they are
+    /// asked for; the answers may come in any.
+    ///
+    /// Since writes are quick then, a notification waits until what it is about to say is written,
+    /// for [`INTENT_PATIENCE`] at most. Otherwise it leaves at once.
     pub fn let_writes_overtake_syncs(&mut self) {
         self.disk.may_overtake = true;
     }

@@ -202,8 +202,10 @@ impl Crowd {
             seed: Seed::from_number(1),
         };
         let now = Now { instant: Instant::from_nanos(0), wall: START };
+        let mut node = Node::new(now, start);
+        node.let_writes_overtake_syncs();
         let mut crowd = Self {
-            node: Node::new(now, start),
+            node,
             now,
             size,
             config: CONFIG,
