@@ -178,7 +178,9 @@ impl Host {
             seed: Seed::from_number(1),
         };
         let now = Now { instant: Instant::from_nanos(0), wall: START };
-        Self(Run::begin(now, start, Receivers::default()))
+        let mut run = Run::begin(now, start, Receivers::default());
+        run.node.let_writes_overtake_syncs();
+        Self(run)
     }
 
     /// Starts a node that knows `groups` groups of `each` alerts, none of them flushed yet.
