@@ -28,6 +28,15 @@ impl fmt::Display for Goal {
     }
 }
 
+/// Where figures come from.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Origin {
+    /// The commit that was measured.
+    pub commit: String,
+    /// The machine, in words.
+    pub machine: String,
+}
+
 /// One thing that was measured on every server, round by round.
 #[derive(Clone, Debug)]
 pub struct Row {
@@ -41,8 +50,8 @@ pub struct Row {
     pub goal: Goal,
     /// The values of each server, by round.
     pub values: BTreeMap<Which, Vec<f64>>,
-    /// The commit at which it was measured.
-    pub commit: String,
+    /// Where they come from.
+    pub origin: Origin,
 }
 
 impl Row {
@@ -103,23 +112,23 @@ impl Figures {
                 let what = what.to_owned();
                 let unit = unit.to_owned();
                 let values = BTreeMap::new();
-                let commit = String::new();
-                self.rows.push(Row { scenario, what, unit, goal, values, commit });
+                let origin = Origin::default();
+                self.rows.push(Row { scenario, what, unit, goal, values, origin });
                 self.rows.last_mut().expect("one was just added")
             }
         };
         row.values.entry(which).or_default().push(value);
     }
 
-    /// Puts the rows of one scenario, measured at a commit, in the place of older ones. What was
-    /// not measured this time stays if `keep` says so: sizes that were left out.
-    pub fn replace(&mut self, scenario: &str, commit: &str, rows: Vec<Row>, keep: bool) {
+    /// Puts the rows of one scenario in the place of older ones. What was not measured this time
+    /// stays if `keep` says so: sizes that were left out.
+    pub fn replace(&mut self, scenario: &str, origin: &Origin, rows: Vec<Row>, keep: bool) {
         if !keep {
             let measured = |row: &Row| rows.iter().any(|new| new.what == row.what);
             self.rows.retain(|row| row.scenario != scenario || measured(row));
         }
         for mut row in rows {
-            row.commit = commit.to_owned();
+            row.origin = origin.clone();
             let is_it = |old: &Row| old.scenario == scenario && old.what == row.what;
             match self.rows.iter().position(is_it) {
                 Some(at) => self.rows[at] = row,
@@ -131,12 +140,11 @@ impl Figures {
         }
     }
 
-    /// Adds rounds to the rows of one scenario that were measured at the same commit; those of an
-    /// older one give way.
-    pub fn extend(&mut self, scenario: &str, commit: &str, mut rows: Vec<Row>) {
+    /// Adds rounds to the rows of one scenario that have the same origin; others give way.
+    pub fn extend(&mut self, scenario: &str, origin: &Origin, mut rows: Vec<Row>) {
         for row in &mut rows {
             let is_it = |old: &&Row| {
-                old.scenario == scenario && old.what == row.what && old.commit == commit
+                old.scenario == scenario && old.what == row.what && old.origin == *origin
             };
             let Some(old) = self.rows.iter().find(is_it) else { continue };
             for (which, values) in &mut row.values {
@@ -144,7 +152,7 @@ impl Figures {
                 *values = before.chain(std::mem::take(values)).collect();
             }
         }
-        self.replace(scenario, commit, rows, true);
+        self.replace(scenario, origin, rows, true);
     }
 
     /// Writes everything as JSON.
@@ -159,7 +167,7 @@ impl Figures {
                 row.values.iter().map(|(which, values)| (which.name(), values)).collect();
             json!({
                 "scenario": row.scenario, "what": row.what, "unit": row.unit, "goal": goal,
-                "values": values, "commit": row.commit,
+                "values": values, "commit": row.origin.commit, "machine": row.origin.machine,
             })
         });
         json!({"rows": rows.collect::<Value>()})
@@ -185,7 +193,7 @@ impl Figures {
                 unit: text(&row["unit"])?,
                 goal,
                 values,
-                commit: text(&row["commit"])?,
+                origin: Origin { commit: text(&row["commit"])?, machine: text(&row["machine"])? },
             })
         };
         let rows = value["rows"].as_array()?.iter().map(row).collect::<Option<Vec<Row>>>()?;
@@ -197,6 +205,10 @@ impl Figures {
 mod tests {
     use super::*;
 
+    fn origin(commit: &str, machine: &str) -> Origin {
+        Origin { commit: commit.into(), machine: machine.into() }
+    }
+
     #[test]
     fn ratios_are_taken_within_rounds_and_survive_being_written() {
         let mut figures = Figures::default();
@@ -204,6 +216,7 @@ mod tests {
             figures.note("a", "b", "µs", Goal::Part(0.04), Which::Alertmanager, theirs);
             figures.note("a", "b", "µs", Goal::Part(0.04), Which::Campana, ours);
         }
+        figures.rows[0].origin = origin("c1", "m");
         let row = &figures.rows[0];
         assert_eq!(row.ratios(Which::Campana), Some([20.0, 20.0, 30.0]));
         assert_eq!(row.is_reached(Which::Campana), Some(false));
@@ -211,6 +224,7 @@ mod tests {
         let again = Figures::from_json(&figures.to_json()).expect("it was just written");
         assert_eq!(again.rows[0].values, row.values);
         assert_eq!(again.rows[0].goal, row.goal);
+        assert_eq!(again.rows[0].origin, row.origin);
     }
 
     #[test]
@@ -224,18 +238,20 @@ mod tests {
         };
         let mut figures = Figures::default();
         let at = |figures: &Figures| {
-            let rows = figures.rows.iter().map(|row| format!("{} {}", row.what, row.commit));
+            let rows = figures.rows.iter().map(|row| format!("{} {}", row.what, row.origin.commit));
             rows.collect::<Vec<String>>()
         };
-        figures.replace("a", "c1", measured(&["10", "100"]), false);
-        figures.replace("a", "c2", measured(&["10", "20"]), true);
+        figures.replace("a", &origin("c1", "m"), measured(&["10", "100"]), false);
+        figures.replace("a", &origin("c2", "m"), measured(&["10", "20"]), true);
         assert_eq!(at(&figures), ["10 c2", "100 c1", "20 c2"]);
-        figures.replace("a", "c3", measured(&["10"]), false);
+        figures.replace("a", &origin("c3", "m"), measured(&["10"]), false);
         assert_eq!(at(&figures), ["10 c3"]);
-        figures.extend("a", "c3", measured(&["10"]));
+        figures.extend("a", &origin("c3", "m"), measured(&["10"]));
         assert_eq!(figures.rows[0].values[&Which::Campana], [1.0, 1.0]);
-        figures.extend("a", "c4", measured(&["10"]));
+        figures.extend("a", &origin("c4", "m"), measured(&["10"]));
         assert_eq!(figures.rows[0].values[&Which::Campana], [1.0]);
         assert_eq!(at(&figures), ["10 c4"]);
+        figures.extend("a", &origin("c4", "another"), measured(&["10"]));
+        assert_eq!(figures.rows[0].values[&Which::Campana], [1.0]);
     }
 }

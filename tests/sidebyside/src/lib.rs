@@ -27,7 +27,7 @@ use tempfile::TempDir;
 pub use self::{
     curve::draw_growth,
     dictionary::dictionary,
-    figures::{Figures, Goal, Row},
+    figures::{Figures, Goal, Origin, Row},
     floor::floor,
     page::write_page,
     picture::draw,

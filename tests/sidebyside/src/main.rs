@@ -3,14 +3,17 @@
 
 use std::{
     collections::BTreeMap,
+    fmt::Display,
     fs,
+    io::ErrorKind,
     ops::RangeInclusive,
     path::{Path, PathBuf},
     process::{Command, ExitCode},
 };
 
 use campana_sidebyside::{
-    Bench, Figures, Plan, Row, Which, dictionary, draw, draw_growth, find, floor, names, write_page,
+    Bench, Figures, Origin, Plan, Row, Which, dictionary, draw, draw_growth, find, floor, names,
+    write_page,
 };
 use campana_tests::drivers::{PEERS, built_program, peer};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -23,7 +26,7 @@ BENCHMARKS.md and its pictures in docs/. Scenarios that are not named keep their
 Run it in a release build, on a machine that does nothing else.
 
 options: --rounds N    rounds of each scenario (5)
-         --more        add them to those that were made at the same commit
+         --more        add them to those that were made at the same commit on this machine
          --size-min N  leave out what is smaller; its older figures stay
          --size-max N  leave out what is larger (1000000); likewise
          --only NAME   measure alertmanager, campana or campana-std alone; may be repeated
@@ -128,11 +131,11 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         .map_err(|e| format!("cannot open many files: {e}"))?;
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).ok_or("no folder above")?;
     let kept = root.join("docs/benchmarks.json");
-    let mut figures = read_kept(&kept);
+    let mut figures = read_kept(&kept)?;
     let place = |row: &Row| names().position(|name| name == row.scenario);
     figures.rows.sort_by_key(place);
     if arguments.page {
-        return write(root, &kept, &figures, &kept_about(root));
+        return write(root, &kept, &figures);
     }
     let plan = Plan {
         rounds: arguments.rounds,
@@ -144,18 +147,19 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     for name in &arguments.scenarios {
         let scenario = find(name).ok_or("a scenario that was there is gone")?;
         let new = bench.play(scenario)?;
+        let origin = Origin { commit: commit(root), machine: machine() };
         if arguments.more {
-            figures.extend(name, &commit(root), new.rows)
+            figures.extend(name, &origin, new.rows)
         } else {
-            figures.replace(name, &commit(root), new.rows, arguments.sizes != SIZES)
+            figures.replace(name, &origin, new.rows, arguments.sizes != SIZES)
         }
         figures.rows.sort_by_key(place);
         if !arguments.dry {
-            write(root, &kept, &figures, &about())?;
+            write(root, &kept, &figures)?;
         }
     }
     if arguments.dry {
-        println!("{}", write_page(&figures, &about(), ""));
+        println!("{}", write_page(&figures, ""));
     }
     Ok(())
 }
@@ -174,23 +178,27 @@ fn programs(only: &[Which]) -> Result<BTreeMap<Which, PathBuf>, String> {
     Ok(programs)
 }
 
-fn read_kept(path: &Path) -> Figures {
-    let text = fs::read_to_string(path).unwrap_or_default();
-    let value: Value = serde_json::from_str(&text).unwrap_or(Value::Null);
-    Figures::from_json(&value).unwrap_or_default()
+/// Returns the older figures. A file that cannot be read is an error, since it will be replaced.
+fn read_kept(path: &Path) -> Result<Figures, String> {
+    let wrong = |why: &dyn Display| {
+        format!("{}: {why}; restore it, or remove it to begin anew", path.display())
+    };
+    let text = match fs::read_to_string(path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Figures::default()),
+        Err(error) => return Err(wrong(&error)),
+    };
+    let value: Value = serde_json::from_str(&text).map_err(|error| wrong(&error))?;
+    Figures::from_json(&value).ok_or_else(|| wrong(&"not the rows that this program writes"))
 }
 
-fn write(
-    root: &Path,
-    kept: &Path,
-    figures: &Figures,
-    about: &[(String, String)],
-) -> Result<(), String> {
-    let limits = fs::read_to_string(root.join("docs/benchmark-limits.md")).unwrap_or_default();
+fn write(root: &Path, kept: &Path, figures: &Figures) -> Result<(), String> {
+    let limits = root.join("docs/benchmark-limits.md");
+    let limits = fs::read_to_string(&limits).map_err(|e| format!("{}: {e}", limits.display()))?;
     let json = serde_json::to_string_pretty(&figures.to_json()).map_err(|e| e.to_string())?;
     let files = [
         (kept.to_owned(), json + "\n"),
-        (root.join("BENCHMARKS.md"), write_page(figures, about, &limits)),
+        (root.join("BENCHMARKS.md"), write_page(figures, &limits)),
         (root.join("docs/benchmarks.svg"), draw(figures)),
         (root.join("docs/growth.svg"), draw_growth(figures)),
     ];
@@ -210,16 +218,8 @@ fn commit(root: &Path) -> String {
     if is_clean { head } else { head + " with changes" }
 }
 
-/// Returns what the page says of the machine that its figures are from.
-fn kept_about(root: &Path) -> Vec<(String, String)> {
-    let page = fs::read_to_string(root.join("BENCHMARKS.md")).unwrap_or_default();
-    let facts = page.lines().take_while(|line| !line.starts_with("## "));
-    let facts = facts.filter_map(|line| line.strip_prefix("- ")?.split_once(": "));
-    facts.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
-}
-
-/// Returns on what machine it is measured, and beside what.
-fn about() -> Vec<(String, String)> {
+/// Describes the machine that this runs on.
+fn machine() -> String {
     let file = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let line = |text: String, key: &str| {
         let found = text.lines().find_map(|line| line.strip_prefix(key).map(str::to_owned));
@@ -227,10 +227,7 @@ fn about() -> Vec<(String, String)> {
     };
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     let cpu = line(file("/proc/cpuinfo"), "model name");
-    vec![
-        ("machine".into(), format!("{cores} cores, {cpu}")),
-        ("memory".into(), line(file("/proc/meminfo"), "MemTotal")),
-        ("Linux".into(), file("/proc/sys/kernel/osrelease").trim().to_owned()),
-        ("beside".into(), "Alertmanager 0.33.1 (Debian sid 0.33.1-5)".into()),
-    ]
+    let memory = line(file("/proc/meminfo"), "MemTotal");
+    let kernel = file("/proc/sys/kernel/osrelease");
+    format!("{cores} cores, {cpu}, {memory}, Linux {}", kernel.trim())
 }

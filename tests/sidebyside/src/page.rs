@@ -16,10 +16,10 @@ pub(super) fn short(value: f64) -> String {
 }
 
 /// Writes the page: what was measured where, every row, and what limits what falls short.
-pub fn write_page(figures: &Figures, about: &[(String, String)], limits: &str) -> String {
+pub fn write_page(figures: &Figures, limits: &str) -> String {
     let mut text = String::from(
         "# Benchmarks\n\n\
-         campana beside Alertmanager: the same work, by turns, on one machine, over loopback.\n\
+         campana beside Alertmanager: the same work, by turns, on the same machine, over loopback.\n\
          Written by the runner, which anybody can repeat:\n\n\
          \x20   CAMPANA_PEERS=FOLDER cargo run --release -p campana-sidebyside\n\n\
          Each value is the median of the rounds, with the least and the greatest in brackets. \
@@ -28,9 +28,16 @@ pub fn write_page(figures: &Figures, about: &[(String, String)], limits: &str) -
          measured.\n\n\
          ![times less than Alertmanager](docs/benchmarks.svg)\n\n",
     );
-    for (name, value) in about {
-        writeln!(text, "- {name}: {value}").expect("a string takes everything");
+    let mut machines = Vec::new();
+    for row in &figures.rows {
+        let machine = &row.origin.machine;
+        if !machines.contains(&machine) {
+            machines.push(machine);
+            writeln!(text, "- machine {}: {machine}", machines.len())
+                .expect("a string takes everything");
+        }
     }
+    text += "- beside: Alertmanager 0.33.1 (Debian sid 0.33.1-5)\n";
     let mut scenario = "";
     for row in &figures.rows {
         if row.scenario != scenario {
@@ -40,17 +47,19 @@ pub fn write_page(figures: &Figures, about: &[(String, String)], limits: &str) -
                 text,
                 "\n## {scenario}\n\n{about}\n\n\
                  | what | unit | rounds | Alertmanager | campana | times less | campana-std \
-                 | times less | goal | at |\n|---|---|--:|--:|--:|--:|--:|--:|---|---|\n"
+                 | times less | goal | at | machine |\n\
+                 |---|---|--:|--:|--:|--:|--:|--:|---|---|--:|\n"
             )
             .expect("a string takes everything");
         }
-        write_row(&mut text, row);
+        let place = machines.iter().position(|machine| **machine == row.origin.machine);
+        write_row(&mut text, row, place.expect("all were listed") + 1);
     }
     text += "\n![what one more costs](docs/growth.svg)\n";
     text + "\n## What limits what\n\n" + limits.trim() + "\n"
 }
 
-fn write_row(text: &mut String, row: &Row) {
+fn write_row(text: &mut String, row: &Row, machine: usize) {
     let value = |which| {
         row.spread(which).map_or_else(
             || "–".into(),
@@ -74,7 +83,7 @@ fn write_row(text: &mut String, row: &Row) {
     };
     writeln!(
         text,
-        "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {} |",
+        "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {} | {machine} |",
         row.what,
         row.unit,
         row.values.values().map(Vec::len).max().unwrap_or_default(),
@@ -84,7 +93,29 @@ fn write_row(text: &mut String, row: &Row) {
         value(Which::CampanaStd),
         ratio(Which::CampanaStd),
         row.goal,
-        row.commit
+        row.origin.commit
     )
     .expect("a string takes everything");
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Goal, Origin};
+
+    #[test]
+    fn each_row_names_the_machine_that_it_was_measured_on() {
+        let mut figures = Figures::default();
+        for (what, machine) in [("x", "slow"), ("y", "fast"), ("z", "slow")] {
+            let mut new = Figures::default();
+            new.note("a", what, "µs", Goal::None, Which::Campana, 1.0);
+            let origin = Origin { commit: format!("at-{what}"), machine: machine.into() };
+            figures.replace("a", &origin, new.rows, true);
+        }
+        let page = write_page(&figures, "");
+        assert!(page.contains("\n- machine 1: slow\n- machine 2: fast\n- beside"), "{page}");
+        for end in ["| at-x | 1 |\n", "| at-y | 2 |\n", "| at-z | 1 |\n"] {
+            assert!(page.contains(end), "{page}");
+        }
+    }
 }
