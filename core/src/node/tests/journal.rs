@@ -205,6 +205,25 @@ fn a_disk_that_fails_breaks_promises_and_no_notification() {
 }
 
 #[test]
+fn a_failed_disk_is_reported_only_to_posts_of_which_something_was_taken() {
+    let options = Options { storage_sync: Sync::Always, ..Options::default() };
+    let mut rig = Rig::with_options(options, CONFIG, Saved::default(), 0);
+    rig.world.disk_error = Some("no space left on device".into());
+    for what in ["new", "repeated"] {
+        rig.post(&[("alertname", "A")], None);
+        assert!(matches!(rig.world.replies.pop(), Some(Reply::NotStored(_))), "{what}");
+    }
+    let labels = Labels::from_pairs([("alertname", "B")]);
+    let backwards = (Some(Stamp::utc(at(2000).wall)), Some(Stamp::utc(at(1000).wall)));
+    let mut batch = AlertBatch::new();
+    batch.push_labels(&labels, &Labels::empty(), "", backwards);
+    rig.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+    let Some(Reply::AlertsPosted(errors)) = rig.world.replies.pop() else { panic!("a refusal") };
+    assert_eq!(errors, ["start time must be before end time"]);
+    assert_eq!(rig.node.alerts.iter().count(), 1);
+}
+
+#[test]
 fn a_disk_that_hangs_breaks_promises_too() {
     let mut rig = Rig::new(CONFIG);
     rig.world.disk_hangs = true;
