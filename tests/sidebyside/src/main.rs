@@ -132,10 +132,12 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).ok_or("no folder above")?;
     let kept = root.join("docs/benchmarks.json");
     let mut figures = read_kept(&kept)?;
+    let limits = root.join("docs/benchmark-limits.md");
+    let limits = fs::read_to_string(&limits).map_err(|e| format!("{}: {e}", limits.display()))?;
     let place = |row: &Row| names().position(|name| name == row.scenario);
     figures.rows.sort_by_key(place);
     if arguments.page {
-        return write(root, &kept, &figures);
+        return write(root, &kept, &figures, &limits);
     }
     let plan = Plan {
         rounds: arguments.rounds,
@@ -155,7 +157,7 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         }
         figures.rows.sort_by_key(place);
         if !arguments.dry {
-            write(root, &kept, &figures)?;
+            write(root, &kept, &figures, &limits)?;
         }
     }
     if arguments.dry {
@@ -192,13 +194,11 @@ fn read_kept(path: &Path) -> Result<Figures, String> {
     Figures::from_json(&value).ok_or_else(|| wrong(&"not the rows that this program writes"))
 }
 
-fn write(root: &Path, kept: &Path, figures: &Figures) -> Result<(), String> {
-    let limits = root.join("docs/benchmark-limits.md");
-    let limits = fs::read_to_string(&limits).map_err(|e| format!("{}: {e}", limits.display()))?;
+fn write(root: &Path, kept: &Path, figures: &Figures, limits: &str) -> Result<(), String> {
     let json = serde_json::to_string_pretty(&figures.to_json()).map_err(|e| e.to_string())?;
     let files = [
         (kept.to_owned(), json + "\n"),
-        (root.join("BENCHMARKS.md"), write_page(figures, &limits)),
+        (root.join("BENCHMARKS.md"), write_page(figures, limits)),
         (root.join("docs/benchmarks.svg"), draw(figures)),
         (root.join("docs/growth.svg"), draw_growth(figures)),
     ];
@@ -230,4 +230,26 @@ fn machine() -> String {
     let memory = line(file("/proc/meminfo"), "MemTotal");
     let kernel = file("/proc/sys/kernel/osrelease");
     format!("{cores} cores, {cpu}, {memory}, Linux {}", kernel.trim())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kept_figures_may_be_missing_but_not_damaged() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("benchmarks.json");
+        assert!(read_kept(&path).expect("a first run").rows.is_empty());
+        for (text, why) in [
+            ("<<<<<<<", "expected value at line 1 column 1"),
+            (r#"{"rows": [{}]}"#, "not the rows that this program writes"),
+        ] {
+            fs::write(&path, text).expect("written");
+            assert_eq!(
+                read_kept(&path).expect_err("damaged"),
+                format!("{}: {why}; restore it, or remove it to begin anew", path.display())
+            );
+        }
+    }
 }
