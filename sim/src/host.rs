@@ -12,7 +12,7 @@ use campana_core::{
     config::Config,
     drive,
     event::Event,
-    id::{CallId, SendId},
+    id::{AppendId, CallId, SendId},
     metrics::Traffic,
     nflog,
     node::{Done, Input, Node, Output, Start, Work, gossip_settings, load_config},
@@ -77,11 +77,23 @@ pub(crate) struct Confirmed {
     log: BTreeMap<nflog::Key, (Timestamp, Timestamp)>,
     /// Whether the node said that its journal fails: what it does meanwhile it cannot promise.
     is_broken: bool,
+    /// The log as it was when each append in progress began.
+    appending: BTreeMap<AppendId, nflog::Log>,
+    /// The same for the append that completed last.
+    appended: Option<nflog::Log>,
 }
 
 impl Confirmed {
     pub(crate) fn silence(&mut self, id: &Id) {
         self.silences.insert(id.clone());
+    }
+
+    pub(crate) fn append_begins(&mut self, id: AppendId, node: &Node) {
+        self.appending.insert(id, node.nflog().clone());
+    }
+
+    pub(crate) fn append_ends(&mut self, id: AppendId) {
+        self.appended = self.appending.remove(&id);
     }
 
     /// Notes what a node said: that its journal fails or is back, and that a notification was
@@ -102,7 +114,11 @@ impl Confirmed {
         let integration = name.into();
         let index = index.parse().unwrap_or(0);
         let key = nflog::Key { group_key, receiver, integration, index };
-        if let Some(entry) = node.nflog().get(&key) {
+        // A slow disk confirms a delivery late, and a newer entry is not confirmed with it.
+        let confirmed = self.log.get(&key).map(|(at, _)| *at);
+        let appended = self.appended.as_ref().and_then(|log| log.get(&key));
+        let appended = appended.filter(|entry| Some(entry.timestamp) > confirmed);
+        if let Some(entry) = appended.or(node.nflog().get(&key)) {
             self.log.insert(key, (entry.timestamp, entry.expires_at));
         }
     }
@@ -273,6 +289,8 @@ impl Host {
         self.node = None;
         self.is_paused = false;
         self.inbox.clear();
+        self.confirmed.appending.clear();
+        self.confirmed.appended = None;
         self.sends.clear();
         self.wake_at = None;
         self.armed_at = None;

@@ -15,6 +15,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use self::flush::{Flush, Step};
 use crate::schedule::{Attempt, Event, Outage, OutageKind, Post, Responder, Schedule, Span};
 
+/// How long the round trips of a join take. A partition that begins meanwhile cuts it off.
+const JOIN_TIME: f64 = 0.5;
+
 /// What Alertmanager would do with a schedule.
 #[derive(Clone, Debug, Default)]
 pub struct Prediction {
@@ -180,7 +183,8 @@ impl Model<'_> {
         self.exchange(member);
         // Settling begins after the join, which waits for a peer that is cut off.
         let is_cut = |(inside, span): &&(Vec<usize>, Span)| {
-            span.contains(started_at) && inside.len() < self.schedule.members
+            span.overlaps(Span::new(started_at, started_at + JOIN_TIME))
+                && inside.len() < self.schedule.members
         };
         let cuts = self.schedule.partitions.iter().filter(is_cut);
         let healed_at = cuts.fold(started_at, |at, (_, span)| at.max(span.until));

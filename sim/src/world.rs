@@ -399,6 +399,7 @@ impl World {
                     let end = append.offset + append.bytes.len() as u64;
                     it.disk.sync(&append.file, end);
                 }
+                it.confirmed.append_ends(append.id);
                 it.inbox.push_back(Input::Appended(append.id, result));
                 Some(host)
             }
@@ -453,7 +454,8 @@ impl World {
     fn append(&mut self, host: HostId, run: u32, append: Append, file_at: Instant) {
         self.trace.note(self.now, format_args!("{host:?} appends to {}", append.file));
         self.trace.note_bytes(&append.bytes);
-        let disk = &mut self.host_mut(host).disk;
+        let Host { disk, node, confirmed, .. } = self.host_mut(host);
+        node.iter().for_each(|node| confirmed.append_begins(append.id, node));
         let result = disk.append(&append.file, append.offset, &append.bytes);
         // A write is quicker than a sync, and may be answered before one that began earlier.
         let at = if append.sync { file_at } else { self.now + file_at.since(self.now) / 4 };

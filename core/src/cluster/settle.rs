@@ -1,5 +1,4 @@
-//! Waiting until the number of members stays the same, and until this node has the state that they
-//! have.
+//! The wait at a start: members get time to find each other, and this node to get their state.
 //!
 //! While pieces of a state arrive the wait goes on beyond the settle timeout, which then counts
 //! from the last of them. A node that nobody gives the rest to notifies without: better twice than
@@ -10,9 +9,10 @@ use core::time::Duration;
 use super::{Cluster, Effect, Status, Timer};
 use crate::{event::Event, limits::GOSSIP_STATE_WAIT_MAX, time::Instant};
 
-/// Equal counts in a row that mean agreement.
-const EQUAL_WANTED: u32 = 3;
-/// Gossip intervals between two counts.
+/// The number of polls after which Alertmanager settles at the earliest. It polls longer while the
+/// number of members changes; here the send leases prevent the duplicates that this would.
+const POLLS_MIN: u64 = 5;
+/// Gossip intervals between two polls.
 const POLL_INTERVALS: u32 = 10;
 
 /// How far settling is.
@@ -21,32 +21,16 @@ pub(super) struct Settle {
     is_ready: bool,
     began: Instant,
     polls: u64,
-    equal: u32,
-    last: usize,
 }
 
 impl Settle {
     pub(super) fn status(self) -> Status {
         if self.is_ready { Status::Ready } else { Status::Settling }
     }
-
-    /// Takes a count; returns whether there were enough equal ones *before* it, as Alertmanager
-    /// looks.
-    fn count(&mut self, members: usize) -> bool {
-        self.polls += 1;
-        if self.equal >= EQUAL_WANTED {
-            return true;
-        }
-        self.equal = if members == self.last { self.equal + 1 } else { 0 };
-        self.last = members;
-        false
-    }
 }
 
 impl Cluster {
-    /// Begins to count the members every ten gossip intervals. The first count always differs from
-    /// the 0 before it, and the decision comes one poll after the third equal one: five polls, 10 s
-    /// at the default, at least.
+    /// Begins to poll every ten gossip intervals. Settling takes 10 s at the default, at least.
     pub(super) fn start_settling(&mut self, now: Instant) {
         if self.settings.settle_timeout.is_zero() {
             return self.end_settling();
@@ -59,7 +43,8 @@ impl Cluster {
     }
 
     pub(super) fn settle_poll(&mut self, now: Instant) {
-        if self.settle.count(self.members.live()) && self.has_state() {
+        self.settle.polls += 1;
+        if self.settle.polls >= POLLS_MIN && self.has_state() {
             let polls = self.settle.polls;
             let elapsed = now.since(self.settle.began);
             self.log(Event::GossipSettled { polls, elapsed });
@@ -103,22 +88,5 @@ impl Cluster {
     fn poll_interval(&self) -> Duration {
         // With gossip off the polls must not run without end.
         self.settings.gossip_interval.max(Duration::from_millis(1)) * POLL_INTERVALS
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_fifth_equal_poll_settles() {
-        let settled = |counts: &[usize]| {
-            let mut settle = Settle::default();
-            counts.iter().position(|&n| settle.count(n)).map(|at| at + 1)
-        };
-        assert_eq!(settled(&[1; 9]), Some(5));
-        assert_eq!(settled(&[3; 9]), Some(5));
-        assert_eq!(settled(&[1, 1, 2, 3, 3, 3, 3, 3, 3]), Some(8));
-        assert_eq!(settled(&[1, 2, 1, 2, 1, 2]), None);
     }
 }

@@ -24,6 +24,7 @@ impl Node {
         let mut waits = false;
         let mut known = core::mem::take(&mut self.scratch.known);
         self.alerts.find_all(batch, &mut known);
+        let mut repeated = Vec::new();
         for (posted, &known) in batch.iter().zip(&known) {
             let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
             if ends_at.is_none_or(|end| end.at > now.wall) {
@@ -43,6 +44,9 @@ impl Node {
             let (refires, is_first) = old.map_or((false, false), |it| {
                 (it.alert.is_resolved(now.wall), it.restored.is_unconfirmed)
             });
+            if fires && !repeated.is_empty() && (refires || known.is_none()) {
+                core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
+            }
             self.downtime.watch(now.wall, times.1.at);
             match self.alerts.upsert_found(known, &posted, times, now.wall) {
                 Ok(Upserted::Known(id, change)) => {
@@ -51,10 +55,18 @@ impl Node {
                     if change == Change::Life {
                         self.remember_alert(now, id);
                     }
+                    if let Some(starts_at) = posted.starts_at.filter(|_| is_first || refires) {
+                        self.check_episode(now, id, starts_at.at, refires);
+                    }
                     if self.regrouping.is_some() {
                         self.complete_later(id);
                     } else {
                         self.complete(now, id);
+                        // Alertmanager makes a group for a repeated resolution and flushes it at
+                        // once. That matters only to a new alert later in the same post.
+                        if !fires && self.alerts.get(id).is_some_and(|it| it.groups == 0) {
+                            repeated.push(id);
+                        }
                         if refires || is_first {
                             self.align_groups(now, id, times.0.at, refires);
                         }
@@ -173,10 +185,35 @@ impl Node {
                 || !entry.alert.is_resolved(now.wall)
                 || self.nflog.is_open_anywhere(&self.config, entry);
             if is_news {
-                self.alerts.get_mut(id).expect("just seen").is_unheard = false;
-                self.remember_end_again(now, id);
-                self.place(now, id);
+                self.rejoin(now, id);
             }
+        }
+    }
+
+    fn rejoin(&mut self, now: Now, id: AlertId) {
+        self.alerts.get_mut(id).expect("it was just posted").is_unheard = false;
+        self.remember_end_again(now, id);
+        self.place(now, id);
+    }
+
+    /// Has a new episode of an alert notified although the log lists it as firing, if a resolution
+    /// may have been sent without a record: by the last run, or by a peer that was unreachable.
+    fn check_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp, refires: bool) {
+        let by_last_run = !refires && self.downtime.may_have_lost_resolution(starts_at);
+        let cluster = self.cluster.as_ref().filter(|cluster| refires && cluster.has_company());
+        if by_last_run || cluster.is_some() {
+            let may_have_gap = |since: Timestamp| {
+                cluster.is_none_or(|it| !it.have_stayed(now.instant.before(now.wall.since(since))))
+            };
+            let entry = self.alerts.get(id).expect("it was just posted");
+            self.nflog.doubt_earlier_episode(
+                now.wall,
+                &self.config,
+                entry,
+                starts_at,
+                may_have_gap,
+            );
+            self.publish_log(now);
         }
     }
 

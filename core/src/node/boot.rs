@@ -256,6 +256,10 @@ impl Node {
         let running = saved.groups.iter().find(|(mark, _)| *mark == RUNNING_MARK).map(|(_, it)| it);
         running.inspect(|mark| Downtime::restore(&mut self.alerts, mark));
         let stopped_at = running.map_or(logged_at, |it| it.next_flush).max(posted_at).min(now.wall);
+        // They leave a checkpoint and no journal at a shutdown.
+        if running.is_some() || saved.is_replayed {
+            self.downtime.note_last_run(stopped_at, &saved.groups);
+        }
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
         // Every source is known to the inhibitor before the first group can flush.
         for &id in &restored {

@@ -5,7 +5,7 @@
 //! expiry from a real one, the node wakes up when alerts are about to expire: on time, it records
 //! in the journal that it is running; late, it was paused.
 
-use alloc::collections::BTreeSet;
+use alloc::{collections::BTreeSet, vec::Vec};
 use core::{num::NonZeroU32, time::Duration};
 
 use crate::{
@@ -19,6 +19,9 @@ use crate::{
 /// The time until which the process ran is stored as the timer of this group, which released
 /// versions ignore: `next_flush` is that time, `flushes` the last resumption in Unix seconds.
 pub(super) const RUNNING_MARK: GroupMark = GroupMark(0);
+
+/// As [`RUNNING_MARK`], in the checkpoint of a shutdown only: nothing was lost up to `next_flush`.
+const SHUTDOWN_MARK: GroupMark = GroupMark(1);
 
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -37,6 +40,9 @@ pub(super) struct Downtime {
     warm_up: Duration,
     /// When the process started, or its last pause ended.
     resumed_at: Timestamp,
+    /// Where the stored state ends, if the last run did not store it at a shutdown. That run may
+    /// have gone on with a failed disk, and sent resolutions that the log does not have.
+    unrecorded_since: Option<Timestamp>,
 }
 
 /// Returns how long an alert is valid without another post, if its sender renews it.
@@ -51,7 +57,13 @@ fn seconds(at: Timestamp) -> Option<NonZeroU32> {
 
 impl Downtime {
     pub(super) const fn new(now: Timestamp, warm_up: Duration) -> Self {
-        Self { wake_ups: BTreeSet::new(), last_expiry: 0, warm_up, resumed_at: now }
+        Self {
+            wake_ups: BTreeSet::new(),
+            last_expiry: 0,
+            warm_up,
+            resumed_at: now,
+            unrecorded_since: None,
+        }
     }
 
     /// Records when a firing alert expires.
@@ -88,6 +100,29 @@ impl Downtime {
             RUNNING_MARK,
             GroupState { next_flush: now, flushes: self.resumed_at.parts().0.unsigned_abs() },
         )
+    }
+
+    /// Returns the records for a checkpoint, ascending.
+    pub(super) fn marks(&self, now: Timestamp, is_shutdown: bool) -> Vec<(GroupMark, GroupState)> {
+        let running = self.mark(now);
+        [running].into_iter().chain(is_shutdown.then_some((SHUTDOWN_MARK, running.1))).collect()
+    }
+
+    /// Records whether the last run, whose stored state ends at `stopped_at`, shut down there.
+    pub(super) fn note_last_run(
+        &mut self,
+        stopped_at: Timestamp,
+        saved: &[(GroupMark, GroupState)],
+    ) {
+        let has_shut_down =
+            saved.iter().any(|(mark, it)| *mark == SHUTDOWN_MARK && it.next_flush >= stopped_at);
+        self.unrecorded_since = (!has_shut_down).then_some(stopped_at);
+    }
+
+    /// Returns whether the resolution before an episode that began at `starts_at` may have been
+    /// sent without a record.
+    pub(super) fn may_have_lost_resolution(&self, starts_at: Timestamp) -> bool {
+        self.unrecorded_since.is_some_and(|since| since < starts_at)
     }
 
     /// Marks the restored alerts whose ends were extended by the last run, which stored `mark`.

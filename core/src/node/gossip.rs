@@ -147,7 +147,7 @@ impl Node {
                 Effect::Merge { key, data, source } => self.merge(now, key, data, source),
                 Effect::WantState(stream) => self.encode_state(now, stream),
                 Effect::Joined(_) | Effect::Updated(_) => {}
-                Effect::Left(_) => self.notifier.on_peer_left(now.instant),
+                Effect::Left(_) => self.notifier.reconsider(now.instant),
                 // What the peers told meanwhile may have ended here before.
                 Effect::Settled => {
                     self.begin_chore(now, Chore::Recall { next: 0, opens: true });

@@ -122,7 +122,7 @@ impl Node {
         let id = WorkId(self.ids.work.next());
         let image = Image {
             journal,
-            groups: [self.downtime.mark(self.now.wall)].into(),
+            groups: self.downtime.marks(self.now.wall, self.ending.has_begun()),
             alerts: self.alerts.snapshot(),
             silences: self.silences.table(),
             nflog: self.nflog().clone(),

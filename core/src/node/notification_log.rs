@@ -34,6 +34,10 @@ use crate::{
     time::Timestamp,
 };
 
+/// The least time between the entries of two deliveries. Peers take a smaller step for the same
+/// entry with more unsure alerts.
+const ENTRY_STEP: Duration = Duration::from_micros(10);
+
 /// See the module.
 #[derive(Clone, Debug)]
 pub(super) struct NotificationLog {
@@ -258,7 +262,7 @@ impl NotificationLog {
         let old_at = old.map(|old| old.timestamp);
         // The new entry follows the one that the decision saw, however far ahead the clock was
         // that stamped that. Otherwise it could not be replaced until that time.
-        let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, next));
+        let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, |at| at + ENTRY_STEP));
         let is_seen = old_at == plan.basis.entry;
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
         let firing = carry_over(plan, old, at, has_peers, members, &mut data);
@@ -334,7 +338,9 @@ impl NotificationLog {
         other: &Entry,
         flush_time: Duration,
     ) {
-        if let Some(both) = self.get(key).and_then(|it| belief::reconciled(it, other, flush_time)) {
+        // An entry lives for two repeat intervals, and a repeat corrects what arrives even later.
+        let lasts = flush_time.min(other.expires_at.since(other.timestamp));
+        if let Some(both) = self.get(key).and_then(|it| belief::reconciled(it, other, lasts)) {
             self.put(now, key, both, Change::Shared);
         }
     }

@@ -140,6 +140,8 @@ struct Open {
     failed_at: Option<Instant>,
     /// Whether the plan still has the alerts exactly as the flush found them just now.
     is_fresh: bool,
+    /// Whether the last flush of its group found nothing to send.
+    is_withdrawn: bool,
     /// Why it waits, if it does.
     wait: Option<Wait>,
     /// A group to flush when the delivery ends: a flush found news while it was open.
@@ -200,6 +202,12 @@ impl Notifier {
     /// Ends the wait for the state of the peers.
     pub(super) fn settle(&mut self, now: Instant) {
         self.ready_at = Some(now);
+        self.reconsider(now);
+    }
+
+    /// Decides again about all deliveries that wait. When a peer has left, this member may have
+    /// moved up, and that peer's leases are void.
+    pub(super) fn reconsider(&mut self, now: Instant) {
         for id in self.deliveries.waiting() {
             self.deliveries.wake(now, id);
         }
@@ -243,6 +251,7 @@ impl Notifier {
             since,
             failed_at: failed.and_then(|failed| failed.failed_at),
             is_fresh: true,
+            is_withdrawn: false,
             wait: None,
             flush_again: None,
             resolution_follows: false,
@@ -259,7 +268,8 @@ impl Notifier {
             return;
         }
         cx.log.set_owed(cx.state.now.wall, &key, Arc::default(), None);
-        if let Some(open) = open {
+        if let Some(open) = self.open.get_mut(&key) {
+            open.is_withdrawn = true;
             self.deliveries.decide_now(open.id);
         } else if self.failed.remove(&key).is_some() {
             self.reports.push_back(Report::Settled(key));
@@ -353,13 +363,6 @@ impl Notifier {
     /// Records that a peer wrote the log entry of a key.
     pub(super) fn on_peer_entry(&mut self, now: Instant, key: &Key) {
         self.leases.on_peer_entry(now, key);
-    }
-
-    /// Wakes the deliveries that wait for leases, since their holder may have left.
-    pub(super) fn on_peer_left(&mut self, now: Instant) {
-        for id in self.leases.take_waiting() {
-            self.deliveries.wake(now, id);
-        }
     }
 
     /// Begins a shutdown. Every failed delivery is retried at once, since the next process may not

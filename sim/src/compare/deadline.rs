@@ -123,11 +123,12 @@ impl Comparison<'_> {
         let mut spans = self.knowledge.notifiable(member, case.alert);
         spans.retain(|span| span.until > flushed_at && span.from < case.period.until);
         let was_posted = self.knowledge.is_posted(member, case.alert, case.period, flushed_at);
+        // Muting ends a debt, so only attempts since then count.
+        let mutes = muted.iter().map(|span| span.until).filter(|until| *until <= flushed_at);
+        let unmuted = Span::new(mutes.fold(case.period.from, f64::max), case.period.until);
         let was_attempted = was_posted
             && case.actual.iter().any(|it| {
-                it.member == member
-                    && case.period.contains(it.at)
-                    && it.firing.contains(&case.alert)
+                it.member == member && unmuted.contains(it.at) && it.firing.contains(&case.alert)
             });
         let phase = if self.is_restored(case, member) { 0.0 } else { waits.phase };
         let current = spans.first().filter(|span| span.from <= flushed_at);

@@ -80,6 +80,23 @@ impl Cause {
 const TELLS: Duration = Duration::from_secs(3);
 
 impl Runner {
+    /// Returns whether the first sender let an alert expire that the second one had a later, still
+    /// valid post of. Rule 6 then requires the second notification.
+    fn has_missed_post(&self, first: &Notice, second: &Notice) -> bool {
+        let member = |notice: &Notice| &self.members[notice.from.0 as usize];
+        self.truth.alerts.iter().enumerate().any(|(index, alert)| {
+            let last_post = |notice: &Notice| {
+                member(notice).words.get(index)?.iter().rfind(|word| word.at <= first.at).copied()
+            };
+            let is_later = last_post(first).zip(last_post(second)).is_some_and(|(one, other)| {
+                one.fires && other.fires && one.end <= first.at && second.at < other.end
+            });
+            is_later
+                && first.resolved.contains(&alert.label())
+                && second.firing.contains(&alert.label())
+        })
+    }
+
     /// Says why `second` was told though `first` had been.
     pub(super) fn explain(&self, told: &Told<'_>, first: &Notice, second: &Notice) -> Cause {
         let Mix { settings, link, resend, .. } = &self.mix;
@@ -122,7 +139,9 @@ impl Runner {
         // have no way to say so, but its peers learn from the log what it believes.
         let is_deaf = |what: &Trouble| matches!(what, Trouble::Deaf);
         let forgets = *resend * 5 + settings.timing.group_interval;
-        if meets(&is_deaf, between.widened(forgets, Duration::ZERO)) {
+        if meets(&is_deaf, between.widened(forgets, Duration::ZERO))
+            || self.has_missed_post(first, second)
+        {
             return Cause::Deaf;
         }
         let flush = settings.timing.flush_max(&self.stand(second.from.0 as usize, told, between));

@@ -128,6 +128,7 @@ impl Member {
         let own = word.end.since(word.at);
         // A clock that is ahead ends it early, perhaps before the program did.
         let mut end = word.end.before(self.ahead);
+        let mut is_renewed = false;
         for pair in self.runs.windows(2) {
             let before = pair[0];
             let after = pair[1];
@@ -137,7 +138,8 @@ impl Member {
             if word.at > before.safe_until {
                 return before.span.until.max(word.at);
             }
-            let anew = if end < after.span.from {
+            // Rule 5 grants the validity period once. Further outages only do not count.
+            let anew = if !std::mem::replace(&mut is_renewed, true) && end < after.span.from {
                 after.span.from + own.min(EXPIRED_KEPT_MAX)
             } else {
                 end + after.span.from.since(before.span.until)

@@ -151,3 +151,32 @@ fn removing_an_integration_abandons_its_alerts() {
     test.until(10.0);
     assert!(test.get("/metrics").contains(&format!("{ABANDONED} 1")));
 }
+
+#[test]
+fn the_flush_at_the_end_of_a_silence_does_not_postpone_the_next_tick() {
+    let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
+    test.fleet.silence(0, "A", 200.0).expect("it is valid");
+    test.post(0, "A/a", 0.0, HOUR);
+    test.until(250.0);
+    test.post(0, "A/b", 250.0, HOUR);
+    test.until(600.0);
+    test.assert_delivered("pager", &[(200, "+A/a"), (301, "+A/a +A/b")]);
+}
+
+#[test]
+fn a_new_alert_after_a_repeated_resolution_in_one_post_is_not_later_than_in_alertmanager() {
+    let text = config("group_interval: 10s", "").replace("wait: 1s", "wait: 30s");
+    let mut test = Test::new(1, &text, &[]);
+    test.post(0, "A/old", 0.0, 35.0);
+    test.until(100.0);
+    let alert = |instance: &str, starts: f64, ends: f64| {
+        let labels = serde_json::json!({"alertname": "A", "instance": instance});
+        let stamp = |second| test.fleet.stamp(test.began, second);
+        serde_json::json!({"labels": labels, "startsAt": stamp(starts), "endsAt": stamp(ends)})
+    };
+    let body = format!("[{}, {}]", alert("old", 0.0, 35.0), alert("new", 100.0, HOUR));
+    let host = test.fleet.host(0);
+    test.fleet.world.request(host, "POST", "/api/v2/alerts", body.as_bytes()).expect("it runs");
+    test.until(200.0);
+    test.assert_delivered("pager", &[(30, "+A/old"), (40, "-A/old"), (100, "+A/new -A/old")]);
+}

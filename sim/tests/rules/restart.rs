@@ -137,3 +137,34 @@ fn an_alert_that_resolves_during_the_warm_up_is_delivered_after_it() {
     test.until(200.0);
     test.assert_delivered("pager", &[(115, "+A/a"), (115, "-A/a")]);
 }
+
+#[test]
+fn a_new_episode_is_notified_if_a_failed_disk_lost_the_resolution_before_it() {
+    let mut test = Test::new(1, &config("group_interval: 10s", ""), &[]);
+    let host = test.fleet.host(0);
+    test.post(0, "A/a", 0.0, 25.0);
+    test.until(10.0);
+    test.fleet.world.disk_mut(host).save_error = Some("no space left on device".to_owned());
+    test.until(60.0);
+    test.fleet.world.stop(host).expect("it stops");
+    test.fleet.world.disk_mut(host).save_error = None;
+    test.start(0);
+    test.until(70.0);
+    test.post(0, "A/a", 70.0, HOUR);
+    test.until(200.0);
+    assert_eq!(test.alerts("pager"), ["+A/a", "-A/a", "+A/a"]);
+}
+
+#[test]
+fn a_reboot_that_also_restarts_the_sender_causes_no_duplicate() {
+    let mut test = Test::new(1, &config("group_interval: 10s", ""), &[]);
+    test.post(0, "A/a", 0.0, 240.0);
+    test.until(10.0);
+    test.fleet.world.stop(test.fleet.host(0)).expect("it stops");
+    test.until(60.0);
+    test.start(0);
+    test.until(70.0);
+    test.post(0, "A/a", 70.0, HOUR);
+    test.until(200.0);
+    assert_eq!(test.alerts("pager"), ["+A/a"]);
+}

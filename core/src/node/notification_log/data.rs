@@ -17,8 +17,11 @@ use crate::{
 /// Since when a notification is pending, then the hashes of the owed alerts. On disk only.
 const PENDING: &str = "campana/pending";
 
-/// Pairs of a hash and a time: alerts that were delivered as firing and then as resolved.
+/// Pairs of a hash and a time: alerts that were delivered as resolved.
 const RESOLUTIONS: &str = "campana/resolutions";
+
+/// The hashes among them that may never have been delivered as firing.
+const UNSURE_RESOLUTIONS: &str = "campana/resolutions-unsure";
 
 /// How long, and how many, resolutions of earlier notifications are carried on. A peer that misses
 /// them may send a duplicate.
@@ -85,10 +88,14 @@ pub(super) fn changed_by(plan: &Plan, entry: Option<&Entry>, earlier: &[u64]) ->
     union(earlier, &changed)
 }
 
-/// The alerts that were delivered as firing and then as resolved, ascending by hash, each with the
-/// time of the newest fact behind the resolution.
-#[derive(Debug, Default)]
-pub(in crate::node) struct Resolutions(Vec<(u64, Timestamp)>);
+/// The alerts that the receiver may have considered firing and that were delivered as resolved.
+#[derive(Debug)]
+pub(in crate::node) struct Resolutions {
+    /// Ascending by hash, each with the time of the newest fact behind the resolution.
+    all: Vec<(u64, Timestamp)>,
+    /// Those that may never have been delivered as firing, ascending.
+    unsure: Vec<u64>,
+}
 
 impl Resolutions {
     pub(in crate::node) fn of(entry: &Entry) -> Self {
@@ -97,12 +104,19 @@ impl Resolutions {
         let mut all: Vec<_> =
             pairs.map(|[hash, at]| (*hash, Timestamp::from_nanos(at.cast_signed()))).collect();
         all.sort_unstable();
-        Self(all)
+        let mut unsure = belief::numbers(&entry.receiver_data, UNSURE_RESOLUTIONS);
+        unsure.sort_unstable();
+        Self { all, unsure }
     }
 
     pub(in crate::node) fn get(&self, hash: u64) -> Option<Timestamp> {
-        let index = self.0.binary_search_by_key(&hash, |(hash, _)| *hash).ok()?;
-        Some(self.0[index].1)
+        let index = self.all.binary_search_by_key(&hash, |(hash, _)| *hash).ok()?;
+        Some(self.all[index].1)
+    }
+
+    /// As [`get`](Self::get), for an alert that was certainly delivered as firing before.
+    pub(in crate::node) fn after_delivery(&self, hash: u64) -> Option<Timestamp> {
+        self.get(hash).filter(|_| !has(&self.unsure, hash))
     }
 
     /// Writes the resolutions of a notification, and the recent ones of the entry before it.
@@ -115,7 +129,7 @@ impl Resolutions {
         let Some(old) = old else { return remove_resolutions(data) };
         let unsure = belief::unsure(old);
         let is_open = |hash| belief::may_believe(old, &unsure, hash);
-        let mut all = Self::of(old).0;
+        let Self { mut all, unsure: earlier } = Self::of(old);
         all.retain(|&(hash, at)| {
             now.since(at) < RESOLUTIONS_AGE_MAX && !is_open(hash) && !has(&plan.hashes.firing, hash)
         });
@@ -127,11 +141,16 @@ impl Resolutions {
         let numbers: Vec<u64> =
             all.iter().flat_map(|(hash, at)| [*hash, at.as_nanos().cast_unsigned()]).collect();
         set_numbers(data, RESOLUTIONS, &numbers);
+        let is_unsure =
+            |hash: &u64| !has(&old.firing, *hash) && (has(&unsure, *hash) || has(&earlier, *hash));
+        let hashes: Vec<u64> = all.iter().map(|(hash, _)| *hash).filter(is_unsure).collect();
+        set_numbers(data, UNSURE_RESOLUTIONS, &hashes);
     }
 }
 
 pub(super) fn remove_resolutions(data: &mut BTreeMap<String, Value>) {
     data.remove(RESOLUTIONS);
+    data.remove(UNSURE_RESOLUTIONS);
 }
 
 /// Returns an ascending list with more hashes. It is shared if there are none.

@@ -90,6 +90,28 @@ impl NotificationLog {
         alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
+    /// Makes an alert unsure wherever it was last delivered as firing before `starts_at`, if the
+    /// log `may_have_gap` after that time.
+    pub(in crate::node) fn doubt_earlier_episode(
+        &mut self,
+        now: Timestamp,
+        config: &Config,
+        alert: &alert::Entry,
+        starts_at: Timestamp,
+        may_have_gap: impl Fn(Timestamp) -> bool,
+    ) {
+        for key in alert_keys(config, alert) {
+            let is_earlier = |it: &Entry| {
+                it.timestamp < starts_at
+                    && has(&it.firing, alert.nflog_hash)
+                    && may_have_gap(it.timestamp)
+            };
+            if self.get(&key).is_some_and(is_earlier) {
+                self.doubt(now, &key, &[alert.nflog_hash]);
+            }
+        }
+    }
+
     /// Copies the entries of a group to its new key.
     pub(in crate::node) fn copy(
         &mut self,

@@ -147,14 +147,13 @@ impl Notifier {
             || self.cluster_wait(cx, open.since).is_none()
                 && has_news(cx, &plan, cx.log.owed(&plan.log_key));
         let draft = is_current.then(|| {
-            let old = plan.hashes.clone();
+            let old = (!is_fresh).then(|| plan.hashes.clone());
             if !is_fresh {
                 self.refresh(cx, &open, &mut plan);
             }
             let draft = self.apply_rules(cx, &mut open, &mut plan, &[]);
-            if !is_fresh
-                && (old.firing != plan.hashes.firing || old.resolved != plan.hashes.resolved)
-            {
+            let new = &plan.hashes;
+            if old.is_some_and(|old| old.firing != new.firing || old.resolved != new.resolved) {
                 // Services deduplicate retries by the tick, so other content needs another one.
                 Arc::make_mut(&mut plan.notification).tick = now.wall;
             }
@@ -252,7 +251,7 @@ impl Notifier {
             open.resolution_follows |= draft.has_revived;
         }
         cx.log.set_owed(cx.state.now.wall, &plan.log_key, draft.owed, None);
-        open.failed_at = flush.failed_at;
+        (open.failed_at, open.is_withdrawn) = (flush.failed_at, false);
         if had_failed && open.failed_at.is_none() {
             self.deliveries.decide_now(open.id);
         }
@@ -269,6 +268,8 @@ impl Notifier {
                 let flush = dispatcher::select(&mut cx.state, cx.log, config, group, now.wall);
                 cx.state.copy(&flush.alerts)
             }
+            // The group ended with a flush that found all alerts muted.
+            Some(_) if open.is_withdrawn => Arc::default(),
             // A reload removed the group. Its firing and owed alerts are in other groups now.
             Some(_) => {
                 let fires = |copy| {

@@ -168,11 +168,12 @@ impl Facts<'_> {
 
     /// Returns whether this episode of an alert was delivered as firing and then as resolved.
     fn has_resolved_episode(&self, copy: &Told) -> bool {
-        self.resolutions.get(copy.hash).is_some_and(|at| at >= copy.alert.starts_at.at)
+        self.resolutions.after_delivery(copy.hash).is_some_and(|at| at >= copy.alert.starts_at.at)
     }
 
     /// Returns whether a firing alert yields: it resolved after its last post here, or it was
-    /// restored and a newer entry does not have it. An owed one yields only to a resolution.
+    /// restored and a newer entry does not have it. An owed one yields only to a resolution that
+    /// followed its delivery.
     fn overrules_firing(&self, copy: &Told, restored: Restored, is_owed: bool) -> bool {
         let resolved_at = self.resolutions.get(copy.hash);
         let starts_at = copy.alert.starts_at.at.min(copy.alert.updated_at);
@@ -180,7 +181,8 @@ impl Facts<'_> {
         if has_refired || has(&self.entry.firing, copy.hash) {
             return false;
         }
-        let is_resolved = resolved_at.is_some_and(|at| at > copy.alert.updated_at);
+        let is_resolved = resolved_at.is_some_and(|at| at > copy.alert.updated_at)
+            && (!is_owed || self.resolutions.after_delivery(copy.hash).is_some());
         let is_named = has(&self.entry.resolved, copy.hash) || self.has_resolved_episode(copy);
         is_resolved
             || is_named && self.is_newer(copy, restored)

@@ -4,7 +4,8 @@
 //! would send at once.
 //!
 //! * The first member sends at once, and claims the lease if that takes longer than
-//!   [`CLAIM_DELAY`]. Any other member claims first and sends after a pause.
+//!   [`CLAIM_DELAY`]. Any other member claims first and sends after a pause, which is at least four
+//!   times as long.
 //! * A lease lasts one peer timeout. It is extended while the notification is queued behind others
 //!   that succeed. A holder that has not succeeded by then lets the others try: the fault may be on
 //!   its own way to the receiver.
@@ -176,7 +177,7 @@ impl Leases {
         }
         own.ends = Some(now + term);
         if self.announcements.get(id).is_none() {
-            self.announcements.set(id, now + CLAIM_DELAY);
+            self.announcements.set(id, now + CLAIM_DELAY.min(pause / 4));
         }
         Start::Now
     }
@@ -199,12 +200,11 @@ impl Leases {
             first.as_ref().map(|peer| peer.until).or(has_expired.then(|| now + pause * 3))?;
         // Of two members that claim at the same moment, one gets a whole term.
         if own.ends.is_some() && first.is_some_and(|peer| peer.since + pause >= own.began) {
-            own.yields_until = Some(now + pause + term);
+            own.yields_until = Some(now + term);
         }
         let terms = if own.failures == 0 { 1 } else { cluster.member_count() };
         let limit = now + term.saturating_mul(u32::try_from(terms).unwrap_or(u32::MAX));
-        // The pause after the own claim is part of the limit.
-        let limit = own.yields_until.get_or_insert(limit).before(pause);
+        let limit = *own.yields_until.get_or_insert(limit);
         let until = until.min(limit.max(peer_success.map_or(limit, |at| at + term)));
         if until > now {
             // To yield is no failure.
@@ -283,11 +283,6 @@ impl Leases {
         if self.received.remove(key).is_some() {
             self.successes.entry(integration_of(key)).or_default().peer = Some(now);
         }
-    }
-
-    /// Takes all deliveries that wait for a peer's lease.
-    pub(super) fn take_waiting(&mut self) -> impl Iterator<Item = DeliveryId> + use<> {
-        core::mem::take(&mut self.waiting).into_values()
     }
 
     /// Records a peer's claim. Beyond the limits it is ignored, which costs a duplicate at most.

@@ -77,7 +77,7 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
         return;
     }
     let end = runner.fleet.world.now();
-    for alert in &runner.truth.alerts {
+    for (place, alert) in runner.truth.alerts.iter().enumerate() {
         let over = alert.over_at(end).filter(|_| alert.firing_at(end).is_none());
         let last = told.words(&alert.label()).last().filter(|last| last.fires);
         let (Some(over), Some(last)) = (over, last) else { continue };
@@ -101,8 +101,17 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
             continue;
         }
         findings.comparison.wrong_final += 1;
+        let posts = runner.members.iter().enumerate().map(|(host, member)| {
+            let words = member.words.get(place).into_iter().flatten();
+            let words = words.map(|word| {
+                format!("{:.1}..{:.1}", seconds(runner, word.at), seconds(runner, word.end))
+            });
+            format!("\n    posts to member {host}: {}", words.collect::<Vec<_>>().join(" "))
+        });
+        let posts: String = posts.collect();
         findings.problems.push(format!(
-            "LAST WORD: {} is over since {:.1}, and {} heard last by {:?} at {:.1} that it fires",
+            "LAST WORD: {} is over since {:.1}, and {} heard last by {:?} at {:.1} that it fires\
+             {posts}",
             alert.label(),
             seconds(runner, over.until),
             told.integration.server,

@@ -46,12 +46,14 @@ fn check_repeats(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     }
 }
 
-/// Tells whether an alert that was told as firing ended and fires anew, so that it is news though
-/// the same was said before.
+/// Returns whether a notification has an episode of an alert that the sender of the one before had
+/// not received yet. It is news although the labels are the same.
 fn has_fired_again(runner: &Runner, before: &Notice, notice: &Notice) -> bool {
-    let again = runner.truth.alerts.iter().filter(|alert| notice.firing.contains(&alert.label()));
-    let mut fires = again.filter_map(|alert| alert.firing_at(notice.at));
-    fires.any(|fire| fire.from > before.at)
+    let sender = &runner.members[before.from.0 as usize];
+    runner.truth.alerts.iter().enumerate().any(|(index, alert)| {
+        let fire = alert.firing_at(notice.at).filter(|_| notice.firing.contains(&alert.label()));
+        fire.is_some_and(|fire| sender.heard_from(index, fire.from).is_none_or(|at| at > before.at))
+    })
 }
 
 /// What was told as over is not told as firing again unless it fired again.
