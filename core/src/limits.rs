@@ -261,6 +261,20 @@ pub const PROXY_HEAD_BYTES_MAX: usize = 16 * 1024;
 /// How long one address of a receiver may take to accept a connection, and TLS to be agreed.
 pub const CONNECT_WAIT: Duration = Duration::from_secs(10);
 
+/// How long a connection attempt runs alone before the next address of the host is tried too. The
+/// value that RFC 8305 recommends.
+pub const CONNECT_ATTEMPT_DELAY: Duration = Duration::from_millis(250);
+
+/// Idle time before the first TCP keepalive probe of an outgoing connection, and between probes.
+/// Shorter than the idle timeouts of common firewalls and NAT gateways.
+pub const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(15);
+
+/// Unanswered TCP keepalive probes after which the kernel closes a connection.
+pub const KEEPALIVE_PROBES_MAX: u32 = 3;
+
+/// How often the system trust store and the TLS files of gossip are checked for changes.
+pub const TLS_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
+
 /// Idle connections to receivers that are kept for further notifications; the oldest are closed.
 pub const IDLE_SENDS_MAX: usize = 128;
 

@@ -6,27 +6,25 @@
 
 use std::{
     future::{Future, poll_fn},
-    net::{SocketAddr, TcpStream},
+    mem,
     pin::{Pin, pin},
     sync::{Arc, Mutex, PoisonError},
     task::{Context, Poll},
     time::Instant,
 };
 
-use async_io::{Async, Timer};
+use async_io::Timer;
 use campana_core::{
     client::{
-        Answer, Exchange, HttpConfig, Redirects, SendError,
-        egress::Egress,
+        Answer, Exchange, Redirects, SendError, SendErrorKind,
         way::{Peer, Tunnel, TunnelStep, Way},
     },
-    limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, CONNECT_WAIT, IDLE_SEND_AGE, IDLE_SENDS_MAX},
+    limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, IDLE_SEND_AGE, IDLE_SENDS_MAX},
 };
 use campana_host::{
     fault::{self, connection, invalid, plain},
     pack, trust,
 };
-use futures_rustls::TlsConnector;
 use http_body_util::{BodyExt as _, Full};
 use hyper::{
     Request, Response, Uri,
@@ -34,14 +32,14 @@ use hyper::{
     client::conn::{TrySendError, http1, http2},
     header::{self, HeaderName, HeaderValue},
 };
-use rustls::{ClientConfig, pki_types::ServerName};
+use rustls::ClientConfig;
 use smol::{
     Executor, future,
     io::{self, AsyncReadExt as _, AsyncWriteExt as _},
 };
 
 use crate::{
-    names::Names,
+    dialer::{self, Dialer, Stream},
     wire::{Look, Socket, Wire},
 };
 
@@ -55,10 +53,23 @@ const ONE: &[&[u8]] = &[trust::HTTP1];
 /// Sends exchanges and keeps connections for the next ones.
 pub(crate) struct Client {
     executor: &'static Executor<'static>,
-    names: &'static Names,
+    dialer: &'static Dialer,
     idle: Mutex<Vec<Idle>>,
-    trust: trust::Cache,
-    egress: Egress,
+}
+
+/// Discards the idle connections to a host when a request to it fails or times out: whatever
+/// broke one connection has probably broken the others. A guard, because the node may cancel the
+/// request at its deadline.
+struct Unanswered<'a> {
+    client: &'a Client,
+    peer: &'a Peer,
+}
+
+impl Drop for Unanswered<'_> {
+    fn drop(&mut self) {
+        let mut idle = self.client.idle.lock().unwrap_or_else(PoisonError::into_inner);
+        idle.retain(|idle| idle.key.peer != *self.peer);
+    }
 }
 
 /// A connection that waits for its next request.
@@ -89,12 +100,8 @@ impl PartialEq for Key {
 
 impl Client {
     /// Makes a client whose housekeeping runs on `executor`.
-    pub(crate) fn new(
-        executor: &'static Executor<'static>,
-        names: &'static Names,
-        egress: Egress,
-    ) -> Self {
-        Self { executor, names, idle: Mutex::default(), trust: trust::Cache::default(), egress }
+    pub(crate) fn new(executor: &'static Executor<'static>, dialer: &'static Dialer) -> Self {
+        Self { executor, dialer, idle: Mutex::default() }
     }
 
     /// Delivers a request; gives up at the instant (`None`: never) or after its own timeout.
@@ -123,16 +130,32 @@ impl Client {
         at: Option<Instant>,
     ) -> Result<Answer, SendError> {
         let way = exchange.way()?;
-        self.egress.check_target(&way)?;
+        self.dialer.egress.check_target(&way)?;
+        self.send_over(exchange, &way, at).await.map_err(|e| fault::at(&way.host, way.port, e))
+    }
+
+    async fn send_over(
+        &'static self,
+        exchange: &Exchange,
+        way: &Way,
+        at: Option<Instant>,
+    ) -> Result<Answer, SendError> {
         let http = &exchange.http;
-        let tls = if way.needs_tls() { Some(self.settings(http.clone()).await?) } else { None };
+        let mut tls = None;
+        if way.needs_tls() {
+            let protocols = if http.enable_http2 { BOTH } else { ONE }.to_vec();
+            let config = self.dialer.tls_config(http.tls.clone().unwrap_or_default(), protocols);
+            tls = Some(config.await.map_err(connection)?);
+        }
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
         let key = Key { peer: way.peer(), tls, server_name };
         let mut late = at.map_or_else(Timer::never, Timer::at);
-        let (mut link, response) = in_time(&mut late, self.begin(exchange, &way, &key)).await?;
+        let unanswered = Unanswered { client: self, peer: &key.peer };
+        let (mut link, response) = in_time(&mut late, self.begin(exchange, way, &key)).await?;
         let mut answer = head(&response);
         match in_time(&mut late, link.read(response, &mut answer.body)).await {
             Ok(complete) => {
+                mem::forget(unanswered);
                 if complete && !link.over {
                     self.keep(key, link);
                 }
@@ -168,19 +191,6 @@ impl Client {
                 Err((e, _)) => return Err(connection(e)),
             }
         }
-    }
-
-    async fn settings(
-        &'static self,
-        http: Arc<HttpConfig>,
-    ) -> Result<Arc<ClientConfig>, SendError> {
-        // Reads files, and the system's roots the first time.
-        smol::unblock(move || {
-            let tls = http.tls.clone().unwrap_or_default();
-            self.trust.settings(&tls, if http.enable_http2 { BOTH } else { ONE })
-        })
-        .await
-        .map_err(connection)
     }
 
     fn take(&self, key: &Key) -> Option<Link> {
@@ -368,15 +378,13 @@ async fn in_time<T>(
     .await
 }
 
-trait Stream: io::AsyncRead + io::AsyncWrite + Send + Unpin {}
-impl<T: io::AsyncRead + io::AsyncWrite + Send + Unpin> Stream for T {}
-
 async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendError> {
     let (host, port) = way.dial();
-    let lookup = client.names.look_up(host, port).await;
-    let addresses = lookup.map_err(|e| way.broken(&format!("lookup failed: {e}")))?;
-    let addresses = client.egress.pass(addresses)?;
-    let socket = Socket::new(dial(addresses).await.map_err(|why| way.broken(&why))?);
+    let socket =
+        Socket::new(client.dialer.connect(host, port).await.map_err(|e| match e.kind {
+            SendErrorKind::Connection => way.broken(&e.message),
+            _ => e,
+        })?);
     let look = socket.look();
     let mut stream: Box<dyn Stream> = Box::new(socket);
     if let Some(host) = way.proxy_tls() {
@@ -416,12 +424,9 @@ async fn encrypt(
     key: &Key,
     host: &str,
 ) -> Result<(Box<dyn Stream>, bool), String> {
-    let name = key.server_name.as_deref().unwrap_or(host).to_owned();
-    let name = ServerName::try_from(name).map_err(|_| "tls: invalid server name")?;
-    let tls = key.tls.clone().ok_or("tls: no settings")?;
-    let handshake = TlsConnector::from(tls).connect(name, stream);
-    let stream = or_late(handshake, "net/http: TLS handshake timeout").await;
-    let stream = stream.map_err(|e| format!("tls: {e}"))?;
+    let config = key.tls.clone().ok_or("tls: no settings")?;
+    let stream =
+        dialer::encrypt(stream, config, key.server_name.as_deref().unwrap_or(host)).await?;
     let is_two = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
     Ok((Box::new(stream), is_two))
 }
@@ -451,29 +456,6 @@ async fn pass(
             }
         }
     }
-}
-
-/// Connects to the first address of a host that answers.
-async fn dial(addresses: Vec<SocketAddr>) -> Result<Async<TcpStream>, String> {
-    let mut last = io::Error::other("the host has no address");
-    for address in addresses {
-        match or_late(Async::<TcpStream>::connect(address), "i/o timeout").await {
-            Ok(stream) => {
-                stream.get_ref().set_nodelay(true).ok();
-                return Ok(stream);
-            }
-            Err(e) => last = e,
-        }
-    }
-    Err(format!("connect: {}", plain(&last)))
-}
-
-async fn or_late<T>(work: impl Future<Output = io::Result<T>>, late: &str) -> io::Result<T> {
-    future::or(work, async {
-        Timer::after(CONNECT_WAIT).await;
-        Err(io::Error::new(io::ErrorKind::TimedOut, late))
-    })
-    .await
 }
 
 /// An error and what caused it, in words.

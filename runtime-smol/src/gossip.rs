@@ -18,15 +18,21 @@ use campana_core::{
     limits::{ACCEPT_PAUSE, GOSSIP_LINGER, GOSSIP_SOCKETS_MAX, GOSSIP_WRITES_MAX},
     node::Input,
 };
-use campana_host::gossip::{Sockets, canonical, named_by, resolved};
+use campana_host::{
+    fault,
+    gossip::{Sockets, Tls, canonical, named_by, resolved},
+};
 use futures_rustls::{TlsAcceptor, TlsConnector};
-use rustls::pki_types::ServerName;
 use smol::{
     Executor, channel, future,
     io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _},
 };
 
-use crate::{names::Names, node::Mailbox};
+use crate::{
+    dialer::{self, Stream},
+    names::Names,
+    node::Mailbox,
+};
 
 /// More than any packet has.
 const PACKET_BYTES_MAX: usize = 65_536;
@@ -40,14 +46,6 @@ const WRITE_BYTES: usize = 128 << 10;
 /// dropped, and a peer that sent records waits for the word.
 fn closing(stream: Async<TcpStream>) -> smol::net::TcpStream {
     stream.into()
-}
-
-/// Both sides of TLS between peers.
-struct Tls {
-    acceptor: TlsAcceptor,
-    connector: TlsConnector,
-    /// The name that peers' certificates have; without it, their address.
-    name: Option<ServerName<'static>>,
 }
 
 /// Everything that gossips.
@@ -79,18 +77,13 @@ impl Gossip {
         sockets: Sockets,
         patience: Duration,
     ) -> io::Result<Self> {
-        let tls = sockets.tls.map(|tls| Tls {
-            acceptor: tls.server.into(),
-            connector: tls.client.into(),
-            name: tls.name,
-        });
         Ok(Self {
             executor,
             mailbox,
             names,
             is_v6: sockets.streams.local_addr()?.is_ipv6(),
             packets: sockets.packets.map(Async::new).transpose()?,
-            tls,
+            tls: sockets.tls,
             listener: Async::new(sockets.streams)?,
             patience,
             streams: Mutex::default(),
@@ -210,29 +203,28 @@ impl Gossip {
         }
     }
 
-    async fn connect(&self, to: SocketAddr) -> io::Result<Box<dyn Wire>> {
-        let stream = Async::<TcpStream>::connect(to).await?;
-        // Only a hint to the system; bytes arrive without it too.
-        stream.get_ref().set_nodelay(true).ok();
-        let stream = closing(stream);
+    async fn connect(&self, to: SocketAddr) -> io::Result<Box<dyn Stream>> {
+        let stream = closing(dialer::race(vec![to]).await?);
         let Some(tls) = &self.tls else { return Ok(Box::new(stream)) };
-        let name = tls.name.clone().unwrap_or_else(|| to.ip().into());
-        Ok(Box::new(tls.connector.connect(name, stream).await?))
+        let (config, name) = tls.client(to);
+        let handshake = TlsConnector::from(config).connect(name, stream);
+        Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
     /// Does what comes before the first byte of a stream that a peer opened.
-    async fn greet(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Wire>> {
+    async fn greet(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Stream>> {
         stream.get_ref().set_nodelay(true).ok();
         let stream = closing(stream);
         let Some(tls) = &self.tls else { return Ok(Box::new(stream)) };
-        Ok(Box::new(tls.acceptor.accept(stream).await?))
+        let handshake = TlsAcceptor::from(tls.server()).accept(stream);
+        Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
     /// Carries bytes both ways until the node closes the stream.
     async fn carry(
         &self,
         id: StreamId,
-        wire: Box<dyn Wire>,
+        wire: Box<dyn Stream>,
         commands: &channel::Receiver<Vec<u8>>,
     ) {
         let (mut reader, mut writer) = smol::io::split(wire);
@@ -332,10 +324,9 @@ impl Gossip {
     }
 }
 
-/// A stream, with or without TLS.
-trait Wire: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}
+fn handshake_failed(e: io::Error) -> io::Error {
+    io::Error::other(fault::handshake(&e))
+}
 
 async fn too_late(span: Duration) -> bool {
     Timer::after(span).await;

@@ -204,7 +204,7 @@ async fn encrypted(
     let stream = match phase.unless_over(TlsAcceptor::from(tls).accept(paced)).await {
         Some(Ok(stream)) => stream,
         Some(Err(e)) => {
-            let err = e.to_string();
+            let err = campana_host::fault::handshake(&e);
             return listeners.server.log.write(&Event::HandshakeFailed { err });
         }
         None => return,

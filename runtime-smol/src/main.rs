@@ -2,7 +2,8 @@
 
 mod body;
 mod connections;
-mod dial;
+mod dialer;
+mod dialogue;
 mod exchange;
 mod gossip;
 mod listen;
@@ -40,7 +41,8 @@ use smol::{Executor, channel, future, lock::Semaphore};
 use crate::{
     body::Spare,
     connections::Connections,
-    dial::Mailer,
+    dialer::Dialer,
+    dialogue::Mailer,
     exchange::Client,
     gossip::Gossip,
     listen::Listeners,
@@ -108,13 +110,14 @@ fn serve(started: Started) -> Result<(), Event> {
     let gossip: Option<&'static Gossip> = gossip.map(|it| leak(it) as _);
     gossip.inspect(|gossip| gossip.start());
     let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
+    let dialer: &'static Dialer = leak(Dialer { names, egress: options.egress.clone(), log });
     let runtime = Runtime {
         journal: journal.map_err(|e| unfit("threads", &e))?,
         senders,
         compute,
         mailbox,
-        client: leak(Client::new(senders, names, options.egress.clone())),
-        mailer: leak(Mailer::new(names, options.egress.clone())),
+        client: leak(Client::new(senders, dialer)),
+        mailer: leak(Mailer::new(dialer)),
         gossip,
         clock,
         log,

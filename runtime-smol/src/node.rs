@@ -32,7 +32,7 @@ use campana_host::{
 };
 use smol::{Executor, Task, channel, lock::Semaphore};
 
-use crate::{dial::Mailer, exchange::Client, gossip::Gossip};
+use crate::{dialogue::Mailer, exchange::Client, gossip::Gossip};
 
 /// What the owner is told.
 enum Message {

@@ -283,7 +283,7 @@ impl Gate {
             web.look();
         }
         if let Err(e) = line.secure(web.tls()?) {
-            self.log.write(&Event::HandshakeFailed { err: e.to_string() });
+            self.log.write(&Event::HandshakeFailed { err: campana_host::fault::handshake(&e) });
             return None;
         }
         Some(line)

@@ -8,10 +8,10 @@ use std::{
 };
 
 use campana_core::limits::GOSSIP_PACKED_BYTES_MAX;
-use campana_host::gossip::Tls;
+use campana_host::{dial, fault, gossip::Tls};
 use rustix::event::PollFlags;
 use rustls::{ClientConnection, Connection, ServerConnection};
-use socket2::{Domain, Protocol, SockRef, Socket, Type};
+use socket2::SockRef;
 
 /// How long a stream that the node closed may take to write the rest and hear the peer's end.
 const LINGER: Duration = Duration::from_secs(10);
@@ -46,25 +46,20 @@ impl Stream {
     /// Takes a stream that a peer opened.
     pub(crate) fn accepted(socket: TcpStream, tls: Option<&Tls>) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
-        let session = tls.map(|tls| ServerConnection::new(tls.server.clone()));
+        let session = tls.map(|tls| ServerConnection::new(tls.server()));
         let session = session.transpose().map_err(io::Error::other)?;
         Ok(Self::new(socket, session.map(Connection::from), false))
     }
 
     /// Starts to open a stream.
     pub(crate) fn connect(to: SocketAddr, tls: Option<&Tls>) -> io::Result<Self> {
-        let socket = Socket::new(Domain::for_address(to), Type::STREAM, Some(Protocol::TCP))?;
-        socket.set_nonblocking(true)?;
-        match socket.connect(&to.into()) {
-            Err(e) if !is_under_way(&e) => return Err(e),
-            _ => {}
-        }
+        let socket = dial::open(to)?;
         let session = tls.map(|tls| {
-            let name = tls.name.clone().unwrap_or_else(|| to.ip().into());
-            ClientConnection::new(tls.client.clone(), name)
+            let (config, name) = tls.client(to);
+            ClientConnection::new(config, name)
         });
         let session = session.transpose().map_err(io::Error::other)?;
-        Ok(Self::new(socket.into(), session.map(Connection::from), true))
+        Ok(Self::new(socket, session.map(Connection::from), true))
     }
 
     fn new(socket: TcpStream, session: Option<Connection>, is_ours: bool) -> Self {
@@ -174,7 +169,7 @@ impl Stream {
         let processed = session.process_new_packets();
         // Whatever it is, also an alert that says what is wrong.
         self.flush()?;
-        processed.map_err(io::Error::other)?;
+        processed.map_err(|e| io::Error::other(fault::handshake(&io::Error::other(e))))?;
         let Some(session) = &mut self.session else { return Ok(()) };
         loop {
             match session.reader().read(buffer) {
@@ -215,9 +210,4 @@ impl Stream {
         }
         self.is_connecting || ends <= now || (self.is_shut && self.is_heard)
     }
-}
-
-fn is_under_way(e: &io::Error) -> bool {
-    e.kind() == io::ErrorKind::WouldBlock
-        || e.raw_os_error() == Some(rustix::io::Errno::INPROGRESS.raw_os_error())
 }

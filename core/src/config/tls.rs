@@ -38,7 +38,8 @@ pub struct ServerTls {
     pub client_auth: ClientAuth,
     /// Names of which a client's certificate must have one; empty means any.
     pub client_allowed_sans: Vec<Arc<str>>,
-    /// The TLS 1.2 suites to speak, by Go's names; empty means the usual ones.
+    /// The allowed suites, by Go's names; empty means the defaults. The list restricts TLS 1.2
+    /// only, so one with nothing but TLS 1.3 suites turns TLS 1.2 off.
     pub cipher_suites: Vec<Arc<str>>,
     /// The groups for key exchange, by Go's names; empty means the usual ones.
     pub curves: Vec<Arc<str>>,
@@ -79,13 +80,25 @@ impl ClientAuth {
 }
 
 impl ServerTls {
-    /// Returns what the log tells of the settings.
+    /// Returns a warning about the configured suites and versions that campana does not support.
     pub fn event(&self) -> Option<Event> {
-        let setting = self.unspoken.join(", ");
-        let reason = "it is weak or unusual and not spoken; the others of its list are, or the \
-                      usual ones";
-        let event = Event::SettingIgnored { setting, reason: reason.into() };
-        (!self.unspoken.is_empty()).then_some(event)
+        let mut settings = Vec::new();
+        let mut reasons = Vec::new();
+        if !self.unspoken.is_empty() {
+            settings.push(self.unspoken.join(", "));
+            let used = match &self.cipher_suites[..] {
+                [] => "TLS 1.3".to_owned(),
+                suites => suites.join(", "),
+            };
+            reasons.push(format!("{OLD_SUITES}; using: {used}"));
+        }
+        if let Some(min) = self.min_version.filter(|min| *min < TlsVersion::Tls12) {
+            settings.push(format!("min_version: {}", min.as_str()));
+            reasons.push(format!("{}; clients must offer TLS 1.2", http::OLD_VERSIONS));
+        }
+        let event =
+            Event::SettingIgnored { setting: settings.join(", "), reason: reasons.join("; ") };
+        (!settings.is_empty()).then_some(event)
     }
 
     /// Checks the names of a client's certificate, which is given in DER.
@@ -203,6 +216,15 @@ fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
         }
         Ok(())
     })?;
+    if cipher_suites.is_empty() && !unspoken.is_empty() && min_version != Some(TlsVersion::Tls13) {
+        let (listed, known) = (unspoken.join(", "), SUITES.spoken.join(", "));
+        let text = format!("no supported cipher suite in [{listed}]: {OLD_SUITES}; use {known}");
+        return Err(at.fail(text));
+    }
+    if let Some(max) = max_version.filter(|max| *max < TlsVersion::Tls12) {
+        let (max, cause) = (max.as_str(), http::OLD_VERSIONS);
+        return Err(at.fail(format!("no usable TLS version with max_version {max}: {cause}")));
+    }
     let wrong = if certs.len() > 1 || keys.len() > 1 || cas.len() > 1 {
         "at most one of cert and cert_file, key and key_file, client_ca and client_ca_file"
     } else if certs.is_empty() {
@@ -244,7 +266,10 @@ struct Words {
     unspoken: &'static [&'static str],
 }
 
-/// The suites of TLS 1.2, by Go's names.
+/// Why the suites in `SUITES.unspoken` cannot be used.
+const OLD_SUITES: &str = "campana does not support CBC suites and RSA key exchange";
+
+/// The cipher suites, by Go's names.
 const SUITES: Words = Words {
     what: "cipher suite",
     spoken: &[
@@ -254,6 +279,9 @@ const SUITES: Words = Words {
         "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
         "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
         "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
+        "TLS_AES_128_GCM_SHA256",
+        "TLS_AES_256_GCM_SHA384",
+        "TLS_CHACHA20_POLY1305_SHA256",
     ],
     unspoken: &[
         "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA",
@@ -270,8 +298,8 @@ const SUITES: Words = Words {
 /// The groups for key exchange, by Go's names.
 const CURVES: Words = Words {
     what: "curve",
-    spoken: &["X25519", "CurveP256", "CurveP384"],
-    unspoken: &["CurveP521", "X25519MLKEM768"],
+    spoken: &["X25519", "CurveP256", "CurveP384", "CurveP521", "X25519MLKEM768"],
+    unspoken: &[],
 };
 
 impl Words {
@@ -279,10 +307,6 @@ impl Words {
         let mut words = Vec::new();
         for item in at.texts().unwrap_or_default() {
             let text = item.text().unwrap_or_default();
-            // Suites of TLS 1.3 cannot be chosen in Go either.
-            if text.starts_with("TLS_AES_") || text == "TLS_CHACHA20_POLY1305_SHA256" {
-                continue;
-            }
             if self.spoken.contains(&text) {
                 words.push(Arc::from(text));
             } else if self.unspoken.contains(&text) {
@@ -358,17 +382,23 @@ mod tests {
     }
 
     #[test]
-    fn what_others_speak_is_left_out_and_told() {
-        let text = "tls_server_config: {cert: a, key: b, curve_preferences: [CurveP521, X25519], \
-                    cipher_suites: [TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA]}\n\
-                    tls_client_config: {}";
+    fn the_supported_part_of_a_list_is_used_with_a_warning() {
+        let (cbc, gcm) =
+            ("TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256");
+        let text = format!(
+            "tls_server_config: {{cert: a, key: b, curve_preferences: [CurveP521, X25519], \
+             cipher_suites: [{cbc}, {gcm}], min_version: TLS10}}\ntls_client_config: {{}}"
+        );
         let origin = Origin { file: "f", directory: "d" };
         let server = gossip_tls(text.as_bytes(), &origin).expect("it is fine").server;
-        assert_eq!((server.cipher_suites.len(), server.curves.len()), (0, 1));
-        let Some(Event::SettingIgnored { setting, .. }) = server.event() else {
-            panic!("{server:?}")
-        };
-        assert!(setting.contains("CurveP521") && setting.contains("CBC_SHA"), "{setting}");
+        assert_eq!(server.cipher_suites, [Arc::from(gcm)]);
+        assert_eq!(server.curves, ["CurveP521", "X25519"].map(Arc::from));
+        let setting = format!("{cbc}, min_version: TLS10");
+        let reason = format!(
+            "campana does not support CBC suites and RSA key exchange; using: {gcm}; \
+             campana does not support TLS 1.0 and 1.1; clients must offer TLS 1.2"
+        );
+        assert_eq!(server.event(), Some(Event::SettingIgnored { setting, reason }));
     }
 
     #[test]

@@ -380,4 +380,10 @@ events! {
     /// A GET request was rejected because too many are in flight.
     #[deprecated(since = "0.2.0", note = "the node never emits it")]
     RequestsLimited { limit: u64 } => Warn, "api", "Too many concurrent GET requests";
+
+    // TLS
+
+    /// A certificate, key or CA file changed, and its new content cannot be used.
+    TlsReloadFailed { err: String }
+        => Error, "tls", "Unable to use a changed TLS file, keeping its previous content";
 }

@@ -5,9 +5,15 @@ use std::{
     time::Duration,
 };
 
-use campana_core::client::{Secret, SendErrorKind};
+use async_io::Async;
+use campana_core::{
+    client::{HttpConfig, Secret, egress::Egress},
+    event::{Format, Level},
+};
+use campana_host::log::Log;
 
 use super::*;
+use crate::names::Names;
 
 /// Answers one connection after the other with the given pieces, one per request, and returns what
 /// was asked. An empty piece closes the connection.
@@ -43,13 +49,15 @@ fn server(connections: Vec<Vec<String>>) -> (String, thread::JoinHandle<Vec<Stri
     (url, asked)
 }
 
-fn names() -> &'static Names {
-    Box::leak(Box::new(Names::new().expect("a thread")))
+fn dialer() -> &'static Dialer {
+    let names = Box::leak(Box::new(Names::new().expect("a thread")));
+    let log = Log { level: Level::Error, format: Format::Logfmt };
+    Box::leak(Box::new(Dialer { names, egress: Egress::default(), log }))
 }
 
 fn client() -> &'static Client {
     let executor: &'static Executor<'static> = Box::leak(Box::default());
-    Box::leak(Box::new(Client::new(executor, names(), Egress::default())))
+    Box::leak(Box::new(Client::new(executor, dialer())))
 }
 
 fn exchange(url: &str) -> Exchange {
@@ -144,7 +152,7 @@ fn failures_have_kinds_and_keep_secrets() {
     assert_eq!(error.kind, SendErrorKind::Connection);
     let refused = send(client(), exchange("http://127.0.0.1:1/secret")).expect_err("refused");
     assert_eq!(refused.kind, SendErrorKind::Connection);
-    assert_eq!(refused.message, "connect: connection refused");
+    assert_eq!(refused.message, "dial tcp 127.0.0.1:1: connect: connection refused");
     let invalid = send(client(), exchange("http://127.0.0.1:x/secret")).expect_err("invalid");
     assert_eq!(invalid.kind, SendErrorKind::Invalid);
 
@@ -152,7 +160,8 @@ fn failures_have_kinds_and_keep_secrets() {
     let mut slow = exchange(&format!("http://{}/", silent.local_addr().expect("bound")));
     slow.timeout = Some(Duration::from_millis(30));
     let late = send(client(), slow).expect_err("late");
-    assert_eq!((late.kind, &*late.message), (SendErrorKind::Timeout, "context deadline exceeded"));
+    let expected = format!("{}: context deadline exceeded", silent.local_addr().expect("bound"));
+    assert_eq!((late.kind, &*late.message), (SendErrorKind::Timeout, &*expected));
 }
 
 #[test]
@@ -174,7 +183,7 @@ fn tls_server(executor: &'static Executor<'static>) -> String {
 
     let chain = CertificateDer::from_pem_slice(SERVER_CERT).expect("a certificate");
     let key = PrivateKeyDer::from_pem_slice(SERVER_KEY).expect("a key");
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
     let mut settings = rustls::ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("versions")
@@ -228,8 +237,7 @@ fn http_2_is_spoken_where_it_is_offered_and_wanted() {
     let executor: &'static Executor<'static> = Box::leak(Box::default());
     thread::spawn(|| async_io::block_on(executor.run(future::pending::<()>())));
     let url = tls_server(executor);
-    let client: &'static Client =
-        Box::leak(Box::new(Client::new(executor, names(), Egress::default())));
+    let client: &'static Client = Box::leak(Box::new(Client::new(executor, dialer())));
     let ask = |enable_http2: bool| {
         let ca = campana_core::client::http::TextSource::Inline(
             include_str!("../../../tests/testdata/tls/ca.pem").into(),

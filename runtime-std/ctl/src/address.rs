@@ -7,8 +7,6 @@ use crate::session::Failure;
 pub(crate) struct Address {
     /// Scheme, host, port and path, without a slash at the end and without a user.
     pub(crate) url: String,
-    /// Host and port, for messages.
-    pub(crate) host_port: String,
     /// User and password of the URL.
     pub(crate) user: Option<(String, String)>,
 }
@@ -46,12 +44,7 @@ impl Address {
             let (name, password) = user.split_once(':').unwrap_or((user, ""));
             (decode(name), decode(password))
         });
-        let default = if scheme == "https" { "443" } else { "80" };
-        Ok(Self {
-            url: format!("{scheme}://{host}{}", path.trim_end_matches('/')),
-            host_port: format!("{name}:{}", port.unwrap_or(default)),
-            user,
-        })
+        Ok(Self { url: format!("{scheme}://{host}{}", path.trim_end_matches('/')), user })
     }
 }
 
@@ -103,13 +96,13 @@ mod tests {
 
     #[test]
     fn urls_are_completed() {
-        let url = |text: &str| Address::parse(text).map(|a| (a.url, a.host_port));
-        let ok = |url: &str, host: &str| Ok((url.to_owned(), host.to_owned()));
-        assert_eq!(url("http://a:1/"), ok("http://a:1", "a:1"));
-        assert_eq!(url("https://a/am/?x"), ok("https://a/am", "a:443"));
-        assert_eq!(url("a:9"), ok("http://a:9", "a:9"));
-        assert_eq!(url("http://"), ok("http://localhost:9093", "localhost:9093"));
-        assert_eq!(url("http://[::1]:5"), ok("http://[::1]:5", "[::1]:5"));
+        let url = |text: &str| Address::parse(text).map(|a| a.url);
+        let ok = |url: &str| Ok(url.to_owned());
+        assert_eq!(url("http://a:1/"), ok("http://a:1"));
+        assert_eq!(url("https://a/am/?x"), ok("https://a/am"));
+        assert_eq!(url("a:9"), ok("http://a:9"));
+        assert_eq!(url("http://"), ok("http://localhost:9093"));
+        assert_eq!(url("http://[::1]:5"), ok("http://[::1]:5"));
         for bad in ["ftp://a", "http://a:x", "http://a b", "http://::1"] {
             assert!(url(bad).is_err(), "{bad}");
         }

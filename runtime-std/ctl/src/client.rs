@@ -1,8 +1,8 @@
 //! The HTTP client: one server, one deadline for all of a command's requests.
 
 use std::{
-    env, fmt, io,
-    sync::{Arc, Mutex, PoisonError},
+    env, fmt,
+    sync::{Mutex, PoisonError},
     time::{Duration, Instant},
 };
 
@@ -20,11 +20,11 @@ use campana_core::{
     limits::IDLE_SEND_AGE,
 };
 use campana_host::{
-    client::{Connections, Names, Style},
+    client::{self, Style},
     files, trust,
 };
 use serde::Deserialize;
-use ureq::{Agent, Error, http::Request};
+use ureq::{Agent, http::Request};
 
 use crate::{
     address::{Address, percent},
@@ -96,11 +96,10 @@ impl Client {
             .user_agent(format!("campanactl/{}", env!("CARGO_PKG_VERSION")))
             .max_idle_age(IDLE_SEND_AGE)
             .build();
-        let tls = http.tls.as_ref().map(trust::client).transpose()?;
+        let tls = http.tls.as_ref().map(|tls| trust::client(tls, &[], &|_| {})).transpose()?;
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
         let style = Style { proxy: way.proxy, tls, server_name };
-        let names = Names::new(style.clone(), Arc::default());
-        let agent = Agent::with_parts(config, Connections::new(style), names);
+        let agent = client::agent(config, style);
         let within = session.span("timeout").unwrap_or_default();
         let due = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
         Ok(Self { agent, address, headers, due, ahead: Mutex::new(None) })
@@ -173,7 +172,7 @@ impl Client {
                     .run(self.agent.configure_request(request).timeout_global(Some(rest)).build())
             }
         };
-        let mut response = run().map_err(|e| failed(&self.words(e)))?;
+        let mut response = run().map_err(|e| failed(&client::words(e).message))?;
         if let Some(theirs) =
             response.headers().get("date").and_then(|d| date::parse(d.to_str().ok()?))
         {
@@ -182,27 +181,8 @@ impl Client {
         }
         let status = response.status().as_u16();
         let read = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
-        let body = read.map_err(|e| failed(&self.words(e)))?;
+        let body = read.map_err(|e| failed(&client::words(e).message))?;
         Ok((status, body, url))
-    }
-
-    /// Says what went wrong, as Go says it where it has words for it.
-    fn words(&self, e: Error) -> String {
-        match e {
-            Error::Timeout(_) => "context deadline exceeded".to_owned(),
-            Error::Io(e) => match e.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
-                Some(Error::Timeout(_)) => "context deadline exceeded".to_owned(),
-                _ if e.kind() == io::ErrorKind::ConnectionRefused => {
-                    format!("dial tcp {}: connect: connection refused", self.address.host_port)
-                }
-                _ => plain(&e),
-            },
-            Error::HostNotFound => {
-                format!("dial tcp: lookup {}: no such host", self.address.host_port)
-            }
-            Error::Rustls(e) => format!("tls: {e}"),
-            e => e.to_string(),
-        }
     }
 
     /// Tells how far this host's clock is ahead of the server's, if that is far: the seconds.
@@ -282,14 +262,6 @@ fn first_line(body: &str) -> &str {
     match line.char_indices().nth(300) {
         Some((end, _)) => &line[..end],
         None => line,
-    }
-}
-
-fn plain(e: &io::Error) -> String {
-    let text = e.to_string();
-    match text.split_once(" (os error") {
-        Some((plain, _)) => plain.to_lowercase(),
-        None => text,
     }
 }
 

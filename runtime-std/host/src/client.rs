@@ -8,24 +8,27 @@
 use std::{
     fmt,
     io::{self, Read as _, Write as _},
-    net::{IpAddr, SocketAddr},
     sync::Arc,
+    time::Instant,
 };
 
-use campana_core::client::{
-    SendError,
-    egress::Egress,
-    http::TlsConfig,
-    proxy::Proxy,
-    way::{Tunnel, TunnelStep, Way},
+use campana_core::{
+    client::{
+        SendError, SendErrorKind,
+        egress::Egress,
+        http::TlsConfig,
+        proxy::Proxy,
+        way::{Tunnel, TunnelStep, Way},
+    },
+    limits::CONNECT_WAIT,
 };
 use rustls::{ClientConfig, ClientConnection, StreamOwned, pki_types::ServerName};
 use ureq::{
-    Error,
+    Agent, Error, Timeout,
     config::Config,
     http::Uri,
     unversioned::{
-        resolver::{DefaultResolver, ResolvedSocketAddrs, Resolver},
+        resolver::{ResolvedSocketAddrs, Resolver},
         transport::{
             Buffers, ConnectionDetails, Connector, LazyBuffers, NextTimeout, Transport,
             TransportAdapter,
@@ -33,14 +36,16 @@ use ureq::{
     },
 };
 
-mod dial;
+mod dialer;
+mod dialogue;
 mod exchange;
+mod leases;
 mod socket;
 
-use self::socket::Socket;
-pub use self::{dial::Mailer, exchange::Client};
+pub use self::{dialogue::Mailer, exchange::Client};
+use self::{leases::Leases, socket::Socket};
 use crate::{
-    fault::{connection, invalid, late, plain},
+    fault::{connection, handshake, invalid, late, plain},
     trust,
 };
 
@@ -73,15 +78,21 @@ impl Style {
     }
 }
 
+/// Returns an agent whose connections have one style and may go to any address.
+pub fn agent(config: Config, style: Style) -> Agent {
+    Connections { style, egress: Arc::default(), leases: Arc::default() }.into_agent(config)
+}
+
 /// Makes connections of one style.
-pub struct Connections {
+struct Connections {
     style: Style,
+    egress: Arc<Egress>,
+    leases: Arc<Leases>,
 }
 
 impl Connections {
-    /// Makes a connector.
-    pub fn new(style: Style) -> Self {
-        Self { style }
+    fn into_agent(self, config: Config) -> Agent {
+        Agent::with_parts(config, self, NoResolver)
     }
 }
 
@@ -108,15 +119,21 @@ impl Connector for Connections {
             None => e,
             Some(_) => error(way.broken(&words(e).message)),
         };
-        let mut stream = Socket::connect(details).map_err(to_proxy)?.boxed();
+        let due = socket::span(details.timeout).and_then(|span| Instant::now().checked_add(span));
+        let (host, port) = way.dial();
+        let stream = dialer::connect(host, port, due, &self.egress).map_err(|e| match e.kind {
+            SendErrorKind::Connection => error(way.broken(&e.message)),
+            _ => error(e),
+        })?;
+        let mut stream = Socket::new(stream, self.leases.grant(way.peer()), details.config).boxed();
         if let Some(host) = way.proxy_tls() {
-            stream = self.encrypt(stream, host, details).map_err(to_proxy)?;
+            stream = self.encrypt(stream, host, details, due).map_err(to_proxy)?;
         }
         if let Some(tunnel) = way.tunnel() {
-            stream = pass(stream, tunnel, &way, details)?;
+            stream = pass(stream, tunnel, &way, details, due)?;
         }
         if way.https {
-            stream = self.encrypt(stream, &way.host, details)?;
+            stream = self.encrypt(stream, &way.host, details, due)?;
         }
         if way.is_relayed() {
             let prefix = format!("http://{}", way.authority);
@@ -132,21 +149,34 @@ impl Connections {
         stream: Box<dyn Transport>,
         host: &str,
         details: &ConnectionDetails<'_>,
+        due: Option<Instant>,
     ) -> Result<Box<dyn Transport>, Error> {
         let other = |text: &str| Error::Other(text.into());
         let settings = match &self.style.tls {
             Some(settings) => settings.clone(),
-            None => trust::client(&TlsConfig::default()).map_err(|e| other(&e))?,
+            None => trust::client(&TlsConfig::default(), &[], &|_| {}).map_err(|e| other(&e))?,
         };
         let name = self.style.server_name.as_deref().unwrap_or(host).to_owned();
         let name = ServerName::try_from(name).map_err(|_| other("tls: invalid server name"))?;
         let mut conn = ClientConnection::new(settings, name)?;
         let mut sock = TransportAdapter::new(stream, details.current_time.clone());
-        sock.set_timeout(details.timeout);
-        conn.complete_io(&mut sock)?;
+        sock.set_timeout(step_timeout(details.timeout, due));
+        conn.complete_io(&mut sock).map_err(|e| match e.downcast::<Error>() {
+            Ok(Error::Io(e)) | Err(e) => error(connection(format!("tls: {}", handshake(&e)))),
+            Ok(Error::Timeout(Timeout::Connect)) => other("tls: handshake timeout"),
+            Ok(e) => e,
+        })?;
         let config = details.config;
         let buffers = LazyBuffers::new(config.input_buffer_size(), config.output_buffer_size());
         Ok(Encrypted { buffers, stream: StreamOwned { conn, sock } }.boxed())
+    }
+}
+
+/// Returns the timeout of one handshake: [`CONNECT_WAIT`], or less if the request is due earlier.
+fn step_timeout(request: NextTimeout, due: Option<Instant>) -> NextTimeout {
+    match due.map(|due| due.saturating_duration_since(Instant::now())) {
+        Some(rest) if rest < CONNECT_WAIT => NextTimeout { after: rest.into(), ..request },
+        _ => NextTimeout { after: CONNECT_WAIT.into(), reason: Timeout::Connect, ..request },
     }
 }
 
@@ -156,10 +186,11 @@ fn pass(
     mut tunnel: Tunnel,
     way: &Way,
     details: &ConnectionDetails<'_>,
+    due: Option<Instant>,
 ) -> Result<Box<dyn Transport>, Error> {
     let broken = |e: io::Error| error(way.broken(&words(Error::Io(e)).message));
     let mut stream = TransportAdapter::new(stream, details.current_time.clone());
-    stream.set_timeout(details.timeout);
+    stream.set_timeout(step_timeout(details.timeout, due));
     let mut buffer = [0; 512];
     let mut heard = 0;
     loop {
@@ -269,69 +300,24 @@ impl Transport for Encrypted {
     }
 }
 
-/// Finds addresses. ureq's resolver starts a thread for each look-up under a deadline, which an
-/// address in digits does not need.
-pub struct Names {
-    inner: DefaultResolver,
-    style: Style,
-    egress: Arc<Egress>,
-}
+/// Leaves name resolution to the dialer. ureq would resolve for every request, even one that reuses
+/// a connection.
+#[derive(Debug)]
+struct NoResolver;
 
-impl Names {
-    /// Makes a resolver.
-    pub fn new(style: Style, egress: Arc<Egress>) -> Self {
-        Self { inner: DefaultResolver::default(), style, egress }
-    }
-}
-
-impl Names {
-    /// Leaves out what is denied.
-    fn permitted(&self, found: &[SocketAddr]) -> Result<ResolvedSocketAddrs, Error> {
-        let mut permitted = self.empty();
-        for address in self.egress.pass(found.iter().copied()).map_err(error)? {
-            permitted.push(address);
-        }
-        Ok(permitted)
-    }
-}
-
-impl fmt::Debug for Names {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Names")
-    }
-}
-
-impl Resolver for Names {
-    fn resolve(
-        &self,
-        uri: &Uri,
-        config: &Config,
-        timeout: NextTimeout,
-    ) -> Result<ResolvedSocketAddrs, Error> {
-        let way = self.style.way(uri)?;
-        let (host, port) = way.dial();
-        let Ok(ip) = host.parse::<IpAddr>() else {
-            let whom = format!("http://{host}:{port}/").parse();
-            let found =
-                self.inner.resolve(&whom.map_err(|_| Error::HostNotFound)?, config, timeout);
-            let found = found.map_err(|e| match way.proxy {
-                None => e,
-                Some(_) => error(way.broken(&words(e).message)),
-            })?;
-            return self.permitted(&found);
-        };
-        let mut found = self.empty();
-        found.push(SocketAddr::new(ip, port));
-        self.permitted(&found)
+impl Resolver for NoResolver {
+    fn resolve(&self, _: &Uri, _: &Config, _: NextTimeout) -> Result<ResolvedSocketAddrs, Error> {
+        Ok(self.empty())
     }
 }
 
 /// Says what went wrong, without the URL.
 pub fn words(e: Error) -> SendError {
     match e {
-        Error::Timeout(ureq::Timeout::Connect) => connection("i/o timeout"),
+        Error::Timeout(Timeout::Connect) => connection("i/o timeout"),
         Error::Timeout(_) => late(),
         Error::Io(e) => match e.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+            Some(Error::Timeout(Timeout::Connect)) => connection("i/o timeout"),
             Some(Error::Timeout(_)) => late(),
             _ if e.get_ref().is_some_and(|inner| inner.is::<rustls::Error>()) => {
                 connection(format!("tls: {e}"))
@@ -340,7 +326,6 @@ pub fn words(e: Error) -> SendError {
             _ => connection(plain(&e)),
         },
         Error::Http(_) | Error::BadUri(_) => invalid("the URL cannot be used"),
-        Error::HostNotFound => connection("no such host"),
         Error::Other(e) => match e.downcast::<SendError>() {
             Ok(known) => *known,
             Err(e) => connection(e.to_string()),

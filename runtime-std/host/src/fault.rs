@@ -28,3 +28,69 @@ pub fn plain(e: &io::Error) -> String {
         None => text,
     }
 }
+
+/// The name of a host cannot be resolved.
+pub fn lookup(host: &str, port: u16, e: &io::Error) -> SendError {
+    let text = plain(e);
+    let cause = text.strip_prefix("failed to lookup address information: ").unwrap_or(&text);
+    connection(format!("dial tcp {}: lookup failed: {cause}", endpoint(host, port)))
+}
+
+/// No address of a host accepts a connection.
+pub fn connect(host: &str, port: u16, e: &io::Error) -> SendError {
+    connection(format!("dial tcp {}: connect: {}", endpoint(host, port), plain(e)))
+}
+
+/// Prefixes a connection error or timeout with the host and port of the request, unless it starts
+/// with them already.
+pub fn at(host: &str, port: u16, mut error: SendError) -> SendError {
+    let prefix = format!("{}: ", endpoint(host, port));
+    let is_named = error.message.strip_prefix("dial tcp ").is_some_and(|m| m.starts_with(&prefix));
+    if matches!(error.kind, SendErrorKind::Connection | SendErrorKind::Timeout) && !is_named {
+        error.message.insert_str(0, &prefix);
+    }
+    error
+}
+
+fn endpoint(host: &str, port: u16) -> String {
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+}
+
+/// Describes a failed TLS handshake. Peers report a missing protocol version or cipher suite only
+/// as an alert code or by closing the connection, so the text adds the probable cause.
+pub fn handshake(e: &io::Error) -> String {
+    use io::ErrorKind::{ConnectionReset, UnexpectedEof};
+    use rustls::{AlertDescription as Alert, CertificateError, Error, PeerIncompatible as Peer};
+    const VERSIONS: &str = "campana supports TLS 1.2 and 1.3, not TLS 1.0 or 1.1";
+    const SUITES: &str = "campana supports ECDHE with AES-GCM or ChaCha20, not CBC cipher suites \
+                          or RSA key exchange";
+    let text = plain(e);
+    match e.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
+        Some(
+            Error::AlertReceived(Alert::ProtocolVersion)
+            | Error::PeerIncompatible(
+                Peer::ServerDoesNotSupportTls12Or13
+                | Peer::ServerTlsVersionIsDisabledByOurConfig
+                | Peer::SignatureAlgorithmsExtensionRequired
+                | Peer::SupportedVersionsExtensionRequired
+                | Peer::Tls12NotOffered
+                | Peer::Tls12NotOfferedOrEnabled,
+            ),
+        ) => format!("{text} (no common TLS version: {VERSIONS})"),
+        Some(Error::PeerIncompatible(Peer::NoCipherSuitesInCommon)) => format!("{text} ({SUITES})"),
+        Some(Error::AlertReceived(Alert::HandshakeFailure | Alert::InsufficientSecurity)) => {
+            format!(
+                "{text} (the peer requires a client certificate, or has no cipher suite or \
+                 version in common: {SUITES}; {VERSIONS})"
+            )
+        }
+        Some(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
+            format!("{text} (the certificate is not signed by a trusted CA)")
+        }
+        None if matches!(e.kind(), UnexpectedEof | ConnectionReset) => format!(
+            "the peer closed the connection during the handshake (if it is old: {VERSIONS}; \
+             {SUITES})"
+        ),
+        _ => text,
+    }
+}

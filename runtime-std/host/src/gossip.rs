@@ -5,15 +5,18 @@ use std::{
     fs,
     io::{self, ErrorKind},
     net::{IpAddr, SocketAddr, TcpListener, UdpSocket},
-    sync::Arc,
+    sync::{Arc, Mutex, PoisonError},
+    thread,
 };
 
 use campana_core::{
     cli::Options,
+    client::http::TlsVersion,
     cluster::{Settings, local_addresses},
     config::{GossipTls, Origin, gossip_tls},
     event::Event,
     id::ResolveId,
+    limits::TLS_RELOAD_INTERVAL,
     node::{Input, gossip_start},
 };
 use rustls::{ClientConfig, ServerConfig, pki_types::ServerName};
@@ -27,6 +30,9 @@ const PACKETS_WAITING_BYTES: usize = 2 << 20;
 /// Ports that are tried until one is free for packets and for streams.
 const PORTS_TRIED: usize = 16;
 
+/// The stack of the thread that reloads TLS files.
+const RELOAD_STACK: usize = 256 << 10;
+
 /// The open sockets, on one address.
 #[derive(Debug)]
 pub struct Sockets {
@@ -38,15 +44,28 @@ pub struct Sockets {
     pub tls: Option<Tls>,
 }
 
-/// How to speak TLS with peers.
+/// The TLS settings of gossip. A background thread follows changes of the certificate, key and CA
+/// files, so that no thread that serves sockets waits for a disk.
 #[derive(Clone, Debug)]
 pub struct Tls {
-    /// With those that connect.
-    pub server: Arc<ServerConfig>,
-    /// With those that are connected to.
-    pub client: Arc<ClientConfig>,
-    /// The name that their certificates have; without it, their address.
-    pub name: Option<ServerName<'static>>,
+    current: Arc<Mutex<Configs>>,
+    /// The name that peers' certificates have; without it, their address.
+    name: Option<ServerName<'static>>,
+}
+
+type Configs = (Arc<ServerConfig>, Arc<ClientConfig>);
+
+impl Tls {
+    /// Returns the settings for a stream that a peer opened.
+    pub fn server(&self) -> Arc<ServerConfig> {
+        self.current.lock().unwrap_or_else(PoisonError::into_inner).0.clone()
+    }
+
+    /// Returns the settings for a stream to a peer, and the name that its certificate must have.
+    pub fn client(&self, to: SocketAddr) -> (Arc<ClientConfig>, ServerName<'static>) {
+        let config = self.current.lock().unwrap_or_else(PoisonError::into_inner).1.clone();
+        (config, self.name.clone().unwrap_or_else(|| to.ip().into()))
+    }
 }
 
 /// Opens the sockets, where they are wanted, and finds out how to take part.
@@ -74,11 +93,31 @@ fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
     server.event().iter().for_each(|event| log.write(event));
     let name = client.server_name.as_deref().filter(|name| !name.is_empty());
     let name = name.map(|name| ServerName::try_from(name.to_owned())).transpose();
-    Ok(Tls {
-        server: trust::peer_server(&server)?,
-        client: trust::client(&client)?,
-        name: name.map_err(|e| format!("server_name: {e}"))?,
-    })
+    let name = name.map_err(|e| format!("server_name: {e}"))?;
+    if let Some(min) = client.min_version.filter(|min| *min < TlsVersion::Tls12) {
+        let setting = format!("tls_client_config.min_version: {}", min.as_str());
+        let reason = "campana does not support TLS 1.0 and 1.1".into();
+        log.write(&Event::SettingIgnored { setting, reason });
+    }
+    let log = *log;
+    let load = move || -> Result<Configs, String> {
+        let report = |event: &Event| log.write(event);
+        Ok((trust::peer_server(&server, &report)?, trust::client(&client, &[], &report)?))
+    };
+    let current = Arc::new(Mutex::new(load()?));
+    let shared = Arc::downgrade(&current);
+    let follow = move || {
+        while let Some(current) = shared.upgrade() {
+            thread::sleep(TLS_RELOAD_INTERVAL);
+            // An unusable file is logged by `trust`, which returns its previous content.
+            if let Ok(configs) = load() {
+                *current.lock().unwrap_or_else(PoisonError::into_inner) = configs;
+            }
+        }
+    };
+    let builder = thread::Builder::new().name("gossip-tls".into()).stack_size(RELOAD_STACK);
+    builder.spawn(follow).map_err(|e| e.to_string())?;
+    Ok(Tls { current, name })
 }
 
 /// Opens the sockets on `host:port`; for port 0 on one that is free.

@@ -11,6 +11,7 @@ pub mod caught;
 #[cfg(feature = "client")]
 pub mod client;
 pub mod clock;
+pub mod dial;
 pub mod fault;
 pub mod files;
 pub mod gossip;

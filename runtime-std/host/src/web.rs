@@ -82,6 +82,9 @@ impl WebConfig {
             Ok(None) => looked.failed = None,
             Ok(Some((web, material, tls))) => {
                 *locked(&self.tls) = tls;
+                if web.tls != looked.web.tls {
+                    web.tls.iter().filter_map(ServerTls::event).for_each(|it| self.log.write(&it));
+                }
                 locked(&self.guard).replace(web.clone());
                 *looked = Looked { at: looked.at, web, material, failed: None };
                 self.log.write(&Event::WebConfigLoaded { file: self.file.clone() });

@@ -3,7 +3,7 @@
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod redirects;
-mod servers;
+pub(crate) mod servers;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -65,19 +65,19 @@ fn python() -> Option<&'static str> {
 }
 
 /// A mail server of its own, and what it got.
-struct Server {
-    program: Program,
+pub(crate) struct Server {
+    pub(crate) program: Program,
     folder: TempDir,
 }
 
 impl Server {
     /// Starts one; `None` where that is not possible.
-    fn start(mut how: Value) -> Option<Self> {
+    pub(crate) fn start(mut how: Value) -> Option<Self> {
         let folder = tempfile::tempdir().expect("a folder");
         let at = |name: &str| folder.path().join(name);
         how["out"] = at("mails").to_str().into();
         let python = python()?;
-        if how.get("tls").is_some() {
+        if how.get("tls").is_some() && how.get("cert").is_none() {
             certificate(folder.path())?;
             how["cert"] = at("cert.pem").to_str().into();
             how["key"] = at("key.pem").to_str().into();
@@ -97,7 +97,7 @@ impl Server {
     }
 
     #[track_caller]
-    fn mail(&self, sender: &Program) -> Value {
+    pub(crate) fn mail(&self, sender: &Program) -> Value {
         let got = wait(|| !self.mails().is_empty());
         assert!(got, "no mail:\n{}", [sender.log(), self.program.log()].concat().join("\n"));
         self.mails().remove(0)
@@ -298,7 +298,7 @@ fn strangers_certificates_are_refused(executable: &Path) {
     let Some(server) = Server::start(json!({"tls": "starttls"})) else { return };
     let keys = format!("smarthost: '{}'", server.program.address());
     let sender = Sender::start(executable, &keys);
-    sender.wait_log("send STARTTLS command: tls: ");
+    sender.wait_log(&format!("send STARTTLS command: {}: tls: ", server.program.address()));
     assert!(server.mails().is_empty());
 }
 

@@ -16,6 +16,7 @@ mod interop;
 mod mail;
 mod manual;
 mod migration;
+mod network;
 mod packaging;
 mod parity;
 mod prometheus;

@@ -31,7 +31,7 @@ use hyper::{
 };
 use rustls::{
     RootCertStore, ServerConfig,
-    crypto::ring,
+    crypto::aws_lc_rs,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
     server::WebPkiClientVerifier,
 };
@@ -97,7 +97,7 @@ fn pem(name: &str) -> PathBuf {
 fn tls() -> TlsAcceptor {
     let read = |name| fs::read(pem(name)).expect("a file of the tests");
     let chain = |name| CertificateDer::from_pem_slice(&read(name)).expect("a certificate");
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(aws_lc_rs::default_provider());
     let mut roots = RootCertStore::empty();
     roots.add(chain("ca.pem")).expect("a root");
     let verifier = WebPkiClientVerifier::builder_with_provider(Arc::new(roots), provider.clone());

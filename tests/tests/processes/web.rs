@@ -262,6 +262,8 @@ mod tls {
         assert_eq!(agree(&program, &TLS12), Some(format!("{suite} secp384r1")));
         let thirteen = agree(&program, &TLS13).expect("not chosen by this");
         assert!(thirteen.ends_with("secp384r1"), "{thirteen}");
+        let hybrid = agree(&with("curve_preferences: [X25519MLKEM768]"), &TLS13);
+        assert!(hybrid.as_ref().is_some_and(|it| it.ends_with("X25519MLKEM768")), "{hybrid:?}");
     }
 
     pub(super) fn http2_is_offered_where_the_library_has_it(name: &'static str) {

@@ -321,8 +321,19 @@ pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> 
             "key_file" => key.file = path(&at, context),
             "server_name" => tls.server_name = value(&at),
             "insecure_skip_verify" => tls.insecure_skip_verify = at.boolean().unwrap_or(false),
-            "min_version" => tls.min_version = version(&at)?,
-            "max_version" => tls.max_version = version(&at)?,
+            "min_version" => {
+                tls.min_version = version(&at)?;
+                if tls.min_version.is_some_and(|min| min < TlsVersion::Tls12) {
+                    context.warn(&at, format!("{OLD_VERSIONS}; the server must offer TLS 1.2"));
+                }
+            }
+            "max_version" => {
+                tls.max_version = version(&at)?;
+                if tls.max_version.is_some_and(|max| max < TlsVersion::Tls12) {
+                    let text = format!("{OLD_VERSIONS}, so every TLS connection will fail");
+                    context.warn_untold(&at, text);
+                }
+            }
             _ => refuse_ref(&at),
         }
         Ok(())
@@ -346,6 +357,9 @@ pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> 
     };
     Err(at.fail(wrong))
 }
+
+/// The start of every message about a configured version below TLS 1.2.
+pub(crate) const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1";
 
 /// Reads the name of a TLS version.
 ///

@@ -16,6 +16,7 @@ use campana_core::{
     client::{Answer, SendError},
     config::Config,
     drive::{self, Execute},
+    event::{Format, Level},
     foresee::{smoothly, undisturbed},
     id::{CallId, SendId},
     label::Labels,
@@ -27,7 +28,9 @@ use campana_host::{
     caught::finish,
     client::{Client, Mailer},
     clock::{self, Clock},
-    files, process,
+    files,
+    log::Log,
+    process,
 };
 
 use crate::session::Failure;
@@ -53,10 +56,11 @@ pub(super) fn test(
     let (sender, inputs) = channel();
     let drill = Drill { receiver: receiver.to_owned(), labels };
     push(&sender, Input::Call(CallId(1), Call::Drill(Box::new(drill))));
+    let log = Log { level: Level::Error, format: Format::Logfmt };
     let mut hands = Hands {
         clock,
-        client: Arc::new(Client::new(options.egress.clone())),
-        mailer: Arc::new(Mailer::new(options.egress)),
+        client: Arc::new(Client::new(options.egress.clone(), log)),
+        mailer: Arc::new(Mailer::new(options.egress, log)),
         inputs: sender,
         reply: None,
     };

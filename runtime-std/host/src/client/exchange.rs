@@ -7,13 +7,14 @@ use std::{
 };
 
 use crate::{
-    client::{Connections, Names, Style, words},
-    fault::{connection, invalid, late},
+    client::{Connections, Style, leases::Leases, words},
+    fault::{self, connection, invalid, late},
+    log::Log,
     pack, trust,
 };
 use campana_core::{
     client::{Answer, Exchange, Redirects, SendError, egress::Egress, http::TlsConfig, way::Way},
-    limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, CONNECT_WAIT, IDLE_SEND_AGE, IDLE_SENDS_MAX},
+    limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, IDLE_SEND_AGE, IDLE_SENDS_MAX},
 };
 use ureq::{
     Agent, Body, Error,
@@ -33,14 +34,15 @@ const BUFFER_BYTES: usize = 8 << 10;
 pub struct Client {
     /// One agent for each way to connect, latest used last.
     agents: Mutex<Vec<(Style, Agent)>>,
-    trust: trust::Cache,
+    leases: Arc<Leases>,
     egress: Arc<Egress>,
+    log: Log,
 }
 
 impl Client {
     /// Makes a client that keeps away from what is denied.
-    pub fn new(egress: Egress) -> Self {
-        Self { agents: Mutex::default(), trust: trust::Cache::default(), egress: egress.into() }
+    pub fn new(egress: Egress, log: Log) -> Self {
+        Self { agents: Mutex::default(), leases: Arc::default(), egress: egress.into(), log }
     }
 
     /// Delivers a request and gives up after that long, or after its own timeout.
@@ -63,12 +65,27 @@ impl Client {
     fn send_one(&self, request: &Exchange, due: Option<Instant>) -> Result<Answer, SendError> {
         let way = request.way()?;
         self.egress.check_target(&way)?;
-        let agent = self.agent(self.style(request, &way)?);
+        self.send_over(request, &way, due).map_err(|e| fault::at(&way.host, way.port, e))
+    }
+
+    fn send_over(
+        &self,
+        request: &Exchange,
+        way: &Way,
+        due: Option<Instant>,
+    ) -> Result<Answer, SendError> {
+        let agent = self.agent(self.style(request, way)?);
         let rest = due.map(|due| due.saturating_duration_since(Instant::now()));
         if rest.is_some_and(|rest| rest.is_zero()) {
             return Err(late());
         }
-        send(&agent, request, &way, rest)
+        // Whatever breaks this connection has probably broken the idle ones too.
+        let discard = || self.leases.revoke(&way.peer());
+        let response = send(&agent, request, way, rest).inspect_err(|_| discard())?;
+        let (answer, whole) = read(response);
+        let Err(e) = whole else { return Ok(answer) };
+        discard();
+        request.broken_off(answer, words(Error::Io(e)))
     }
 
     /// Says how to connect. Reads the files of the TLS settings, if TLS is spoken at all.
@@ -77,10 +94,10 @@ impl Client {
         if way.needs_tls() {
             let tls = exchange.http.tls.as_ref();
             // The library speaks nothing else.
-            let settings = match tls {
-                Some(tls) => self.trust.settings(tls, &[trust::HTTP1]),
-                None => self.trust.settings(&TlsConfig::default(), &[trust::HTTP1]),
-            };
+            let protocols = [trust::HTTP1];
+            let default = TlsConfig::default();
+            let settings =
+                trust::client(tls.unwrap_or(&default), &protocols, &|it| self.log.write(it));
             style.tls = Some(settings.map_err(connection)?);
             style.server_name = tls.and_then(|tls| tls.server_name.clone());
         }
@@ -107,11 +124,9 @@ impl Client {
             .max_idle_connections(IDLE_SENDS_MAX)
             .max_idle_connections_per_host(IDLE_SENDS_MAX)
             .max_idle_age(IDLE_SEND_AGE)
-            .timeout_connect(Some(CONNECT_WAIT))
             .build();
-        let connections = Connections::new(style.clone());
-        let names = Names::new(style.clone(), self.egress.clone());
-        let agent = Agent::with_parts(config, connections, names);
+        let (egress, leases) = (self.egress.clone(), self.leases.clone());
+        let agent = Connections { style: style.clone(), egress, leases }.into_agent(config);
         if agents.len() == AGENTS_MAX {
             agents.remove(0);
         }
@@ -125,7 +140,7 @@ fn send(
     exchange: &Exchange,
     way: &Way,
     rest: Option<Duration>,
-) -> Result<Answer, SendError> {
+) -> Result<Response<Body>, SendError> {
     let mut head = Request::builder().method(exchange.method).uri(exchange.url.expose());
     for (name, value) in &exchange.headers {
         head = head.header(&**name, value.expose());
@@ -141,10 +156,11 @@ fn send(
         let request = head.body(&*exchange.body).map_err(unusable)?;
         agent.run(agent.configure_request(request).timeout_global(rest).build())
     };
-    read(exchange, response.map_err(words)?)
+    response.map_err(words)
 }
 
-fn read(exchange: &Exchange, response: Response<Body>) -> Result<Answer, SendError> {
+/// Returns the response as far as it arrived, and the error that cut it short, if any.
+fn read(response: Response<Body>) -> (Answer, io::Result<usize>) {
     let (parts, mut body) = response.into_parts();
     let mut kept = Vec::new();
     let mut reader = body.as_reader();
@@ -159,9 +175,5 @@ fn read(exchange: &Exchange, response: Response<Body>) -> Result<Answer, SendErr
         (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())
     };
     let headers = parts.headers.iter().map(line).collect();
-    let answer = Answer { status: parts.status.as_u16(), headers, body: kept };
-    match whole {
-        Ok(_) => Ok(answer),
-        Err(e) => exchange.broken_off(answer, words(Error::Io(e))),
-    }
+    (Answer { status: parts.status.as_u16(), headers, body: kept }, whole)
 }

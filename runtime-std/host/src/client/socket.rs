@@ -13,23 +13,21 @@ use std::{
 
 use rustix::net::{RecvFlags, recv};
 use ureq::{
-    Error, Timeout,
-    unversioned::{
-        resolver::ResolvedSocketAddrs,
-        transport::{Buffers, ConnectionDetails, LazyBuffers, NextTimeout, Transport},
-    },
+    Error,
+    config::Config,
+    unversioned::transport::{Buffers, LazyBuffers, NextTimeout, Transport},
 };
+
+use super::leases::Lease;
 
 /// As much waits to be written before it goes out without being asked for.
 const WAITING_BYTES_MAX: usize = 16 << 10;
-
-/// The least time that each of several addresses gets.
-const CONNECT_WAIT_MIN: Duration = Duration::from_millis(10);
 
 /// A connected socket.
 #[derive(Debug)]
 pub(super) struct Socket {
     stream: TcpStream,
+    lease: Lease,
     buffers: LazyBuffers,
     waiting: Vec<u8>,
     /// The timeouts that the system knows.
@@ -38,14 +36,10 @@ pub(super) struct Socket {
 }
 
 impl Socket {
-    /// Connects to the first address that answers. Each gets half of the time that is left, the
-    /// last all of it.
-    pub(super) fn connect(details: &ConnectionDetails<'_>) -> Result<Self, Error> {
-        let stream = connect(&details.addrs, span(details.timeout))?;
-        stream.set_nodelay(true)?;
-        let config = details.config;
+    /// Takes over a connected, blocking socket.
+    pub(super) fn new(stream: TcpStream, lease: Lease, config: &Config) -> Self {
         let buffers = LazyBuffers::new(config.input_buffer_size(), config.output_buffer_size());
-        Ok(Self { stream, buffers, waiting: Vec::new(), read: None, write: None })
+        Self { stream, lease, buffers, waiting: Vec::new(), read: None, write: None }
     }
 
     /// Writes what waits.
@@ -69,7 +63,7 @@ impl Socket {
 }
 
 /// Returns how long something may take; `None` is for ever.
-fn span(timeout: NextTimeout) -> Option<Duration> {
+pub(super) fn span(timeout: NextTimeout) -> Option<Duration> {
     timeout.not_zero().map(|span| *span)
 }
 
@@ -110,27 +104,8 @@ fn shorter(wanted: Option<Duration>) -> Option<Duration> {
 
 /// Tells whether a call ended before there was anything to say.
 fn is_early(e: &io::Error) -> bool {
-    use io::ErrorKind::{Interrupted, TimedOut, WouldBlock};
-    matches!(e.kind(), Interrupted | TimedOut | WouldBlock)
-}
-
-fn connect(addresses: &ResolvedSocketAddrs, within: Option<Duration>) -> Result<TcpStream, Error> {
-    let began = Instant::now();
-    let mut last = Error::HostNotFound;
-    for (place, address) in addresses.iter().enumerate() {
-        let Some(left) = left(within, began) else { break };
-        let share = if place + 1 == addresses.len() { 1 } else { 2 };
-        let tried = match left {
-            None => TcpStream::connect(address),
-            Some(left) => TcpStream::connect_timeout(address, (left / share).max(CONNECT_WAIT_MIN)),
-        };
-        match tried {
-            Ok(stream) => return Ok(stream),
-            Err(e) if is_early(&e) => last = Error::Timeout(Timeout::Connect),
-            Err(e) => last = e.into(),
-        }
-    }
-    Err(last)
+    use io::ErrorKind::{Interrupted, WouldBlock};
+    matches!(e.kind(), Interrupted | WouldBlock)
 }
 
 impl Transport for Socket {
@@ -164,7 +139,7 @@ impl Transport for Socket {
     fn is_open(&mut self) -> bool {
         // Nothing is to come between two answers, and not the end either.
         let look = recv(&self.stream, &mut [0; 1], RecvFlags::PEEK | RecvFlags::DONTWAIT);
-        matches!(look, Err(rustix::io::Errno::AGAIN))
+        matches!(look, Err(rustix::io::Errno::AGAIN)) && !self.lease.is_revoked()
     }
 }
 

@@ -12,7 +12,7 @@ use std::{
 
 use rustls::{
     RootCertStore, ServerConfig, ServerConnection, StreamOwned,
-    crypto::ring,
+    crypto::aws_lc_rs,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
     server::WebPkiClientVerifier,
 };
@@ -112,7 +112,7 @@ fn settings(tls: Tls) -> Option<Arc<ServerConfig>> {
     }
     let read = |name| fs::read(pem(name)).expect("a file of the tests");
     let chain = |name| CertificateDer::from_pem_slice(&read(name)).expect("a certificate");
-    let provider = Arc::new(ring::default_provider());
+    let provider = Arc::new(aws_lc_rs::default_provider());
     let builder = ServerConfig::builder_with_provider(provider.clone())
         .with_safe_default_protocol_versions()
         .expect("versions");

@@ -12,7 +12,7 @@ use std::{
 use campana_tests::http::{self, Answer};
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned, SupportedProtocolVersion,
-    crypto::ring,
+    crypto::aws_lc_rs,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
 };
 
@@ -81,7 +81,7 @@ impl Pki<'_> {
     ) -> Client {
         let mut roots = RootCertStore::empty();
         roots.add(self.certificate("ca")).expect("a root");
-        let builder = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let builder = ClientConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
             .with_protocol_versions(versions)
             .expect("versions")
             .with_root_certificates(roots);

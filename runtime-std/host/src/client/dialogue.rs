@@ -3,13 +3,14 @@
 
 use std::{
     io::{self, Read, Write},
-    net::{TcpStream, ToSocketAddrs as _},
-    sync::Arc,
+    net::TcpStream,
     time::{Duration, Instant},
 };
 
 use crate::{
-    fault::{connection, late, plain},
+    client::dialer,
+    fault::{self, connection, handshake, late, plain},
+    log::Log,
     pack, trust,
 };
 use campana_core::{
@@ -27,14 +28,14 @@ const READ_BYTES: usize = 2048;
 
 /// Holds conversations, each over a connection of its own.
 pub struct Mailer {
-    trust: trust::Cache,
     egress: Egress,
+    log: Log,
 }
 
 impl Mailer {
     /// Makes one that keeps away from what is denied.
-    pub fn new(egress: Egress) -> Self {
-        Self { trust: trust::Cache::default(), egress }
+    pub fn new(egress: Egress, log: Log) -> Self {
+        Self { egress, log }
     }
 
     /// Holds a conversation and gives up after that long.
@@ -45,7 +46,8 @@ impl Mailer {
     ) -> Result<Answer, SendError> {
         let due = Instant::now().checked_add(within);
         if let Err(broken) = self.talk(&mut *session, due) {
-            session.broken(&broken);
+            let (host, port) = session.place();
+            session.broken(&fault::at(host, port, broken));
         }
         session.result()
     }
@@ -53,7 +55,8 @@ impl Mailer {
     /// Does what the session wants until it is done, or until something cannot be done.
     fn talk(&self, session: &mut dyn Dialogue, due: Option<Instant>) -> Result<(), SendError> {
         let (host, port) = session.place();
-        let mut line = Line::Plain(connect(host, port, due, &self.egress)?);
+        let stream = dialer::connect(host, port, due, &self.egress)?;
+        let mut line = Line::Plain(Socket { stream, due, until: due });
         let mut buffer = [0; READ_BYTES];
         loop {
             match session.next() {
@@ -84,24 +87,22 @@ impl Mailer {
         };
         let wanted = session.tls();
         let protocol = session.protocol();
-        let made =
-            self.trust.settings(&wanted, &[]).map_err(|e| connection(format!("tls: {e}")))?;
-        // Those kept are for HTTP.
-        let mut made = (*made).clone();
-        made.alpn_protocols = protocol.map(<[u8]>::to_vec).into_iter().collect();
+        let config = trust::client(&wanted, protocol.as_slice(), &|it| self.log.write(it))
+            .map_err(|e| connection(format!("tls: {e}")))?;
         let name = wanted.server_name.as_deref().unwrap_or_default().to_owned();
         let name = ServerName::try_from(name)
             .map_err(|_| connection("tls: the server's name is no name of a host"))?;
-        let mut connection = ClientConnection::new(Arc::new(made), name)
-            .map_err(|e| connection(format!("tls: {e}")))?;
+        let mut tls =
+            ClientConnection::new(config, name).map_err(|e| connection(format!("tls: {e}")))?;
         socket.limit(Some(CONNECT_WAIT));
-        while connection.is_handshaking() {
-            connection.complete_io(&mut socket).map_err(|e| {
-                let SendError { kind, message } = words(&e, due);
+        while tls.is_handshaking() {
+            tls.complete_io(&mut socket).map_err(|e| {
+                let SendError { kind, message } =
+                    if is_timeout(&e) { words(&e, due) } else { connection(handshake(&e)) };
                 SendError { kind, message: format!("tls: {message}") }
             })?;
         }
-        Ok(Line::Encrypted(Box::new(StreamOwned::new(connection, socket))))
+        Ok(Line::Encrypted(Box::new(StreamOwned::new(tls, socket))))
     }
 }
 
@@ -185,36 +186,14 @@ fn rest(until: Option<Instant>) -> io::Result<Option<Duration>> {
     }
 }
 
-/// Connects to the first address of a host that answers.
-fn connect(
-    host: &str,
-    port: u16,
-    due: Option<Instant>,
-    egress: &Egress,
-) -> Result<Socket, SendError> {
-    let addresses = (host, port)
-        .to_socket_addrs()
-        .map_err(|e| connection(format!("lookup failed: {}", plain(&e))))?;
-    let mut last = io::Error::other("the host has no address");
-    for address in egress.pass(addresses)? {
-        let within = rest(due).map_err(|e| words(&e, due))?;
-        let within = within.map_or(CONNECT_WAIT, |rest| rest.min(CONNECT_WAIT));
-        match TcpStream::connect_timeout(&address, within) {
-            Ok(stream) => {
-                stream.set_nodelay(true).ok();
-                return Ok(Socket { stream, due, until: due });
-            }
-            Err(e) => last = e,
-        }
-    }
-    let SendError { kind, message } = words(&last, due);
-    Err(SendError { kind, message: format!("connect: {message}") })
+/// A socket whose timeout has expired reports that it would block.
+fn is_timeout(e: &io::Error) -> bool {
+    matches!(e.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock)
 }
 
 /// Says what went wrong.
 fn words(e: &io::Error, due: Option<Instant>) -> SendError {
-    // A socket whose time is over says that it would block.
-    if !matches!(e.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock) {
+    if !is_timeout(e) {
         return connection(plain(e));
     }
     if due.is_some_and(|due| Instant::now() >= due) {

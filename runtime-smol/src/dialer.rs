@@ -1,0 +1,102 @@
+//! The dialer for all protocols: resolves a host, applies the egress rules, races its addresses and
+//! starts TLS.
+
+use std::{
+    future::poll_fn,
+    io,
+    net::{SocketAddr, TcpStream},
+    sync::Arc,
+    task::Poll,
+};
+
+use async_io::{Async, Timer};
+use campana_core::{
+    client::{SendError, egress::Egress, http::TlsConfig},
+    limits::CONNECT_WAIT,
+};
+use campana_host::{
+    dial::{Race, Step},
+    fault,
+    log::Log,
+    trust,
+};
+use futures_rustls::{TlsConnector, client::TlsStream};
+use rustls::{ClientConfig, pki_types::ServerName};
+use smol::{
+    future,
+    io::{AsyncRead, AsyncWrite},
+};
+
+use crate::names::Names;
+
+/// A connection, with or without TLS.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
+
+/// Connects to receivers, proxies and token endpoints.
+pub(crate) struct Dialer {
+    pub(crate) names: &'static Names,
+    pub(crate) egress: Egress,
+    pub(crate) log: Log,
+}
+
+impl Dialer {
+    /// Connects to a host.
+    pub(crate) async fn connect(
+        &self,
+        host: &str,
+        port: u16,
+    ) -> Result<Async<TcpStream>, SendError> {
+        let found = self.names.look_up(host, port).await;
+        let addresses = self.egress.pass(found.map_err(|e| fault::lookup(host, port, &e))?)?;
+        race(addresses).await.map_err(|e| fault::connect(host, port, &e))
+    }
+
+    /// Returns the current client settings; their files are read on a thread that may block.
+    pub(crate) async fn tls_config(
+        &self,
+        tls: TlsConfig,
+        protocols: Vec<&'static [u8]>,
+    ) -> Result<Arc<ClientConfig>, String> {
+        let log = self.log;
+        smol::unblock(move || trust::client(&tls, &protocols, &|event| log.write(event))).await
+    }
+}
+
+/// Returns the first connection that one of the addresses accepts.
+pub(crate) async fn race(addresses: Vec<SocketAddr>) -> io::Result<Async<TcpStream>> {
+    let mut race = Race::new(addresses, Async::new);
+    loop {
+        let until = match race.advance() {
+            Step::Done(result) => return result,
+            Step::Wait(until) => until,
+        };
+        let writable = poll_fn(|cx| {
+            let is_ready = race.sockets().any(|socket| socket.poll_writable(cx).is_ready());
+            if is_ready { Poll::Ready(()) } else { Poll::Pending }
+        });
+        future::or(writable, async {
+            Timer::at(until).await;
+        })
+        .await;
+    }
+}
+
+/// Makes the TLS handshake with a server that must have a certificate for `name`.
+pub(crate) async fn encrypt(
+    stream: Box<dyn Stream>,
+    config: Arc<ClientConfig>,
+    name: &str,
+) -> Result<TlsStream<Box<dyn Stream>>, String> {
+    let name = ServerName::try_from(name.to_owned()).map_err(|_| "tls: invalid server name")?;
+    let handshake = async {
+        let result = TlsConnector::from(config).connect(name, stream).await;
+        result.map_err(|e| format!("tls: {}", fault::handshake(&e)))
+    };
+    future::or(handshake, async {
+        Timer::after(CONNECT_WAIT).await;
+        Err("tls: handshake timeout".into())
+    })
+    .await
+}

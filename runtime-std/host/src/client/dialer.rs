@@ -1,0 +1,73 @@
+//! The blocking dialer: resolves a host, applies the egress rules and races its addresses.
+
+use std::{
+    io,
+    net::{IpAddr, SocketAddr, TcpStream, ToSocketAddrs as _},
+    sync::mpsc,
+    thread,
+    time::Instant,
+};
+
+use campana_core::client::{SendError, egress::Egress};
+use rustix::{
+    event::{PollFd, PollFlags, Timespec, poll},
+    io::Errno,
+};
+
+use crate::{
+    dial::{Race, Step},
+    fault,
+};
+
+/// The stack of a thread that waits for the system's resolver.
+const LOOKUP_STACK: usize = 256 << 10;
+
+/// Returns a blocking socket that is connected to a host; gives up at `due`.
+pub(super) fn connect(
+    host: &str,
+    port: u16,
+    due: Option<Instant>,
+    egress: &Egress,
+) -> Result<TcpStream, SendError> {
+    let failed = |e: io::Error| fault::connect(host, port, &e);
+    let mut race = Race::new(egress.pass(look_up(host, port, due)?)?, Ok);
+    loop {
+        let until = match race.advance() {
+            Step::Done(result) => {
+                let stream = result.map_err(failed)?;
+                stream.set_nonblocking(false).map_err(failed)?;
+                return Ok(stream);
+            }
+            Step::Wait(until) => due.map_or(until, |due| due.min(until)),
+        };
+        let now = Instant::now();
+        if due.is_some_and(|due| due <= now) {
+            return Err(fault::late());
+        }
+        let mut sockets: Vec<_> =
+            race.sockets().map(|it| PollFd::new(it, PollFlags::OUT)).collect();
+        let timeout = Timespec::try_from(until.saturating_duration_since(now)).unwrap_or_default();
+        match poll(&mut sockets, Some(&timeout)) {
+            Ok(_) | Err(Errno::INTR) => {}
+            Err(e) => return Err(failed(e.into())),
+        }
+    }
+}
+
+/// Resolves a host. `getaddrinfo` has no timeout, so it runs on a thread of its own.
+fn look_up(host: &str, port: u16, due: Option<Instant>) -> Result<Vec<SocketAddr>, SendError> {
+    if let Ok(ip) = host.parse::<IpAddr>() {
+        return Ok(vec![SocketAddr::new(ip, port)]);
+    }
+    let failed = |e: io::Error| fault::lookup(host, port, &e);
+    let (sender, receiver) = mpsc::sync_channel(1);
+    let name = host.to_owned();
+    let resolve = move || sender.send((name, port).to_socket_addrs().map(Iterator::collect)).ok();
+    let builder = thread::Builder::new().name("names".into()).stack_size(LOOKUP_STACK);
+    builder.spawn(resolve).map_err(failed)?;
+    let found = match due {
+        Some(due) => receiver.recv_timeout(due.saturating_duration_since(Instant::now())).ok(),
+        None => receiver.recv().ok(),
+    };
+    found.ok_or_else(fault::late)?.map_err(failed)
+}

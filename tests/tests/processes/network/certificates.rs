@@ -1,0 +1,257 @@
+//! Outgoing TLS: which certificates are accepted, which are refused, and what the errors say.
+
+use std::{fs, path::Path, process::Command};
+
+use campana_tests::{cluster::original, drivers::built_program};
+use serde_json::{Value, json};
+
+use super::{CA, LEAF, SELF_SIGNED, Site, Spec, post, wait, wait_log};
+use crate::{http_client::servers::pem, mail};
+
+campana_tests::on_both! {
+    every_form_is_accepted_and_still_verified,
+    a_version_1_client_certificate_is_presented,
+    mail_accepts_the_same_certificates,
+    the_variables_replace_one_half_of_the_trust_store_each,
+    old_versions_and_suites_are_named_as_the_cause,
+    unusable_files_are_named_with_the_mistake,
+}
+
+/// Where the client's trust in a server comes from.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Trust {
+    IssuerInCaFile,
+    ItselfInCaFile,
+    ItselfInStore,
+}
+
+/// Certificates that Go accepts.
+const FORMS: [(Trust, Spec<'_>); 10] = [
+    (Trust::IssuerInCaFile, LEAF),
+    (Trust::IssuerInCaFile, Spec { issuer: Some("ca521"), curve: "P-521", ..LEAF }),
+    (Trust::IssuerInCaFile, Spec { issuer: Some("ca384"), digest: "sha512", ..LEAF }),
+    (Trust::IssuerInCaFile, Spec { digest: "sha512", ..LEAF }),
+    (Trust::IssuerInCaFile, Spec { issuer: Some("ca"), ..CA }),
+    (Trust::IssuerInCaFile, Spec { extensions: "extendedKeyUsage=anyExtendedKeyUsage", ..LEAF }),
+    (Trust::ItselfInCaFile, LEAF),
+    (Trust::ItselfInCaFile, CA),
+    (Trust::ItselfInStore, CA),
+    (Trust::ItselfInStore, SELF_SIGNED),
+];
+
+fn every_form_is_accepted_and_still_verified(executable: &Path) {
+    check_forms(executable, true);
+}
+
+#[test]
+fn alertmanager_accepts_and_refuses_the_same() {
+    if let Some(alertmanager) = original("certificates") {
+        check_forms(&alertmanager, false);
+    }
+}
+
+fn check_forms(executable: &Path, checks_messages: bool) {
+    let site = Site::new();
+    for (name, curve) in [("ca", "P-256"), ("ca384", "P-384"), ("ca521", "P-521")] {
+        site.issue(name, Spec { curve, ..CA });
+        site.issue(&format!("fake-{name}"), Spec { curve, subject: Some(name), ..CA });
+    }
+    // The server, the client's `tls_config`, and a part of the expected error.
+    let mut cases: Vec<(Value, Value, Option<&str>)> = Vec::new();
+    let mut store = String::new();
+    for (index, (trust, good)) in FORMS.into_iter().enumerate() {
+        let good_name = format!("good{index}");
+        let fake = good.issuer.map(|issuer| format!("fake-{issuer}"));
+        let for_clients = format!("{}\nextendedKeyUsage=clientAuth", good.extensions);
+        let untrusted = Spec { issuer: fake.as_deref(), subject: Some(&good_name), ..good };
+        for (variant, spec, error) in [
+            ("good", good, None),
+            ("misnamed", Spec { names: "DNS:other.test", ..good }, Some("not valid for name")),
+            ("expired", Spec { is_expired: true, ..good }, Some("certificate expired")),
+            ("client", Spec { extensions: &for_clients, ..good }, Some("InvalidPurpose")),
+            ("untrusted", untrusted, Some("invalid peer certificate")),
+        ] {
+            let name = format!("{variant}{index}");
+            site.issue(&name, spec);
+            let trusted = if variant == "untrusted" { &good_name } else { &name };
+            let tls = match (trust, good.issuer) {
+                (Trust::IssuerInCaFile, Some(issuer)) => {
+                    json!({"ca_file": format!("{issuer}.pem")})
+                }
+                (Trust::ItselfInStore, _) => {
+                    store += &site.read(&format!("{trusted}.pem"));
+                    json!({})
+                }
+                _ => json!({"ca_file": format!("{trusted}.pem")}),
+            };
+            for version in ["TLSv1_2", "TLSv1_3"] {
+                cases.push((json!({"cert": name, "version": version}), tls.clone(), error));
+            }
+        }
+    }
+    // Trusting a server's own certificate does not make it a CA.
+    site.issue("subordinate", Spec { issuer: Some("good0"), ..LEAF });
+    let tls = json!({"ca_file": "good0.pem"});
+    cases.push((json!({"cert": "subordinate"}), tls, Some("not signed by a trusted CA")));
+    site.write("store.pem", &store);
+
+    let servers = site.serve(&cases.iter().map(|case| case.0.clone()).collect::<Vec<_>>());
+    let hooks: Value = cases.iter().enumerate().map(|(i, it)| servers.webhook(i, &it.1)).collect();
+    let mut command = Command::new(executable);
+    command.env("SSL_CERT_FILE", site.path("store.pem"));
+    let program = site.spawn(command, json!({"webhook_configs": hooks})).expect("it runs");
+    post(&program, &["A"]);
+    for (index, (server, tls, error)) in cases.iter().enumerate() {
+        let case = format!("{server} with {tls}");
+        let Some(error) = error else {
+            wait(&case, &program, || servers.received(index) == ["A"]);
+            continue;
+        };
+        let integration = format!("webhook[{index}]");
+        let failure = || program.log().into_iter().find(|line| line.contains(&integration));
+        wait(&case, &program, || failure().is_some() || !servers.received(index).is_empty());
+        assert_eq!(servers.received(index), [""; 0], "{case}");
+        if checks_messages {
+            let line = servers.error(index, &program);
+            assert!(line.as_ref().is_some_and(|it| it.contains(error)), "{case}: {:?}", failure());
+        }
+    }
+}
+
+fn a_version_1_client_certificate_is_presented(executable: &Path) {
+    let site = Site::new();
+    site.issue("server", LEAF);
+    site.issue("p521", Spec { curve: "P-521", ..LEAF });
+    let servers = site.serve(&[
+        json!({"cert": "server", "client_ca": pem("v1/ca.pem")}),
+        json!({"cert": "server", "client_ca": "ca.pem"}),
+    ]);
+    let tls = |cert, key| json!({"ca_file": "ca.pem", "cert_file": cert, "key_file": key});
+    let hooks = [
+        servers.webhook(0, &tls(pem("v1/good.pem"), pem("v1/client.key"))),
+        servers.webhook(1, &tls(site.path("p521.pem"), site.path("p521.key"))),
+    ];
+    let program = site.start(executable, json!({"webhook_configs": hooks}));
+    post(&program, &["A"]);
+    wait("version 1", &program, || servers.received(0) == ["A from v1-client"]);
+    wait("P-521", &program, || servers.received(1) == ["A from p521"]);
+}
+
+fn mail_accepts_the_same_certificates(executable: &Path) {
+    let site = Site::new();
+    site.issue("relay", Spec { curve: "P-521", digest: "sha512", ..LEAF });
+    let (cert, key) = (site.path("relay.pem"), site.path("relay.key"));
+    let Some(relay) = mail::Server::start(json!({"tls": "starttls", "cert": cert, "key": key}))
+    else {
+        return;
+    };
+    let smarthost = relay.program.address();
+    let email = |to: &str, name: &str| {
+        let tls = json!({"ca_file": "relay.pem", "server_name": name});
+        json!({"smarthost": smarthost, "from": "am@b.test", "to": to, "tls_config": tls})
+    };
+    let emails = [email("good@b.test", "127.0.0.1"), email("bad@b.test", "other.test")];
+    let program = site.start(executable, json!({"email_configs": emails}));
+    post(&program, &["A"]);
+    assert_eq!(relay.mail(&program)["to"], json!(["good@b.test"]));
+    wait_log(
+        &program,
+        &format!("{smarthost}: tls: invalid peer certificate: certificate not valid"),
+    );
+}
+
+fn the_variables_replace_one_half_of_the_trust_store_each(executable: &Path) {
+    let site = Site::new();
+    let names = ["bundle", "directory", "file", "first", "second"];
+    for directory in ["system", "a", "b"] {
+        fs::create_dir(site.path(directory)).expect("the directory is ours");
+    }
+    let places = ["system/ca-certificates.crt", "system/x.pem", "file.crt", "a/x.crt", "b/any"];
+    for (name, place) in names.into_iter().zip(places) {
+        site.issue(name, CA);
+        site.write(place, &site.read(&format!("{name}.pem")));
+    }
+    site.write("a/README", "not a certificate");
+    let servers = site.serve(&names.map(|name| json!({"cert": name})));
+    let hooks: Vec<_> = (0..names.len()).map(|index| servers.webhook(index, &json!({}))).collect();
+    for (alert, file, directories, trusted) in [
+        ("Neither", "", "", [true, true, false, false, false]),
+        ("File", "file.crt", "", [true, true, true, false, false]),
+        ("Directories", "", "a:missing:b", [true, false, false, true, true]),
+        ("Both", "file.crt", "b", [false, false, true, false, true]),
+    ] {
+        let Some(mut command) = site.with_mount("system", "/etc/ssl/certs", executable) else {
+            return;
+        };
+        command.env("SSL_CERT_FILE", file).env("SSL_CERT_DIR", directories);
+        command.arg(format!("--storage.path={alert}"));
+        let program = site.spawn(command, json!({"webhook_configs": hooks})).expect("it runs");
+        post(&program, &[alert]);
+        for (index, is_trusted) in trusted.into_iter().enumerate() {
+            let has_arrived = || servers.received(index).iter().any(|it| it == alert);
+            wait(alert, &program, || has_arrived() || servers.error(index, &program).is_some());
+            assert_eq!(has_arrived(), is_trusted, "{alert}: {}", names[index]);
+        }
+    }
+}
+
+fn old_versions_and_suites_are_named_as_the_cause(executable: &Path) {
+    let site = Site::new();
+    site.issue("server", LEAF);
+    let servers = site.serve(&[
+        json!({"cert": "server", "version": "TLSv1"}),
+        json!({"cert": "server", "version": "TLSv1_2", "ciphers": "ECDHE-ECDSA-AES128-SHA"}),
+        json!({"cert": "server"}),
+    ]);
+    let hooks = [
+        servers.webhook(0, &json!({"ca_file": "ca.pem", "min_version": "TLS10"})),
+        servers.webhook(1, &json!({"ca_file": "ca.pem"})),
+        servers.webhook(2, &json!({"ca_file": "ca.pem", "max_version": "TLS11"})),
+    ];
+    let program = site.start(executable, json!({"webhook_configs": hooks}));
+    wait_log(&program, "min_version: campana does not support TLS 1.0 and 1.1; the server must");
+    wait_log(&program, "max_version: campana does not support TLS 1.0 and 1.1, so every");
+    post(&program, &["A"]);
+    let causes = ["no common TLS version", "not CBC cipher suites", "with max_version TLS11"];
+    for (index, cause) in causes.into_iter().enumerate() {
+        wait(cause, &program, || servers.error(index, &program).is_some_and(|e| e.contains(cause)));
+    }
+}
+
+fn unusable_files_are_named_with_the_mistake(executable: &Path) {
+    let site = Site::new();
+    site.issue("me", LEAF);
+    site.openssl("pkey -in me.key -aes128 -passout pass:word -out pkcs8.key");
+    site.openssl("ec -in me.key -aes128 -passout pass:word -out legacy.key");
+    site.openssl("x509 -in me.pem -outform der -out me.der");
+    site.openssl("genrsa -out short.key 1024");
+    let key = site.read("me.key");
+    site.write("line.key", &key.replace('\n', " "));
+    site.write("half.pem", &site.read("me.pem")[..200]);
+    site.write("empty", "\n");
+    for (cert, key_file, expected) in [
+        ("me.key", "me.pem", "me.key holds a private key and no certificate; are certificate and"),
+        ("me.pem", "me.pem", "me.pem holds a certificate and no private key"),
+        ("me.pem", "pkcs8.key", "pkcs8.key is encrypted"),
+        ("me.pem", "legacy.key", "legacy.key is encrypted"),
+        ("me.pem", "line.key", "line.key is not valid PEM"),
+        ("me.pem", "short.key", "short.key holds a damaged or unsupported key"),
+        ("me.pem", "ca.key", "ca.key does not match the first certificate in"),
+        ("me.der", "me.key", "me.der is not PEM"),
+        ("half.pem", "me.key", "half.pem is not valid PEM"),
+        ("csr", "me.key", "csr holds a certificate signing request"),
+        ("empty", "me.key", "empty is empty"),
+    ] {
+        let pair = json!({"cert_file": cert, "key_file": key_file});
+        let hook = json!({"url": "https://127.0.0.1:1/", "http_config": {"tls_config": pair}});
+        let as_client = site.spawn(Command::new(executable), json!({"webhook_configs": [hook]}));
+        site.write("web.yml", &json!({"tls_server_config": pair}).to_string());
+        let mut command = Command::new(executable);
+        command.arg("--web.config.file=web.yml");
+        for result in [as_client, site.spawn(command, json!({}))] {
+            let error = result.expect_err(expected);
+            assert!(error.contains(expected), "{expected}: {error}");
+            assert!(key.lines().all(|line| !error.contains(line)), "{error}");
+        }
+    }
+}
