@@ -3,6 +3,7 @@
 //! How they get there is the business of [`client`](crate::client).
 
 pub mod attempt;
+mod constraint;
 pub mod data;
 mod destination;
 pub mod discord;

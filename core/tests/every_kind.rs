@@ -1,5 +1,6 @@
-//! Laws that hold for every kind of integration: a template that fails keeps a page from leaving
-//! only where nobody could guess what it should say, and no printed form shows a secret.
+//! Properties of every kind of integration: a template that fails keeps a page from leaving only
+//! where nobody could guess what it should say, every documented constraint is enforced, and no
+//! printed form shows a secret.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::{sync::Arc, time::Duration};
@@ -125,6 +126,8 @@ struct Played {
     end: Option<Outcome>,
     /// The texts that something else stood for.
     replaced: Vec<String>,
+    /// The warnings for the operator.
+    remarks: Vec<String>,
     /// All printed forms.
     seen: String,
 }
@@ -139,6 +142,7 @@ fn play(job: &Job) -> Played {
         played.seen += &format!("{step:?}{attempt:?}");
         let replaced = attempt.take_replaced().into_iter().flat_map(|replaced| replaced.texts);
         played.replaced.extend(replaced.map(|text| text.field));
+        played.remarks.extend(attempt.take_remarks().into_iter().flat_map(|it| it.texts));
         fed = match step {
             Step::Read(_) => Fed::File(Ok("s3cret".into())),
             Step::Done(outcome) => {
@@ -230,6 +234,72 @@ fn a_broken_template_keeps_a_page_only_where_nobody_could_guess() {
         }
     }
     assert!(tried > 60, "only {tried}");
+}
+
+/// Returns the setting that gives `value` to a field of docs/FIELDS.md.
+fn setting(field: &str, value: &str) -> String {
+    match field {
+        "actions" | "fields" if value.is_empty() => format!("{field}: []"),
+        "actions.url" => format!("actions: [{{text: t, url: {value}}}]"),
+        "attributes (name)" => format!("attributes: {{? {value} : v}}"),
+        "details" => format!("details: {{k: {value}}}"),
+        "fields" => format!("fields: [{{title: t, value: {value}}}]"),
+        "headers.Subject" => format!("headers: {{Subject: {value}}}"),
+        "images.src" => format!("images: [{{src: {value}}}]"),
+        "labels" => format!("labels: [{value}]"),
+        "message (visible text)" => format!("parse_mode: '', message: {value}"),
+        "props.card" => format!("props: {{card: {value}}}"),
+        "responders.type" => format!("responders: [{{id: i, type: {value}}}]"),
+        "text (with attachments)" => format!("attachments: [{{text: t}}], text: {value}"),
+        "retry" => "retry: 10s".into(),
+        "expire" => "expire: 24h".into(),
+        field => format!("{field}: {value}"),
+    }
+}
+
+#[test]
+fn every_documented_constraint_is_enforced_with_a_warning() {
+    let manual = include_str!("../../docs/FIELDS.md").replace('`', "");
+    let section = manual.split("\n## ").find(|it| it.starts_with("Constraints")).unwrap();
+    let rows: Vec<&str> = section.lines().filter(|line| line.starts_with("| ")).skip(1).collect();
+    assert!(rows.len() > 60, "only {}", rows.len());
+    let long = "x".repeat(100_001);
+    for row in rows {
+        let cells: Vec<&str> = row.split('|').map(str::trim).collect();
+        let (list, field, constraint) = (format!("{}_configs", cells[1]), cells[2], cells[3]);
+        let value = match constraint {
+            it if it.starts_with("non-empty") => "' '".into(),
+            it if it.starts_with("at most") => format!("'https://{long}'"),
+            "one line" => r#""a\nb\n""#.into(),
+            _ => "'{{ .Status }} discord'".to_owned(),
+        };
+        let value = match (&*list, field) {
+            ("mattermost_configs", "priority") => format!("{{priority: {value}}}"),
+            _ => value,
+        };
+        let mut settings = KINDS.iter().find(|(known, ..)| *known == list).unwrap().1.to_owned();
+        settings += &format!(", {}", setting(field, &value));
+        let others = constraint.strip_prefix("non-empty unless there is ");
+        for other in others.into_iter().flat_map(|others| others.split(" or ")) {
+            let empty = if matches!(other, "actions" | "fields") { "" } else { "''" };
+            settings += &format!(", {}", setting(other, empty));
+        }
+        let config = read(&config(&list, &settings));
+        let played = play(&job(&config, &config.receivers[0].integrations[0]));
+        let warning = format!("{field} must be {constraint}");
+        let is_logged = played.remarks.iter().any(|remark| remark.starts_with(&warning));
+        assert!(is_logged, "{row}: {:?}", played.remarks);
+        assert!(!played.sent.is_empty() && !played.sent.contains(&long), "{row}");
+    }
+}
+
+#[test]
+fn default_templates_need_no_repair() {
+    for (list, settings, _) in KINDS {
+        let config = read(&config(list, settings));
+        let played = play(&job(&config, &config.receivers[0].integrations[0]));
+        assert_eq!(played.remarks, Vec::<String>::new(), "{list}");
+    }
 }
 
 #[test]

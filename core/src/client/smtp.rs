@@ -471,6 +471,12 @@ impl Session {
     }
 
     fn say_sender(&mut self) {
+        if !self.offers.utf8 && self.mail.to.iter().any(|address| address.is_ascii()) {
+            for address in self.mail.to.extract_if(.., |address| !address.is_ascii()) {
+                let why = "the address needs SMTPUTF8, which the server does not advertise".into();
+                self.refused.push(Refused { address, code: ALL_REFUSED, why });
+            }
+        }
         let mail = &self.mail;
         let odd = [&mail.from].into_iter().chain(&mail.to).find(|address| !address.is_ascii());
         if let (false, Some(address)) = (self.offers.utf8, odd) {

@@ -185,6 +185,8 @@ impl Attempt {
             return;
         }
         self.said.extend(texts.iter().cloned());
+        // One step can have two turns, when a token is cached.
+        texts.splice(..0, self.remarks.take().into_iter().flat_map(|earlier| earlier.texts));
         self.remarks = Some(Remarks {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),

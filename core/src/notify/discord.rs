@@ -16,11 +16,10 @@ use crate::{
     client::{Cause, HttpConfig, Outcome, Request, secret::SecretUrl},
     limits::RETRY_AFTER_MAX,
     schema::{Context, Url, schema},
-    template::truncate_chars,
     yaml::{Abort, At},
 };
 
-/// The most characters of a title, a description and a text, as Discord's API documents them.
+/// The room for a fallback message in a title, a description and a text.
 const TITLE_MAX: usize = 256;
 const DESCRIPTION_MAX: usize = 4096;
 const CONTENT_MAX: usize = 2000;
@@ -76,11 +75,11 @@ impl Service for DiscordConfig {
         }
         let mut render = talk.render(0);
         let form = Form::line(Markup::Plain, TITLE_MAX);
-        let title = cut(render.told("title", &self.title, &form), TITLE_MAX);
-        let form = Form::lines(Markup::Markdown, DESCRIPTION_MAX);
-        let description = cut(render.told("message", &self.message, &form), DESCRIPTION_MAX);
+        let title = render.told("title", &self.title, &form);
         let form = Form::lines(Markup::Markdown, CONTENT_MAX);
-        let content = cut(render.told("content", &self.content, &form), CONTENT_MAX);
+        let content = render.told("content", &self.content, &form);
+        let form = Form::lines(Markup::Markdown, DESCRIPTION_MAX);
+        let description = render.told("message", &self.message, &form);
         render.finish()?;
         let color = COLORS[usize::from(!talk.is_firing())];
         let embed = Object::new()
@@ -89,9 +88,11 @@ impl Service for DiscordConfig {
             .number("color", color)
             .done();
         let mut body = Object::new();
-        body.text("content", &content).raw("embeds", &json::list([embed]));
-        body.some_text("username", &self.username);
-        body.some_text("avatar_url", &self.avatar_url);
+        // Discord refuses an empty embed.
+        let has_embed = !title.trim().is_empty() || !description.trim().is_empty();
+        body.text("content", &content).raw("embeds", &json::list(has_embed.then_some(embed)));
+        body.some_text("username", &render.repair("username", self.username.clone(), ""));
+        body.some_text("avatar_url", &render.repair("avatar_url", self.avatar_url.clone(), ""));
         let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(waiting(url), body.done()).into())
     }
@@ -112,8 +113,4 @@ fn wait_in_body(body: &[u8]) -> Option<Duration> {
     let json: serde_json::Value = serde_json::from_slice(body).ok()?;
     let wait = Duration::try_from_secs_f64(json["retry_after"].as_f64()?).ok()?;
     Some(wait.min(RETRY_AFTER_MAX))
-}
-
-fn cut(text: String, max: usize) -> String {
-    truncate_chars(&text, max).0.into_owned()
 }

@@ -117,18 +117,27 @@ impl EmailConfig {
             if text.is_empty() || text.contains("{{") {
                 continue;
             }
-            if let Err(why) = address::parse_list(text) {
-                let advice = if text.contains(';') { "; separate them by commas" } else { "" };
-                let text = format!("no mail can be sent: parse '{key}' addresses: {why}{advice}");
-                context.warn_untold(at, text);
+            let Err(why) = address::parse_list(text) else { continue };
+            match address::valid_mailboxes(text) {
+                (valid, _) if valid.is_empty() || key == "from" => {
+                    let text = format!("no mail can be sent: parse '{key}' addresses: {why}");
+                    context.warn_untold(at, text);
+                }
+                (_, Some(why)) => {
+                    context.warn_untold(at, format!("an invalid 'to' address is skipped: {why}"));
+                }
+                (_, None) => {
+                    let text =
+                        "Alertmanager cannot parse these 'to' addresses; separate them by commas";
+                    context.warn(at, text);
+                }
             }
         }
         let mut headers = BTreeMap::new();
         for (name, value) in core::mem::take(&mut self.headers) {
             let name = canonical(&name);
             if !is_token(&name) {
-                let text = format!("{name:?} is no name of a header; no mail can be made");
-                context.warn_untold(at, text);
+                context.warn(at, invalid_header(&name));
             }
             if headers.insert(name.clone(), value).is_some() {
                 return Err(at.fail(format!("duplicate header {name:?} in email config")));
@@ -223,18 +232,13 @@ impl EmailConfig {
         let [from] = <[String; 1]>::try_from(from).map_err(|from| {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
-        let to = address::parse_list(&to)
-            .map_err(|error| fail(format!("parse 'to' addresses: {error}")))?;
-        let content = mime::message(&headers?, &boundary(talk), &text, &html);
+        let to = recipients(&render, &[("to", to)])?;
+        let content = mime::message(&headers, &boundary(talk), &text, &html);
         Ok(Mail { from, to, content })
     }
 
     /// Returns the header lines above those that describe the parts.
-    fn headers(
-        &self,
-        talk: &Talk<'_>,
-        render: &mut Render<'_>,
-    ) -> Result<Vec<(String, String)>, Outcome> {
+    fn headers(&self, talk: &Talk<'_>, render: &mut Render<'_>) -> Vec<(String, String)> {
         let defaults = [
             ("From", &*self.from),
             ("Subject", r#"{{ template "email.default.subject" . }}"#),
@@ -243,10 +247,10 @@ impl EmailConfig {
         let mut templates: BTreeMap<&str, &str> = defaults.into();
         templates.extend(self.headers.iter().map(|(name, value)| (&**name, &**value)));
         let mut headers = Vec::with_capacity(templates.len() + 4);
-        let mut bad = None;
         for (name, template) in templates {
             if !is_token(name) {
-                bad = Some(fail(format!("{name:?} is no name of a header")));
+                render.warn(invalid_header(name));
+                continue;
             }
             let value = match name {
                 "From" | "To" => render.text(template),
@@ -272,7 +276,7 @@ impl EmailConfig {
             headers.push(("In-Reply-To".to_string(), root));
         }
         headers.push(("Date".to_string(), mime::date(talk.now)));
-        bad.map_or(Ok(headers), Err)
+        headers
     }
 
     /// Returns the id of a mail that never was, to which all mails of a thread are answers.
@@ -287,6 +291,30 @@ impl EmailConfig {
         };
         format!("<alert-{}-{day}@alertmanager>", &hash[..16])
     }
+}
+
+fn invalid_header(name: &str) -> String {
+    format!("{name:?} is not a valid header name; omitted")
+}
+
+/// Returns the valid addresses of some named lists, each address once.
+fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<String>, Outcome> {
+    let mut recipients: Vec<String> = Vec::new();
+    let mut errors = Vec::new();
+    for (field, list) in lists {
+        let (valid, error) = address::valid_mailboxes(list);
+        errors.extend(error.map(|why| format!("parse '{field}' addresses: {why}")));
+        for mailbox in valid {
+            if !recipients.iter().any(|known| known.eq_ignore_ascii_case(&mailbox.address)) {
+                recipients.push(mailbox.address);
+            }
+        }
+    }
+    if recipients.is_empty() {
+        return Err(fail(errors.first().map_or("parse 'to' addresses: no address", |it| it)));
+    }
+    errors.iter().for_each(|error| render.warn(format!("{error}; sent to the valid addresses")));
+    Ok(recipients)
 }
 
 /// Returns the recipients that an earlier attempt left deferred while others got the mail.

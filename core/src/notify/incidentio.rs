@@ -18,12 +18,16 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret, http::Auth},
+    label::Labels,
     schema::{Context, GoSpan, Url, schema},
+    template::truncate_bytes,
     yaml::{Abort, At},
 };
 
 /// The most bytes of a body, as incident.io documents it.
 const BODY_MAX: usize = 512 * 1024;
+/// The maximum size of an annotation or metadata value in a body that is otherwise too large.
+const VALUE_BYTES_MAX: usize = 4096;
 
 schema! {
     /// The settings in `incidentio_configs`.
@@ -87,13 +91,24 @@ impl Service for IncidentioConfig {
             return Ok(talk.judge(answer, &[429], &detail(&answer.body)).into());
         }
         let mut render = talk.render(self.max_alerts);
-        let metadata = render.texts(&self.metadata);
+        let mut metadata = render.texts(&self.metadata);
         render.finish()?;
         let mut json = write_body(&render.data, &metadata);
         if json.len() > BODY_MAX {
             // As Alertmanager does: the first alert stands for all, the rest stays as it was.
             render.data.alerts.truncate(1);
             json = write_body(&render.data, &metadata);
+            render.warn(format!("the body must be at most {BODY_MAX} bytes; sent the first alert"));
+        }
+        if json.len() > BODY_MAX {
+            render.warn("the first alert is too large; truncated its annotations and the metadata");
+            metadata.values_mut().for_each(|value| *value = shorten(value));
+            let mut first = render.data.alerts[0].clone();
+            first.alert.annotations = shorten_all(&first.alert.annotations);
+            let mut data = render.data;
+            data.alerts = [&first].into();
+            data.common_annotations = shorten_all(&data.common_annotations);
+            json = write_body(&data, &metadata);
         }
         let url = match &self.url {
             Some(url) => &*url.0,
@@ -108,6 +123,14 @@ impl Service for IncidentioConfig {
         request.timeout = self.timeout.limit();
         Ok(request.into())
     }
+}
+
+fn shorten(value: &str) -> String {
+    truncate_bytes(value, VALUE_BYTES_MAX).0.into_owned()
+}
+
+fn shorten_all(annotations: &Labels) -> Labels {
+    Labels::from_pairs(annotations.iter().map(|(name, value)| (name, shorten(value))))
 }
 
 /// Writes the body of a webhook, and what goes along with it.

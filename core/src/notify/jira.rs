@@ -1,7 +1,8 @@
 //! Jira: keeps one issue for each group of alerts.
 //!
 //! A conversation of up to four requests: look the issue up, make or change it, ask what it can
-//! become, and let it become that. Which comes next follows from the answers so far.
+//! become, and let it become that. Which comes next follows from the answers so far. If Jira
+//! refuses optional fields, the second request is repeated without them.
 
 mod field;
 mod issue;
@@ -25,10 +26,10 @@ use super::{
     service::{Service, Talk, Turn},
 };
 use crate::{
-    client::{Answer, HttpConfig, Outcome, Request, outcome::fail, url},
+    client::{Answer, HttpConfig, Outcome, Request, hidden::shorten, outcome::fail, url},
     label::quote::quote,
+    limits::ERROR_DETAIL_BYTES_MAX,
     schema::{Any, Context, Span, Url, schema},
-    template::truncate_chars,
     yaml::{Abort, At},
 };
 
@@ -117,7 +118,7 @@ impl JiraConfig {
     fn search(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         let mut render = talk.render(0);
         // Its template errors are found before anything is sent; the issue is made again later.
-        let _ = self.issue(talk, &mut render, true);
+        let _ = self.issue(talk, &mut render, true, &[]);
         let project = render.text(&self.project);
         render.finish()?;
         let mut jql = String::new();
@@ -152,9 +153,14 @@ impl JiraConfig {
     }
 
     /// The second request: make the issue, or change it.
-    fn write(&self, talk: &Talk<'_>, found: Option<&Issue>) -> Result<Turn, Outcome> {
+    fn write(
+        &self,
+        talk: &Talk<'_>,
+        found: Option<&Issue>,
+        refused: &[String],
+    ) -> Result<Turn, Outcome> {
         let mut render = talk.render(0);
-        let body = self.issue(talk, &mut render, found.is_none());
+        let body = self.issue(talk, &mut render, found.is_none(), refused);
         render.finish()?;
         let (method, path) = written(found);
         let mut request = self.request(method, self.url(&path), Some(body));
@@ -162,8 +168,38 @@ impl JiraConfig {
         Ok(request.into())
     }
 
-    /// Writes the issue as it shall be.
-    fn issue(&self, talk: &Talk<'_>, render: &mut Render<'_>, is_new: bool) -> String {
+    /// Returns the optional fields that a response refuses, and logs Jira's reasons. Which fields
+    /// and values a project accepts depends on the site, so they cannot be checked in advance.
+    fn refused_fields(&self, talk: &Talk<'_>, answer: &Answer) -> Vec<String> {
+        let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
+        let errors = json["errors"].as_object().filter(|_| answer.status == 400);
+        let is_optional = |key: &str| match key {
+            // Without its security level, the issue would be visible to more people.
+            "project" | "issuetype" | "security" => false,
+            "priority" | "description" => true,
+            "labels" if !self.labels.is_empty() => true,
+            key => self.fields.contains_key(key),
+        };
+        if !errors.is_some_and(|errors| errors.keys().all(|key| is_optional(key))) {
+            return Vec::new();
+        }
+        let refused = errors.into_iter().flatten().map(|(key, why)| {
+            let why = shorten(talk.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
+            talk.remark(format!("Jira refused the field {key}: {why}; omitted"));
+            key.clone()
+        });
+        refused.collect()
+    }
+
+    /// Writes the issue as it shall be, without the configured values of the `refused` fields.
+    fn issue(
+        &self,
+        talk: &Talk<'_>,
+        render: &mut Render<'_>,
+        is_new: bool,
+        refused: &[String],
+    ) -> String {
+        let is_wanted = |key: &str| !refused.iter().any(|it| it == key);
         let name = |name: &str| Object::new().text("name", name).done();
         let mut fields: BTreeMap<&str, String> = BTreeMap::new();
         let project = render.text(&self.project);
@@ -172,21 +208,22 @@ impl JiraConfig {
         if is_new || self.summary.is_updated() {
             let form = Form::line(Markup::Plain, SUMMARY_MAX);
             let summary = render.told("summary", &self.summary.template, &form);
-            fields.insert("summary", json::text(&truncate_chars(&summary, SUMMARY_MAX).0));
+            fields.insert("summary", json::text(&summary));
         }
         let labels = self.labels.iter().map(|label| render.beside("labels", label, NO_LABEL));
-        let mut labels: Vec<String> = labels.collect();
+        let mut labels: Vec<String> =
+            labels.filter(|label| !label.is_empty() && is_wanted("labels")).collect();
         labels.push(label(talk));
         labels.sort();
         fields.insert("labels", json::list(labels.iter().map(|label| json::text(label))));
         let priority = render.beside("priority", &self.priority, "");
-        if !priority.is_empty() {
+        if !priority.is_empty() && is_wanted("priority") {
             fields.insert("priority", name(&priority));
         }
         let form = Form::lines(Markup::Plain, DESCRIPTION_MAX);
         let description = render.told("description", &self.description.template, &form);
-        let description = truncate_chars(&description, DESCRIPTION_MAX).0;
-        if !description.is_empty() && (is_new || self.description.is_updated()) {
+        let is_written = is_wanted("description") && (is_new || self.description.is_updated());
+        if !description.is_empty() && is_written {
             let path = self.api_url.0.split('?').next().unwrap_or_default();
             let json = if path.trim_end_matches('/').ends_with("/3") {
                 // Version 3 takes documents only, and would refuse the issue for a plain text.
@@ -196,7 +233,7 @@ impl JiraConfig {
             };
             fields.insert("description", json);
         }
-        for (key, value) in &self.fields {
+        for (key, value) in self.fields.iter().filter(|(key, _)| is_wanted(key)) {
             let mut out = String::new();
             json::write_value(&mut out, &render.structure(value));
             fields.insert(key, out);
@@ -248,7 +285,7 @@ impl JiraConfig {
     }
 }
 
-/// The most characters of a summary and of a description, as Jira documents them.
+/// The room for a fallback message in a summary and in a description.
 const SUMMARY_MAX: usize = 255;
 const DESCRIPTION_MAX: usize = 32_767;
 /// The label of an issue that lacks one because its template failed.
@@ -273,8 +310,10 @@ impl Service for JiraConfig {
         if found.is_none() && !talk.is_firing() {
             return Ok(Outcome::Delivered.into());
         }
+        let refused = answers.first().map(|it| self.refused_fields(talk, it)).unwrap_or_default();
+        let answers = &answers[usize::from(!refused.is_empty())..];
         let Some((wrote, answers)) = answers.split_first() else {
-            return self.write(talk, found.as_ref());
+            return self.write(talk, found.as_ref(), &refused);
         };
         succeed(talk, wrote, &write_prefix(found.as_ref()))?;
         match found {

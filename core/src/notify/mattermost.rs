@@ -18,12 +18,9 @@ use crate::{
     client::{HttpConfig, Outcome, Request, secret::SecretUrl},
     limits::FACTS_BYTES_MAX,
     schema::{Context, schema},
-    template::truncate_chars,
     yaml::{Abort, At},
 };
 
-/// The most characters of the message's own text, as Mattermost documents them.
-const TEXT_CHARS_MAX: usize = 16_383;
 /// The most bytes of a title made of plain facts.
 const TITLE_MAX: usize = 500;
 
@@ -201,14 +198,12 @@ impl MattermostAttachment {
 impl MattermostPriority {
     /// Writes the priority, with those of its wishes that Mattermost allows at that priority.
     fn body(&self, render: &mut Render<'_>) -> Option<String> {
-        let word = render.beside("priority", &self.priority, "").to_lowercase();
-        let word = match &*word {
-            "" => return None,
-            "urgent" | "important" => &*word,
-            _ => "standard",
-        };
+        let word = render.beside("priority", &self.priority, "");
+        if word.is_empty() {
+            return None;
+        }
         let mut body = Object::new();
-        body.text("priority", word);
+        body.text("priority", &word);
         if self.requested_ack && word != "standard" {
             body.boolean("requested_ack", true);
         }
@@ -253,7 +248,7 @@ impl MattermostConfig {
             let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
             let text = render.told("text", &self.text, &form);
             let attachments = self.attachments.iter().map(|one| one.body(render)).collect();
-            (truncate_chars(&text, TEXT_CHARS_MAX).0.into_owned(), attachments)
+            (render.repair("text (with attachments)", text, ""), attachments)
         };
         let mut body = Object::new();
         body.some_text("text", &text)

@@ -8,7 +8,7 @@ use alloc::{
 use super::{
     facts::{Form, Markup},
     json::Object,
-    msteamsv2::MESSAGE_BYTES_MAX,
+    msteamsv2::{MESSAGE_BYTES_MAX, judge},
     pair::exactly_one,
     service::{Service, Talk, Turn},
 };
@@ -19,8 +19,6 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// A connector reports a rate limit with status 200 and this text in the body.
-const THROTTLED: &str = "Microsoft Teams endpoint returned HTTP error 429";
 /// The most bytes of a title made of plain facts.
 const TITLE_MAX: usize = 500;
 /// The colours of the card: firing, resolved.
@@ -63,12 +61,7 @@ impl Service for MsTeamsConfig {
 
     fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [answer, ..] = talk.answers {
-            let outcome = talk.judge_body(answer, &[]);
-            let is_throttled = String::from_utf8_lossy(&answer.body).contains(THROTTLED);
-            if outcome == Outcome::Delivered && is_throttled {
-                return Err(talk.rate_limited(answer, THROTTLED.to_string()));
-            }
-            return Ok(outcome.into());
+            return Ok(judge(talk, answer).into());
         }
         let mut render = talk.render(0);
         let form = Form::line(Markup::Plain, TITLE_MAX);

@@ -13,7 +13,7 @@ use super::{
     service::{Service, Talk, Turn},
 };
 use crate::{
-    client::{HttpConfig, Outcome, Request, secret::SecretUrl},
+    client::{Answer, HttpConfig, Outcome, Request, secret::SecretUrl},
     limits::FACTS_BYTES_MAX,
     schema::{Context, schema},
     yaml::{Abort, At},
@@ -23,6 +23,10 @@ use crate::{
 const TITLE_MAX: usize = 500;
 /// The most bytes of a message. Teams says yes to longer ones, and shows nothing above some 28 kB.
 pub(super) const MESSAGE_BYTES_MAX: usize = 27_000;
+/// A connector reports an error with status 200 and one of these phrases in the body. The first is
+/// followed by the real status.
+const WRAPPED_STATUS: &str = "Microsoft Teams endpoint returned HTTP error ";
+const DELIVERY_FAILED: &str = "Webhook message delivery failed";
 /// The colours of the title, by Microsoft's names: firing, resolved.
 const COLORS: [&str; 2] = ["Attention", "Good"];
 
@@ -71,7 +75,7 @@ impl Service for MsTeamsV2Config {
 
     fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_body(answer, &[]).into());
+            return Ok(judge(talk, answer).into());
         }
         let mut render = talk.render(0);
         let form = Form::line(Markup::Markdown, TITLE_MAX);
@@ -84,6 +88,21 @@ impl Service for MsTeamsV2Config {
         let body = message(&title, &text, color);
         let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(url, body).into())
+    }
+}
+
+/// Classifies a response of Teams. Both integrations can post to a connector.
+pub(super) fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
+    let outcome = talk.judge_body(answer, &[]);
+    let body = String::from_utf8_lossy(&answer.body);
+    let wrapped = body.split_once(WRAPPED_STATUS).and_then(|(_, rest)| rest.get(..3)?.parse().ok());
+    // A failure without a status is retried.
+    let status = wrapped.or_else(|| body.starts_with(DELIVERY_FAILED).then_some(500));
+    match status {
+        Some(status @ 400..) if outcome == Outcome::Delivered => {
+            talk.judge_body(&Answer { status, ..answer.clone() }, &[408, 412])
+        }
+        _ => outcome,
     }
 }
 

@@ -20,11 +20,11 @@ use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
     limits::FACTS_BYTES_MAX,
     schema::{Context, Url, schema},
-    template::{Set, truncate_chars},
+    template::Set,
     yaml::{Abort, At},
 };
 
-/// The most characters of an alert's message, as OpsGenie documents it.
+/// The room for a fallback message.
 const MESSAGE_MAX: usize = 130;
 /// The priority that wakes people up, where nobody knows which was meant.
 const MOST_URGENT: &str = "P1";
@@ -112,15 +112,21 @@ impl Responder {
     fn write(&self, render: &mut Render<'_>, out: &mut Vec<String>) {
         let [id, name, username, kind] =
             [&self.id, &self.name, &self.username, &self.kind].map(|text| render.text(text));
+        if [&id, &name, &username].iter().all(|text| text.trim().is_empty()) {
+            if !kind.is_empty() {
+                render.warn("a responder must have an id, name or username; omitted");
+            }
+            return;
+        }
         // Alertmanager accepts `TEAM` and sends it, which OpsGenie does not know.
-        let kind = kind.to_lowercase();
+        let kind = render.repair("responders.type", kind.to_lowercase(), "");
         if kind == "teams" {
             out.extend(
                 split(&name)
                     .iter()
                     .map(|name| Object::new().text("name", name).text("type", "team").done()),
             );
-        } else if ![&id, &name, &username, &kind].iter().all(|text| text.is_empty()) {
+        } else if !kind.is_empty() {
             let mut responder = Object::new();
             responder.some_text("id", &id).some_text("name", &name);
             out.push(responder.some_text("username", &username).some_text("type", &kind).done());
@@ -147,7 +153,6 @@ impl OpsgenieConfig {
         }
         let form = Form::line(Markup::Plain, MESSAGE_MAX);
         let message = render.told("message", &self.message, &form);
-        let message = truncate_chars(&message, MESSAGE_MAX).0.into_owned();
         let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let description = render.told("description", &self.description, &form);
         match talk.answers.len() {
@@ -163,6 +168,7 @@ impl OpsgenieConfig {
             let form = Form::aside(Markup::Plain);
             details.insert(name.clone(), render.told("details", value, &form));
         }
+        render.repair_map("details", &mut details);
         let mut properties = Object::new();
         for (name, text) in &details {
             properties.text(name, text);

@@ -19,15 +19,13 @@ use super::{
     render::Render,
     service::{Service, Talk, Turn},
 };
-use crate::{
-    client::{Cause, Outcome, Request, outcome::fail},
-    template::truncate_chars,
-};
+use crate::client::{Cause, Outcome, Request, outcome::fail};
 
 /// The events API 1; `url` is for version 2 only.
 const V1: &str = "https://events.pagerduty.com/generic/2010-04-15/create_event.json";
-/// The most characters of a summary, and bytes of a whole event, as PagerDuty documents them.
+/// The room for a fallback message.
 const SUMMARY_MAX: usize = 1024;
+/// The maximum size of an event in bytes.
 const EVENT_MAX: usize = 512_000;
 /// The severity that wakes people up, where nobody knows which was meant.
 const MOST_URGENT: &str = "critical";
@@ -55,12 +53,12 @@ impl PagerdutyConfig {
         Json::Object(details)
     }
 
-    fn texts(&self, talk: &Talk<'_>, render: &mut Render<'_>, key: String) -> Texts {
+    fn texts(&self, render: &mut Render<'_>, key: String) -> Texts {
         let form = Form::line(Markup::Plain, SUMMARY_MAX);
         let summary = render.told("description", &self.description, &form);
         let mut texts = Texts {
             key,
-            summary: truncate_chars(&summary, SUMMARY_MAX).0.into_owned(),
+            summary,
             client: render.beside("client", &self.client, ""),
             client_url: render.beside("client_url", &self.client_url, ""),
             ..Texts::default()
@@ -72,17 +70,14 @@ impl PagerdutyConfig {
         let server = render.data.external_url;
         texts.source = render.beside("source", &self.source, server);
         let severity = if self.severity.is_empty() { "error" } else { &self.severity };
-        let severity = render.beside("severity", severity, MOST_URGENT);
-        // After an error nothing is rendered, and nothing will leave.
-        if render.error().is_none() {
-            texts.severity = severity_of(talk, &severity);
-        }
+        texts.severity = render.beside("severity", severity, MOST_URGENT);
         texts.class = render.beside("class", &self.class, "");
         texts.component = render.beside("component", &self.component, "");
         texts.group = render.beside("group", &self.group, "");
         for image in &self.images {
-            let [src, alt, href] = [&image.src, &image.alt, &image.href]
-                .map(|template| render.beside("images", template, ""));
+            let src = render.beside("images.src", &image.src, "");
+            let [alt, href] =
+                [&image.alt, &image.href].map(|template| render.beside("images", template, ""));
             if !src.is_empty() {
                 let mut object = Object::new();
                 object.text("src", &src).text("alt", &alt).text("href", &href);
@@ -189,7 +184,7 @@ impl Service for PagerdutyConfig {
         let key = render.text(talk.inline_or_file(inline, file));
         let mut details = String::new();
         json::write_value(&mut details, &self.details(&mut render));
-        let texts = self.texts(talk, &mut render, key);
+        let texts = self.texts(&mut render, key);
         render.finish()?;
         if texts.key.is_empty() {
             return Err(fail(format!("{what} key cannot be empty")));
@@ -198,6 +193,7 @@ impl Service for PagerdutyConfig {
         let mut event = write(&texts, talk, &details);
         // The line feed behind it counts.
         if event.len() >= EVENT_MAX {
+            render.warn(format!("the event must be under {EVENT_MAX} bytes; omitted the details"));
             event = write(&texts, talk, &Object::new().text("error", TOO_LARGE).done());
         }
         let mut request = Request::post_json(self.events_url(), event).secret(texts.key);
@@ -206,23 +202,6 @@ impl Service for PagerdutyConfig {
             format!("failed to post message to PagerDuty{}: ", if is_v1 { " v1" } else { "" });
         Ok(request.into())
     }
-}
-
-/// The severities that PagerDuty knows. It refuses an event with another one, and nobody is paged.
-const SEVERITIES: [&str; 4] = ["critical", "error", "warning", "info"];
-
-/// Returns the severity that PagerDuty knows for one that was written.
-fn severity_of(talk: &Talk<'_>, written: &str) -> String {
-    let lower = written.trim().to_ascii_lowercase();
-    if SEVERITIES.contains(&&*lower) {
-        return lower;
-    }
-    let written = talk.hide(written);
-    talk.remark(format!(
-        "PagerDuty knows no severity {written:?}, so error stands for it; write one of critical, \
-         error, warning and info"
-    ));
-    "error".to_string()
 }
 
 /// Returns what PagerDuty says about a refusal: `message: e1,e2`; a body of another shape as it is.

@@ -15,7 +15,6 @@ use crate::{
     client::{HttpConfig, Outcome, Request, Secret, outcome::fail},
     nflog::Value,
     schema::{Context, TextSpan, Url, schema},
-    template::truncate_chars,
     yaml::{Abort, At},
 };
 
@@ -26,10 +25,9 @@ const CANCEL: &str = "https://api.pushover.net/1/receipts/cancel_by_tag/";
 const EMERGENCY: &str = "2";
 /// Under which name the notification log knows that an emergency may ring.
 const RINGS: &str = "rings";
-/// The most characters of a title, a message and a link, as Pushover documents them.
+/// The room for a fallback message in a title and in a message.
 const TITLE_MAX: usize = 250;
 const MESSAGE_MAX: usize = 1024;
-const URL_MAX: usize = 512;
 const SECOND: i64 = 1_000_000_000;
 
 schema! {
@@ -100,28 +98,23 @@ impl Service for PushoverConfig {
         // As unless configured.
         let urgency = if talk.is_firing() { EMERGENCY } else { "0" };
         let priority = render.beside("priority", &self.priority, urgency);
-        let is_emergency = priority.trim() == EMERGENCY;
+        let is_emergency = priority == EMERGENCY;
         // What has ended is to ring no more. If that cannot be said, the end itself still can.
         let is_over = talk.stored(RINGS).is_some() && !talk.is_firing();
         if let Some(answer) = talk.answers.get(usize::from(is_over)) {
-            let outcome = talk.judge_body(answer, &[]);
+            let outcome = talk.judge_json(answer, "status", &0.into());
             let rings = is_emergency.then(|| (RINGS.to_string(), Value::Int(1)));
             let has_changed = outcome == Outcome::Delivered && (is_emergency || is_over);
             let store = has_changed.then(|| rings.into_iter().collect());
             return Ok(Turn::Done(outcome, Keep { store, ..Keep::default() }));
         }
         let tag = &talk.key_hash()[..32];
-        let cut = |text: String, max| truncate_chars(&text, max).0.into_owned();
         let form = Form::line(Markup::Plain, TITLE_MAX);
-        let title = cut(render.told("title", &self.title, &form), TITLE_MAX);
+        let title = render.told("title", &self.title, &form);
         let markup = if self.html { Markup::Html } else { Markup::Plain };
         let form = Form::lines(markup, MESSAGE_MAX);
-        let message = cut(render.told("message", &self.message, &form), MESSAGE_MAX);
-        let message = match message.trim() {
-            "" => "(no details)",
-            message => message,
-        };
-        let url = cut(render.beside("url", &self.url, ""), URL_MAX);
+        let message = render.told("message", &self.message, &form);
+        let url = render.beside("url", &self.url, "");
         let url_title = render.beside("url_title", &self.url_title, "");
         let sound = render.beside("sound", &self.sound, "");
         let [device, user, token] = [
@@ -142,12 +135,16 @@ impl Service for PushoverConfig {
             request.content_type = "text/plain";
             return Ok(request.secret(&*token).into());
         }
-        let [retry, expire, ttl] =
+        let [mut retry, mut expire, ttl] =
             [self.retry, self.expire, self.ttl].map(|span| format!("{}", span.0 / SECOND));
+        if is_emergency {
+            retry = render.repair("retry", retry, "");
+            expire = render.repair("expire", expire, "");
+        }
         // Sorted by key.
         let mut query = Vec::from([("device", &*device), ("expire", &*expire)]);
         query.extend(self.html.then_some(("html", "1")));
-        query.push(("message", message));
+        query.push(("message", message.trim()));
         query.extend(self.monospace.then_some(("monospace", "1")));
         query.extend([("priority", &*priority), ("retry", &*retry), ("sound", &*sound)]);
         query.extend(is_emergency.then_some(("tags", tag)));

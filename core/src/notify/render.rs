@@ -4,6 +4,8 @@
 //! renders a field says who reads it, by the method it calls: [`Render::told`] for what people
 //! read, [`Render::beside`] for what a message can do without, [`Render::text`] and
 //! [`Render::structure`] for what a service goes by, such as a URL, a key or a payload.
+//!
+//! During an attempt, the first two also repair values that the service would refuse.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -19,6 +21,7 @@ use serde_json::Value as Json;
 
 use super::{
     Told,
+    constraint::{self, Constraint, Repair, Rule},
     data::{Data, status},
     facts::{self, Form},
 };
@@ -64,6 +67,16 @@ pub(super) struct Notes {
     pub(super) remarks: RefCell<Vec<String>>,
 }
 
+impl Notes {
+    /// Adds a warning for the operator, unless the turn has it already.
+    pub(super) fn remark(&self, text: String) {
+        let mut remarks = self.remarks.borrow_mut();
+        if !remarks.contains(&text) {
+            remarks.push(text);
+        }
+    }
+}
+
 /// A text that failed in a turn.
 #[derive(Clone, Debug)]
 pub(super) struct Failed {
@@ -92,13 +105,17 @@ pub struct Render<'a> {
     env: Env<'a>,
     error: Option<String>,
     notes: Option<&'a Notes>,
+    rules: &'static [Rule],
+    /// The non-blank fields on which a constraint of another field depends.
+    filled: Vec<&'static str>,
 }
 
 impl<'a> Render<'a> {
     /// Prepares the data for templates.
     pub fn new(data: Data<'a>, set: &'a Set, now: Timestamp) -> Self {
         let env = Env { now, ..Env::default() };
-        Self { data, value: OnceCell::new(), set, env, error: None, notes: None }
+        let (value, filled) = (OnceCell::new(), Vec::new());
+        Self { data, value, set, env, error: None, notes: None, rules: &[], filled }
     }
 
     /// Notes what becomes of the texts.
@@ -108,10 +125,47 @@ impl<'a> Render<'a> {
         self
     }
 
+    /// Applies the constraints of an integration to the fields that are rendered from now on.
+    #[must_use]
+    pub(super) fn constrained(mut self, integration: &str) -> Self {
+        self.rules = constraint::rules(integration);
+        self
+    }
+
     /// Renders a text that people read. When its template fails, the plain facts stand for it.
     pub fn told(&mut self, field: &str, template: &str, form: &Form) -> String {
         let text = self.render(Role::Told, field, template, form.is_html());
-        text.unwrap_or_else(|error| facts::write(&self.data, field, &error, form))
+        let text = text.unwrap_or_else(|error| facts::write(&self.data, field, &error, form));
+        self.repair_message(field, text, form)
+    }
+
+    /// Applies the constraints of a field whose substitute is the fallback message.
+    pub(super) fn repair_message(&mut self, field: &str, text: String, form: &Form) -> String {
+        self.apply(field, text, &|data| {
+            let message = facts::write(data, field, "empty result", form);
+            (message, "sent the fallback message".into())
+        })
+    }
+
+    /// Applies the constraints of a field whose substitute is `default`.
+    pub(super) fn repair(&mut self, field: &str, text: String, default: &str) -> String {
+        self.apply(field, text, &|_| (default.into(), sent_instead(default)))
+    }
+
+    /// Applies the constraints of a field that is a map.
+    pub(super) fn repair_map(&self, field: &str, map: &mut BTreeMap<String, String>) {
+        for constraint in self.constraints(field) {
+            if constraint.repair_map(map) {
+                self.warn(constraint.warning(field, "", "truncated"));
+            }
+        }
+    }
+
+    /// Logs a repair that concerns more than one field.
+    pub(super) fn warn(&self, text: impl Into<String>) {
+        if let Some(notes) = self.notes.filter(|_| self.error.is_none()) {
+            notes.remark(text.into());
+        }
     }
 
     /// Renders a text that people read for a message with little room. Where `fits` refuses the
@@ -127,6 +181,7 @@ impl<'a> Render<'a> {
         if fits(&whole) {
             return whole;
         }
+        self.warn(format!("{field} makes the message too large for the service; shortened"));
         // So many alerts are known to have room, and so many are known to have none.
         let (mut few, mut many) = (0, self.data.alerts.len());
         let mut best = None;
@@ -163,7 +218,8 @@ impl<'a> Render<'a> {
     /// Renders a text that the message can do without, such as a colour or a picture. When its
     /// template fails, `instead` stands for it.
     pub fn beside(&mut self, field: &str, template: &str, instead: &str) -> String {
-        self.render(Role::Beside, field, template, false).unwrap_or_else(|_| instead.into())
+        let text = self.render(Role::Beside, field, template, false);
+        self.repair(field, text.unwrap_or_else(|_| instead.into()), instead)
     }
 
     /// Renders a text that a service goes by.
@@ -201,6 +257,33 @@ impl<'a> Render<'a> {
             Some(error) => Err(fail(format!("{TEMPLATE_ERROR}{error}"))),
             None => Ok(()),
         }
+    }
+
+    fn constraints(&self, field: &str) -> &'static [Constraint] {
+        self.rules.iter().find(|(name, _)| *name == field).map_or(&[], |(_, it)| it)
+    }
+
+    /// Applies a field's constraints. `substitute` returns a value and a description of the repair.
+    fn apply(
+        &mut self,
+        field: &str,
+        mut text: String,
+        substitute: &dyn Fn(&Data<'_>) -> (String, String),
+    ) -> String {
+        for constraint in self.constraints(field) {
+            let (repaired, how) = match constraint.check(&text, &self.filled) {
+                None => continue,
+                Some(Repair::Value(value, how)) => (value, how.into()),
+                Some(Repair::Choice(value)) => (value.clone(), sent_instead(&value)),
+                Some(Repair::Substitute) => substitute(&self.data),
+            };
+            self.warn(constraint.warning(field, &text, &how));
+            text = repaired;
+        }
+        if !text.trim().is_empty() {
+            self.filled.extend(constraint::dependency(self.rules, field));
+        }
+        text
     }
 
     fn value(&self) -> &Value {
@@ -283,6 +366,10 @@ impl<'a> Render<'a> {
             _ => {}
         }
     }
+}
+
+fn sent_instead(value: &str) -> String {
+    if value.is_empty() { "omitted".into() } else { format!("sent {value:?}") }
 }
 
 /// Returns as much of the beginning of a text as fits, with dots for the rest.

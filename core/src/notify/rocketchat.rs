@@ -23,12 +23,11 @@ use crate::{
     },
     limits::{ERROR_DETAIL_BYTES_MAX, FACTS_BYTES_MAX, RETRY_AFTER_MAX},
     schema::{Context, Url, schema},
-    template::truncate_chars,
     time::Timestamp,
     yaml::{Abort, At},
 };
 
-/// The most characters of a title.
+/// The room for a fallback message in a title.
 const TITLE_CHARS_MAX: usize = 1024;
 
 /// The colour unless configured.
@@ -143,7 +142,7 @@ impl RocketchatConfig {
         let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
         let text = render.told("text", &self.text, &form);
         let mut body = Object::new();
-        body.some_text("title", &truncate_chars(&title, TITLE_CHARS_MAX).0)
+        body.some_text("title", &title)
             .some_text("title_link", &render.beside("title_link", &self.title_link, ""))
             .some_text("text", &text)
             .some_text("image_url", &render.beside("image_url", &self.image_url, ""))
@@ -164,7 +163,7 @@ impl RocketchatConfig {
             let mut body = Object::new();
             body.text("type", "button")
                 .some_text("text", &render.beside("actions", &action.text, ""))
-                .some_text("url", &render.beside("actions", &action.url, ""))
+                .some_text("url", &render.beside("actions.url", &action.url, ""))
                 .boolean("is_webview", false)
                 .some_text("msg", &render.beside("actions", &action.msg, ""))
                 .boolean("msg_in_chat_window", false);

@@ -4,9 +4,10 @@
 //! it asked for, and the answers to its requests so far; it returns the next request or the end. So
 //! a conversation of several steps needs no state of its own, and every step can be tested alone.
 
-use alloc::{boxed::Box, collections::BTreeMap, string::String, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, format, string::String, vec::Vec};
 use core::{fmt, time::Duration};
 
+use serde_json::Value as Json;
 use sha2::{Digest as _, Sha256};
 
 use super::{
@@ -21,9 +22,14 @@ pub use crate::client::{
 };
 use crate::{
     client::{
-        Answer, Cause, Environment, HttpConfig, Outcome, Secret, SendError, files::Files,
-        hidden::Hidden, memory::Memory, request, smtp::Session,
+        Answer, Cause, Environment, HttpConfig, Outcome, Secret, SendError,
+        files::Files,
+        hidden::{Hidden, shorten},
+        memory::Memory,
+        request,
+        smtp::Session,
     },
+    limits::ERROR_DETAIL_BYTES_MAX,
     nflog,
     schema::Field,
     time::Timestamp,
@@ -163,7 +169,8 @@ impl<'a> Talk<'a> {
     /// returns what renders templates with it.
     pub fn render(&self, max_alerts: u64) -> Render<'a> {
         let data = Data::new(self.job, max_alerts);
-        Render::new(data, &self.job.templates, self.now).noting(self.notes)
+        let render = Render::new(data, &self.job.templates, self.now);
+        render.noting(self.notes).constrained(self.job.integration.name)
     }
 
     /// Tells whether any alert of the notification fires.
@@ -183,7 +190,7 @@ impl<'a> Talk<'a> {
 
     /// Says something to the operator about a notification that is on its way.
     pub fn remark(&self, text: impl Into<String>) {
-        self.notes.remarks.borrow_mut().push(text.into());
+        self.notes.remark(text.into());
     }
 
     /// Returns a digest that all attempts to tell a notification share, and no other notification
@@ -211,6 +218,19 @@ impl<'a> Talk<'a> {
     /// As [`judge`](Self::judge), with the whole body as the detail.
     pub fn judge_body(&self, answer: &Answer, also_retry: &[u16]) -> Outcome {
         self.judge(answer, also_retry, &String::from_utf8_lossy(&answer.body))
+    }
+
+    /// As [`judge_body`](Self::judge_body), for a service whose JSON body has `failure` in the
+    /// field `key` if it did not accept the notification, whatever the status.
+    pub(super) fn judge_json(&self, answer: &Answer, key: &str, failure: &Json) -> Outcome {
+        let outcome = self.judge_body(answer, &[]);
+        let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
+        if outcome != Outcome::Delivered || json[key] != *failure {
+            return outcome;
+        }
+        let body = self.hide(&String::from_utf8_lossy(&answer.body));
+        let error = format!("error response: {}", shorten(body, ERROR_DETAIL_BYTES_MAX));
+        Outcome::Fail { error, cause: Cause::ClientError }
     }
 
     /// Returns the wait that the `Retry-After` header of a response asks for.

@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 pub use self::config::SlackConfig;
 use self::config::{POST_MESSAGE, SlackAction, SlackField};
 use super::{
-    facts::{Form, Markup},
+    facts::{self, Form, Markup},
     global::Global,
     json::{self, Object},
     render::Render,
@@ -27,12 +27,11 @@ use crate::{
     },
     limits::{ERROR_DETAIL_BYTES_MAX, FACTS_BYTES_MAX},
     nflog::Value,
-    template::truncate_chars,
 };
 
 /// Where a message is replaced.
 const UPDATE: &str = "https://slack.com/api/chat.update";
-/// The most characters of a title.
+/// The room for a fallback message in a title.
 const TITLE_MAX: usize = 1024;
 /// What the notification log keeps of a message that later notifications go on with: its id and its
 /// channel's.
@@ -94,24 +93,27 @@ impl SlackConfig {
         let form = Form::line(Markup::Slack, TITLE_MAX);
         let title = render.told("title", &self.title, &form);
         let lines = Form::lines(Markup::Slack, FACTS_BYTES_MAX);
+        let pretext = render.told("pretext", &self.pretext, &lines);
+        let fields = json::list(self.fields.iter().map(|field| self.field(field, render)));
+        let actions = json::list(self.actions.iter().map(|action| self::action(action, render)));
+        let image_url = render.beside("image_url", &self.image_url, "");
+        let footer = render.told("footer", &self.footer, &Form::aside(Markup::Slack));
         let mut out = Object::new();
-        out.some_text("title", &truncate_chars(&title, TITLE_MAX).0);
+        out.some_text("title", &title);
         out.some_text("title_link", &render.beside("title_link", &self.title_link, ""));
-        out.some_text("pretext", &render.told("pretext", &self.pretext, &lines));
+        out.some_text("pretext", &pretext);
         out.text("text", &render.told("text", &self.text, &lines));
         out.text("fallback", &render.told("fallback", &self.fallback, &form));
         out.text("callback_id", &render.beside("callback_id", &self.callback_id, ""));
         if !self.fields.is_empty() {
-            let fields = self.fields.iter().map(|field| self.field(field, render));
-            out.raw("fields", &json::list(fields));
+            out.raw("fields", &fields);
         }
         if !self.actions.is_empty() {
-            let actions = self.actions.iter().map(|action| self::action(action, render));
-            out.raw("actions", &json::list(actions));
+            out.raw("actions", &actions);
         }
-        out.some_text("image_url", &render.beside("image_url", &self.image_url, ""));
+        out.some_text("image_url", &image_url);
         out.some_text("thumb_url", &render.beside("thumb_url", &self.thumb_url, ""));
-        out.text("footer", &render.told("footer", &self.footer, &Form::aside(Markup::Slack)));
+        out.text("footer", &footer);
         out.some_text("color", &render.beside("color", &self.color, ""));
         let marked = match &*self.mrkdwn_in {
             [] => json::list(["fallback", "pretext", "text"].map(json::text)),
@@ -128,7 +130,16 @@ impl SlackConfig {
         out.boolean("short", field.short.unwrap_or(self.short_fields)).done()
     }
 
-    fn body(&self, render: &mut Render<'_>, channel: &str, step: Step, ts: &str) -> String {
+    /// Writes a request. After Slack has refused the content with the error `refusal`, it has the
+    /// fallback message and no attachment.
+    fn body(
+        &self,
+        render: &mut Render<'_>,
+        channel: &str,
+        step: Step,
+        ts: &str,
+        refusal: Option<&str>,
+    ) -> String {
         let mut body = Object::new();
         body.some_text("channel", channel);
         match step {
@@ -143,6 +154,12 @@ impl SlackConfig {
             body.boolean("link_names", true);
         }
         let form = Form::lines(Markup::Slack, FACTS_BYTES_MAX);
+        if let Some(error) = refusal {
+            render
+                .warn(format!("Slack refused the content with {error}; sent the fallback message"));
+            let text = facts::write(&render.data, "the message", error, &form);
+            return body.text("text", &text).raw("attachments", "[]").done();
+        }
         body.some_text("text", &render.told("message_text", &self.message_text, &form));
         let attachment = self.attachment(render);
         body.raw("attachments", &json::list([attachment])).done()
@@ -160,22 +177,23 @@ impl SlackConfig {
         let cause = Cause::ClientError;
         let is_json =
             answer.header("content-type").is_some_and(|kind| kind.starts_with("application/json"));
-        if !is_json {
-            if body == "ok" {
-                return (Outcome::Delivered, None);
-            }
+        let json = parse(&body);
+        if body.trim().eq_ignore_ascii_case("ok") {
+            return (Outcome::Delivered, None);
+        }
+        if !is_json && !json.as_ref().is_some_and(is_success) {
             let error = format!("received an error response from Slack: {}", shown(&body));
             if RATE_LIMITED.contains(&body.trim()) {
                 return (talk.rate_limited(answer, error), None);
             }
             return (Outcome::Fail { error, cause }, None);
         }
-        let Some(json) = parse(&body) else {
+        let Some(json) = json else {
             let error = format!("could not unmarshal JSON response {:?}", shown(&body));
             return (Outcome::Retry { error, cause, retry_after: None }, None);
         };
         let text = |key: &str| json[key].as_str().unwrap_or_default().to_string();
-        if json["ok"] != Json::Bool(true) {
+        if !is_success(&json) {
             let why = text("error");
             let error = format!("error response from Slack: {}", shown(&why));
             if RATE_LIMITED.contains(&&*why) {
@@ -262,7 +280,11 @@ impl Service for SlackConfig {
 
     fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         let mut render = talk.render(0);
-        let (known, answers) = match (self.posted(talk), talk.answers) {
+        // The first request whose content was refused is repeated, so its response does not count.
+        let mut answers: Vec<&Answer> = talk.answers.iter().collect();
+        let refused = answers.iter().position(|answer| content_error(answer).is_some());
+        let refusal = refused.and_then(|index| content_error(answers.remove(index)));
+        let (known, answers) = match (self.posted(talk), &*answers) {
             // Alertmanager fails here, and so does every later notification of the group.
             (Some(_), [answer, answers @ ..]) if is_gone(answer) => (None, answers),
             (known, answers) => (known, answers),
@@ -297,7 +319,7 @@ impl Service for SlackConfig {
             Some(message) => (&*message.ts, &message.channel),
             None => ("", &channel),
         };
-        let body = self.body(&mut render, place, step, ts);
+        let body = self.body(&mut render, place, step, ts, refusal);
         render.finish()?;
         let url = match step {
             Step::Edit => UPDATE,
@@ -319,6 +341,25 @@ fn parse(body: &str) -> Option<Json> {
         read(&format!("{head}}}"))
     });
     json.filter(Json::is_object)
+}
+
+/// Returns whether a JSON response reports success: as Slack does, or as compatible servers such as
+/// Rocket.Chat and Zulip do.
+fn is_success(json: &Json) -> bool {
+    let flag = json["ok"].as_bool().or_else(|| json["success"].as_bool());
+    flag.unwrap_or_else(|| json["result"] == "success" || json["status"] == "ok")
+}
+
+/// Slack's error codes for content that it does not accept.
+const BAD_CONTENT: [&str; 4] =
+    ["invalid_attachments", "attachment_payload_limit_exceeded", "msg_too_long", "no_text"];
+
+/// Returns the error code if Slack refused the content. A webhook has the code as its whole body.
+fn content_error(answer: &Answer) -> Option<&'static str> {
+    let body = String::from_utf8_lossy(&answer.body);
+    let json = parse(&body).unwrap_or_default();
+    let error = json["error"].as_str().unwrap_or(body.trim());
+    BAD_CONTENT.into_iter().find(|code| *code == error)
 }
 
 /// Why Slack does not go on with a message that was there: it is gone, too old to be changed, or in

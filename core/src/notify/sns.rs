@@ -34,6 +34,7 @@ use crate::{
         outcome::{fail, retry},
     },
     hash::hex,
+    limits::FACTS_BYTES_MAX,
     schema::{Context, schema, url},
     time::Timestamp,
     yaml::{Abort, At},
@@ -42,8 +43,10 @@ use crate::{
 /// The most bytes of a message, as SNS documents them, and of a short message to a telephone.
 const MESSAGE_BYTES_MAX: usize = 262_144;
 const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
-/// The most characters of a subject, all ASCII, as SNS documents them.
+/// The room for a fallback message in a subject.
 const SUBJECT_MAX: usize = 99;
+const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
+                               topic_arn, target_arn and phone_number is notified";
 /// The type of all attributes.
 const STRING: &str = "String";
 
@@ -164,54 +167,82 @@ struct Loan<'t> {
 }
 
 impl SnsConfig {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
         let targets = [&self.target_arn, &self.topic_arn, &self.phone_number];
-        if targets.iter().filter(|text| !text.is_empty()).count() != 1 {
-            return Err(at.fail(
-                "must provide either a Target ARN, Topic ARN, or Phone Number for SNS config; \
-                 give exactly one of them",
-            ));
+        match targets.iter().filter(|text| !text.is_empty()).count() {
+            1 => {}
+            // Alertmanager refuses two, but loads three.
+            3 => context.warn(at, SEVERAL_TARGETS),
+            _ => {
+                return Err(at.fail(
+                    "must provide either a Target ARN, Topic ARN, or Phone Number for SNS config; \
+                     give exactly one of them",
+                ));
+            }
         }
         Ok(())
+    }
+
+    /// Returns the parameter that names the destination, and its value.
+    fn target(&self, render: &mut Render<'_>) -> (&'static str, String) {
+        let targets = [
+            ("TopicArn", &self.topic_arn),
+            ("TargetArn", &self.target_arn),
+            ("PhoneNumber", &self.phone_number),
+        ];
+        let configured = targets.into_iter().filter(|(_, template)| !template.is_empty());
+        let mut targets: Vec<_> = configured.map(|(key, it)| (key, render.text(it))).collect();
+        targets.sort_by_key(|(_, value)| value.is_empty());
+        if targets.get(1).is_some_and(|(_, value)| !value.is_empty()) {
+            render.warn(SEVERAL_TARGETS);
+        }
+        targets.into_iter().next().unwrap_or(("TopicArn", String::new()))
+    }
+
+    /// Renders the attributes, without those for which SNS would refuse the message.
+    fn attributes(&self, render: &mut Render<'_>) -> BTreeMap<String, String> {
+        let mut attributes = BTreeMap::new();
+        let mut room = MESSAGE_BYTES_MAX - FACTS_BYTES_MAX;
+        for (key, value) in &self.attributes {
+            let (name, value) = (render.text(key), render.text(value));
+            let size = attribute_size((&name, &value));
+            if name.is_empty() || value.is_empty() {
+                render.warn(format!("attribute {key:?} must have a name and a value; omitted"));
+            } else if size > room {
+                render.warn(format!("attribute {key:?} leaves no room for the message; omitted"));
+            } else if !render.repair("attributes (name)", name.clone(), "").is_empty() {
+                room -= size;
+                attributes.insert(name, value);
+            }
+        }
+        attributes
     }
 
     fn message(&self, talk: &Talk<'_>, render: &mut Render<'_>) -> Message {
         let mut form = form("Publish", "2010-03-31");
         let mut put = |key: &str, text: String| drop(form.insert(key.to_string(), text));
-        let max =
-            if self.phone_number.is_empty() { MESSAGE_BYTES_MAX } else { SHORT_MESSAGE_BYTES_MAX };
+        let (key, target) = self.target(render);
+        let max = if key == "PhoneNumber" { SHORT_MESSAGE_BYTES_MAX } else { MESSAGE_BYTES_MAX };
         let lines = Form::lines(Markup::Plain, max);
         let mut text = render.told("message", &self.message, &lines);
-        let mut attributes: BTreeMap<String, String> = BTreeMap::new();
-        for (name, value) in &self.attributes {
-            attributes.insert(render.text(name), render.text(value));
+        let mut attributes = self.attributes(render);
+        if key == "TopicArn" && target.ends_with(".fifo") {
+            // The same id within five minutes is taken and not told.
+            put("MessageDeduplicationId", hex(&talk.digest()));
+            put("MessageGroupId", talk.key_hash());
         }
-        if !self.topic_arn.is_empty() {
-            let topic = render.text(&self.topic_arn);
-            if topic.ends_with(".fifo") {
-                // The same id within five minutes is taken and not told.
-                put("MessageDeduplicationId", hex(&talk.digest()));
-                put("MessageGroupId", talk.key_hash());
-            }
-            put("TopicArn", topic);
-        }
-        if !self.phone_number.is_empty() {
-            put("PhoneNumber", render.text(&self.phone_number));
-        }
-        if !self.target_arn.is_empty() {
-            put("TargetArn", render.text(&self.target_arn));
-        }
+        put(key, target);
         let line = Form::line(Markup::Ascii, SUBJECT_MAX);
-        let subject = subject_line(&render.told("subject", &self.subject, &line));
-        if !subject.is_empty() {
-            put("Subject", subject);
+        let subject = render.told("subject", &self.subject, &line);
+        if !subject.trim().is_empty() {
+            put("Subject", subject.trim().replace('\t', " "));
         }
         // Attributes count too, but not in what reaches a telephone.
-        let size = |(name, value): (&String, &String)| name.len() + STRING.len() + value.len();
-        let room = MESSAGE_BYTES_MAX.saturating_sub(attributes.iter().map(size).sum());
+        let room = MESSAGE_BYTES_MAX.saturating_sub(attributes.iter().map(attribute_size).sum());
         if text.len() > room.min(max) {
             let mark = ("truncated".to_string(), "true".to_string());
-            let room = room.saturating_sub(size((&mark.0, &mark.1)));
+            let room = room.saturating_sub(attribute_size((&mark.0, &mark.1)));
+            render.warn(format!("message must be at most {} bytes; truncated", room.min(max)));
             text.truncate(text.floor_char_boundary(room.min(max)));
             attributes.insert(mark.0, mark.1);
         }
@@ -415,12 +446,9 @@ fn form(action: &str, version: &str) -> BTreeMap<String, String> {
         .into()
 }
 
-/// Returns a text as SNS takes it for a subject, which it refuses the whole message for: one line
-/// of ASCII that begins with no blank.
-fn subject_line(text: &str) -> String {
-    let blank = |c: char| if c.is_whitespace() || c.is_control() { ' ' } else { c };
-    let line: String = text.chars().map(blank).collect();
-    Markup::Ascii.write_cut(line.trim(), SUBJECT_MAX)
+/// Returns how much an attribute adds to the size of a message.
+fn attribute_size((name, value): (&String, &String)) -> usize {
+    name.len() + STRING.len() + value.len()
 }
 
 /// Makes a request with a form, signed if there are keys.

@@ -23,7 +23,6 @@ use crate::{
     },
     limits::{ERROR_DETAIL_BYTES_MAX, RETRY_AFTER_MAX},
     schema::{Context, GoSpan, Url, schema},
-    template::truncate_chars,
     time::Timestamp,
     yaml::{Abort, At},
 };
@@ -94,22 +93,34 @@ impl TelegramConfig {
     fn text(&self, talk: &Talk<'_>, is_plain: bool) -> Result<String, Outcome> {
         let mut render = talk.render(0);
         let form = Form::lines(self.markup(), MESSAGE_CHARS_MAX);
-        let message = render.told("message", &self.message, &form);
+        let mut message = render.told("message", &self.message, &form);
         render.finish()?;
-        let cut = |text: &str| truncate_chars(text, MESSAGE_CHARS_MAX).0.into_owned();
-        Ok(match (&*self.parse_mode, is_plain) {
-            ("HTML", true) => cut(&seen_in_html(&message)),
+        if self.is_only_markup(&message) {
+            message = render.repair_message("message", String::new(), &form);
+        }
+        let visible = match (&*self.parse_mode, is_plain) {
+            ("HTML", true) => seen_in_html(&message),
             ("HTML", false) if seen_in_html(&message).chars().count() > MESSAGE_CHARS_MAX => {
-                render.replace("message", TOO_LONG, &form)
+                return Ok(render.replace("message", TOO_LONG, &form));
             }
-            ("HTML", false) => message,
+            ("HTML", false) => return Ok(message),
             ("Markdown" | "MarkdownV2", false)
                 if seen_in_markdown(&message) <= MESSAGE_CHARS_MAX =>
             {
-                message
+                return Ok(message);
             }
-            _ => cut(&message),
-        })
+            _ => message,
+        };
+        Ok(render.repair("message (visible text)", visible, ""))
+    }
+
+    /// Returns whether a message is empty once Telegram has parsed it, such as `<b></b>`.
+    fn is_only_markup(&self, message: &str) -> bool {
+        match &*self.parse_mode {
+            "" => false,
+            "HTML" => seen_in_html(message).trim().is_empty(),
+            _ => seen_in_markdown(&message.replace(char::is_whitespace, "")) == 0,
+        }
     }
 
     /// Returns the chat's number as text.

@@ -17,17 +17,13 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, Secret},
+    limits::FACTS_BYTES_MAX,
     schema::{Context, Url, schema},
-    template::truncate_chars,
     yaml::{Abort, At},
 };
 
-/// The most characters of the state message, as VictorOps documents it.
-const STATE_MESSAGE_MAX: usize = 20480;
 /// The most bytes of a summary made of plain facts.
 const DISPLAY_NAME_MAX: usize = 500;
-/// The types a firing notification may have; every other becomes the last.
-const TYPES: [&str; 3] = ["INFO", "WARNING", "CRITICAL"];
 /// Fields that every message has, which custom ones cannot replace.
 const RESERVED: [&str; 7] = [
     "routing_key",
@@ -110,16 +106,15 @@ impl Service for VictoropsConfig {
 
     fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_body(answer, &[]).into());
+            return Ok(talk.judge_json(answer, "result", &"failure".into()).into());
         }
         let mut render = talk.render(0);
-        let kind = render.beside("message_type", &self.message_type, "CRITICAL");
-        let kind = match TYPES.iter().find(|known| **known == kind) {
-            _ if !talk.is_firing() => "RECOVERY",
-            Some(known) => known,
-            None => "CRITICAL",
+        let kind = if talk.is_firing() {
+            render.beside("message_type", &self.message_type, "CRITICAL")
+        } else {
+            "RECOVERY".to_string()
         };
-        let form = Form::lines(Markup::Plain, STATE_MESSAGE_MAX);
+        let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let state = render.told("state_message", &self.state_message, &form);
         let mut fields = BTreeMap::new();
         for (name, value) in &self.custom_fields {
@@ -131,9 +126,9 @@ impl Service for VictoropsConfig {
         let name = render.told("entity_display_name", &self.entity_display_name, &form);
         put("entity_display_name", name);
         put("entity_id", talk.key_hash());
-        put("message_type", kind.into());
+        put("message_type", kind);
         put("monitoring_tool", render.beside("monitoring_tool", &self.monitoring_tool, ""));
-        put("state_message", truncate_chars(&state, STATE_MESSAGE_MAX).0.into_owned());
+        put("state_message", state);
         let routing_key = render.text(&self.routing_key);
         render.finish()?;
         let mut body = Object::new();

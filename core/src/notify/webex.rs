@@ -10,13 +10,10 @@ use super::{
 };
 use crate::{
     client::{HttpConfig, Outcome, Request, http::Auth},
+    limits::FACTS_BYTES_MAX,
     schema::{Context, Url, schema},
-    template::truncate_bytes,
     yaml::{Abort, At},
 };
-
-/// The most bytes of a message, as Webex' API documents them.
-const MESSAGE_BYTES_MAX: usize = 7439;
 
 schema! {
     /// The settings in `webex_configs`.
@@ -58,12 +55,11 @@ impl Service for WebexConfig {
             return Ok(talk.judge_body(answer, &[429]).into());
         }
         let mut render = talk.render(0);
-        let form = Form::lines(Markup::Markdown, MESSAGE_BYTES_MAX);
+        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
         let message = render.told("message", &self.message, &form);
         let room = render.text(&self.room_id);
         render.finish()?;
-        let (markdown, _) = truncate_bytes(&message, MESSAGE_BYTES_MAX);
-        let body = Object::new().text("markdown", &markdown).some_text("roomId", &room).done();
+        let body = Object::new().text("markdown", &message).some_text("roomId", &room).done();
         Ok(Request::post_json(&*self.api_url.0, body).into())
     }
 }

@@ -28,7 +28,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a message, as WeChat documents them.
+/// The room for a fallback message.
 const MESSAGE_MAX: usize = 2048;
 /// How long a token is used; WeChat's own limit.
 const TOKEN_LIFE: Duration = Duration::from_secs(2 * 3600);
@@ -188,7 +188,10 @@ impl WechatConfig {
                     let text = json["errmsg"].as_str().unwrap_or_default();
                     let text = shorten(talk.hide(text), ERROR_DETAIL_BYTES_MAX);
                     match code {
-                        0 => (Outcome::Delivered, known()),
+                        0 => {
+                            warn_of_invalid_recipients(talk, &json);
+                            (Outcome::Delivered, known())
+                        }
                         BUSY => (retry("WeChat is busy"), known()),
                         _ if RATE_LIMITED.contains(&code) => (limited(talk, answer, code), known()),
                         EXPIRED => (retry(text), Some(talk.memory.without(TOKEN))),
@@ -200,6 +203,16 @@ impl WechatConfig {
             }
         };
         Turn::Done(outcome, Keep { memory, ..Keep::default() })
+    }
+}
+
+/// Logs the recipients that did not get a message which others got.
+fn warn_of_invalid_recipients(talk: &Talk<'_>, json: &Json) {
+    for key in ["invaliduser", "invalidparty", "invalidtag", "unlicenseduser"] {
+        if let Some(names) = json[key].as_str().filter(|names| !names.is_empty()) {
+            let names = shorten(talk.hide(names), ERROR_DETAIL_BYTES_MAX);
+            talk.remark(format!("WeChat did not notify some recipients: {key}: {names}"));
+        }
     }
 }
 

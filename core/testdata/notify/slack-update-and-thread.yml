@@ -8,7 +8,7 @@
 #! answer 200 {"ok":true,"ts":"18.5","channel":"C0FFEE"}
 #! header content-type application/json
 #! after 1
-#! answer 200 {"ok":false,"error":"msg_too_long"}
+#! answer 200 {"ok":false,"error":"is_archived"}
 #! header content-type application/json
 route: {receiver: x}
 receivers:

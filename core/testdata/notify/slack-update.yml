@@ -4,7 +4,7 @@
 #! answer 200 {"ok":true,"ts":"17.5","channel":"C0FFEE"}
 #! header content-type application/json
 #! after 1
-#! answer 200 {"ok":false,"error":"msg_too_long"}
+#! answer 200 {"ok":false,"error":"is_archived"}
 #! header content-type application/json
 #! secret xoxb-s3cret
 route: {receiver: x}

@@ -422,6 +422,17 @@ fn odd_addresses_need_a_server_that_takes_them() {
 }
 
 #[test]
+fn a_recipient_that_needs_smtputf8_does_not_cost_the_others_their_mail() {
+    let mail = Mail { to: ["jörg@d", "e@f"].map(String::from).into(), ..mail() };
+    let session = Session::new(settings(Security::None, None), mail);
+    let [ok, go] = ["250 x\r\n", "354 x\r\n"];
+    let (heard, result) = play(session, &["220 x\r\n", ok, ok, ok, go, ok, "221 x\r\n"]);
+    assert_eq!(heard[1..4], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
+    let why = "jörg@d: the address needs SMTPUTF8, which the server does not advertise";
+    assert_eq!(result.expect("accepted").headers, [(REFUSED.to_string(), why.to_string())]);
+}
+
+#[test]
 fn what_cannot_be_done_is_told_with_what_it_was() {
     let error =
         |message: &str| SendError { kind: SendErrorKind::Connection, message: message.into() };

@@ -41,6 +41,31 @@ pub(super) fn mailboxes(text: &str) -> Result<Vec<Mailbox>, String> {
     Ok(scan.found)
 }
 
+/// Reads as much of a list as possible, so that one invalid address does not cost the others their
+/// mail. Returns the valid addresses, and the first error if a part was skipped.
+pub(super) fn valid_mailboxes(text: &str) -> (Vec<Mailbox>, Option<String>) {
+    if let Ok(found) = mailboxes(text) {
+        return (found, None);
+    }
+    let mut is_quoted = false;
+    let parts = text.split(|c| {
+        is_quoted ^= c == '"';
+        !is_quoted && matches!(c, ',' | ';' | '\n')
+    });
+    let (mut found, mut error) = (Vec::new(), None);
+    for part in parts.filter(|part| !part.trim().is_empty()) {
+        match mailboxes(part) {
+            Ok(_) if found.len() >= MAIL_ADDRESSES_MAX => {
+                error.get_or_insert(format!("more than {MAIL_ADDRESSES_MAX} addresses"));
+                break;
+            }
+            Ok(mailboxes) => found.extend(mailboxes),
+            Err(why) => drop(error.get_or_insert(why)),
+        }
+    }
+    (found, error)
+}
+
 struct Scan<'a> {
     rest: &'a str,
     found: Vec<Mailbox>,

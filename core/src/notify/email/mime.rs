@@ -11,7 +11,7 @@ use alloc::{
 };
 use core::fmt::Write as _;
 
-use super::address::{Mailbox, mailboxes, quote};
+use super::address::{Mailbox, mailboxes, quote, valid_mailboxes};
 use crate::time::{
     Timestamp,
     civil::{Civil, day_number, weekday},
@@ -95,8 +95,11 @@ pub(super) fn has_addresses(name: &str) -> bool {
 /// and with blanks where a long line can be folded.
 pub(super) fn addresses(text: &str) -> String {
     let is_plain = text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\t'));
-    let Ok(found) = mailboxes(text) else { return header_value(text) };
-    if is_plain && text.len() < HEADER_MAX - FOLDED_MAX {
+    let (found, _) = valid_mailboxes(text);
+    if found.is_empty() {
+        return header_value(text);
+    }
+    if is_plain && text.len() < HEADER_MAX - FOLDED_MAX && mailboxes(text).is_ok() {
         return text.to_string();
     }
     let written = found.iter().map(|Mailbox { name, address }| {
@@ -113,7 +116,9 @@ pub(super) fn addresses(text: &str) -> String {
 
 /// Encodes a header's value as RFC 2047 says, if it needs it: as a whole, with the Q encoding.
 pub(super) fn header_value(text: &str) -> String {
-    if text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\t')) {
+    // Encoded words can be folded, which a long run without spaces cannot.
+    let can_fold = text.split(' ').all(|word| word.len() < HEADER_MAX - FOLDED_MAX);
+    if can_fold && text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\t')) {
         return text.to_string();
     }
     let mut out = String::from("=?utf-8?q?");

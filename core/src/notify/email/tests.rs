@@ -145,7 +145,7 @@ fn headers_can_be_replaced_and_added() {
         [
             "From: Alert <c@d>",
             "Message-Id: <mine>",
-            "Subject: =?utf-8?q?firing=0D=0ABcc:_evil@x?=",
+            "Subject: firing Bcc: evil@x",
             "To: =?utf-8?q?J=C3=BCrgen?= <x@y>, z@y",
             "X-Z: ",
             "Date: Fri, 01 Mar 2024 00:00:01 +0000",
@@ -154,6 +154,15 @@ fn headers_can_be_replaced_and_added() {
     assert!(head[6].starts_with("Content-Type: multipart/alternative;  boundary="));
     assert_eq!(head[7..], ["MIME-Version: 1.0"]);
     assert!(body.starts_with("\r\n--"), "{body}");
+}
+
+#[test]
+fn a_long_header_without_spaces_is_folded() {
+    let headers = [("X-Link".to_string(), "x".repeat(2000))].into();
+    let (head, _) = mail(&of(EmailConfig { headers, ..config() }, [firing("A")].into()));
+    assert!(head.iter().all(|line| line.len() <= 998), "{head:#?}");
+    let link = head.iter().filter(|line| line.contains("=?utf-8?q?"));
+    assert_eq!(link.map(|line| line.matches('x').count()).sum::<usize>(), 2000);
 }
 
 #[test]
@@ -254,10 +263,6 @@ fn nothing_is_sent_when_nobody_knows_to_whom() {
     assert_eq!(
         with(&|config| config.smarthost.port = "post".into()),
         "unknown port in smarthost mail.example:post"
-    );
-    assert_eq!(
-        with(&|config| drop(config.headers.insert("X Y".into(), "x".into()))),
-        "\"X Y\" is no name of a header"
     );
 }
 
