@@ -5,6 +5,7 @@
 //! again before each retry and after a long wait for a slot. Whether and when to send is up to the
 //! owner; the content of an attempt is up to [`crate::notify`].
 
+mod accounts;
 mod backoff;
 mod plan;
 mod queue;
@@ -23,13 +24,14 @@ use alloc::{
 use core::time::Duration;
 
 pub use self::plan::{Basis, Errand, Hashes, Plan};
+use self::{
+    accounts::Accounts,
+    queue::{Lane, Queues, lane_of},
+    state::{Decided, Delivery, State},
+};
 pub(crate) use self::{
     backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
     state::IntentWrite,
-};
-use self::{
-    queue::{Lane, Queues, lane_of},
-    state::{Decided, Delivery, State},
 };
 use crate::{
     client::{
@@ -252,6 +254,7 @@ pub struct Deliveries {
     templates: template::Set,
     /// What integrations remember between attempts.
     memories: BTreeMap<Lane, Arc<Memory>>,
+    accounts: Accounts,
 }
 
 impl Deliveries {
@@ -276,6 +279,7 @@ impl Deliveries {
             hostname,
             templates: template::Set::new(),
             memories: BTreeMap::new(),
+            accounts: Accounts::default(),
         }
     }
 
@@ -285,7 +289,7 @@ impl Deliveries {
     }
 
     /// Takes a configuration's templates. What integrations remember is forgotten unless they are
-    /// the same as before.
+    /// the same as before. The tokens and login results of accounts are always kept.
     pub fn configure(&mut self, templates: template::Set, same_integrations: bool) {
         self.templates = templates;
         if !same_integrations {
@@ -484,18 +488,38 @@ impl Deliveries {
     /// Takes the result of a step. Poll afterwards.
     ///
     /// Returns whether the id was known; a late one is ignored.
-    pub fn on_worked(&mut self, now: Instant, ids: &mut Ids, work: WorkId, done: StepDone) -> bool {
+    pub fn on_worked(
+        &mut self,
+        now: Instant,
+        ids: &mut Ids,
+        work: WorkId,
+        mut done: StepDone,
+    ) -> bool {
         let Some(id) = self.by_work.remove(&work) else { return false };
-        let Some(delivery) = self.table.get_mut(&id) else { return false };
+        // A rotated refresh token is needed even if its delivery has ended.
+        self.accounts.merge(&mut done.attempt);
+        let is_known = self.table.contains_key(&id);
+        self.carry_out(now, ids, id, done);
+        is_known
+    }
+
+    fn carry_out(&mut self, now: Instant, ids: &mut Ids, id: DeliveryId, done: StepDone) {
+        if !self.table.contains_key(&id) {
+            return self.accounts.release(id);
+        }
+        let Some(done) = self.serialize(now, ids, id, done) else { return };
+        let delivery = self.table.get_mut(&id).expect("seen above");
         match done.step {
             Step::Mail(_) | Step::Read(_) | Step::Send(_) if now >= delivery.plan.deadline => {
+                self.accounts.release(id);
                 self.run_out(now, id);
             }
             Step::Done(outcome) => {
                 let Keep { store, memory } = done.attempt.kept().clone();
                 delivery.store = store.or(delivery.store.take());
                 if let Some(memory) = memory {
-                    self.memories.insert(lane_of(&delivery.plan), Arc::new(memory));
+                    self.memories
+                        .insert(lane_of(&delivery.plan), Arc::new(memory.without_shared()));
                 }
                 self.on_outcome(now, id, outcome);
             }
@@ -527,7 +551,6 @@ impl Deliveries {
                 self.emit(Effect::Send(send, Box::new(exchange), deadline));
             }
         }
-        true
     }
 
     /// Takes the news that a step has no result, since it panicked. Poll afterwards.
@@ -536,6 +559,7 @@ impl Deliveries {
     /// was known.
     pub fn on_work_lost(&mut self, now: Instant, work: WorkId) -> bool {
         let Some(id) = self.by_work.remove(&work) else { return false };
+        self.accounts.release(id);
         if !self.table.contains_key(&id) {
             return false;
         }
@@ -607,6 +631,7 @@ impl Deliveries {
                 State::Working if is_late => {}
                 _ if is_late => self.run_out(now, id),
                 State::Waiting | State::Backoff => self.decide_now(id),
+                State::Parked(_) => self.accounts.wake(id),
                 State::Queued | State::Working | State::Reading(..) | State::Sending(..) => {
                     if let Some(deadline) = delivery.deadline() {
                         self.timers.set(id, deadline);
@@ -663,6 +688,7 @@ impl Deliveries {
     /// [`poll`](Self::poll) returned `None`, so that all waiting deliveries are queued. Returns
     /// whether there is more to poll.
     pub fn seat(&mut self, now: Instant, ids: &mut Ids) -> bool {
+        self.unpark(now, ids);
         for id in core::mem::take(&mut self.ready).into_iter().chain(self.queues.seat()) {
             self.start_attempt(now, ids, id);
         }
@@ -761,7 +787,7 @@ impl Deliveries {
         delivery.job = Some(job);
         delivery.begin_attempt(now);
         let wall = delivery.plan.basis.wall + now.since(delivery.decided);
-        let memory = self.memories.get(&lane_of(&delivery.plan)).cloned().unwrap_or_default();
+        let memory = self.memory_for(id);
         let attempt = Box::new(Attempt::new(wall, self.nonces.next_u64(), memory));
         self.step(ids, id, attempt, Fed::Start);
     }
@@ -839,6 +865,10 @@ impl Deliveries {
             // It was broken off, which counts as a failure.
             self.emit(Effect::Attempted(attempted));
         }
+        // A step that is running may still bring a token, and releases the account when it ends.
+        if !matches!(delivery.state, State::Working) {
+            self.accounts.release(id);
+        }
         match &delivery.state {
             State::Sending(_, send) => {
                 self.by_send.remove(send);
@@ -848,7 +878,8 @@ impl Deliveries {
             State::Reading(_, read) => {
                 self.by_read.remove(read);
             }
-            State::Waiting | State::Queued | State::Working | State::Backoff => {}
+            State::Waiting | State::Parked(_) | State::Queued | State::Working | State::Backoff => {
+            }
         }
         Some(delivery)
     }

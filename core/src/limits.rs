@@ -653,6 +653,19 @@ pub const REFUSED_LOGIN_PAUSE_MIN: Duration = REFUSED_LOGIN_PAUSE_MAX;
 /// and a longer pause would delay mail once the account works again.
 pub const REFUSED_LOGIN_PAUSE_MAX: Duration = Duration::from_secs(60);
 
+/// How long an attempt waits for another one that tests the login of the same mail account or
+/// fetches its access token. Then it proceeds, so that a hanging connection does not hold it up.
+pub(crate) const ACCOUNT_WAIT_MAX: Duration = Duration::from_secs(5);
+/// As [`ACCOUNT_WAIT_MAX`], for a request with a refresh token. It is longer, since a server may
+/// revoke a refresh token that is used twice.
+pub(crate) const REFRESH_WAIT_MAX: Duration = Duration::from_secs(30);
+/// How long a rotated refresh token is kept without another rotation. It outlives its receiver, so
+/// that a configuration can be rolled back.
+pub(crate) const REFRESH_TOKEN_RETENTION: Duration = Duration::from_secs(5 * 365 * 24 * 3600);
+/// Cached tokens and login results of all accounts. Beyond it the cache is emptied, and only the
+/// newest refresh tokens are kept, up to half this number.
+pub(crate) const ACCOUNT_ENTRIES_MAX: usize = 8192;
+
 /// The most requests of one attempt: the longest conversation, SNS's with keys of the machine and
 /// of two roles, has eight.
 pub const ATTEMPT_REQUESTS_MAX: usize = 12;

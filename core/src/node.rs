@@ -31,6 +31,7 @@ mod silences;
 mod state;
 #[cfg(test)]
 mod tests;
+mod tokens;
 mod tracing;
 mod watch;
 mod what_if;
@@ -92,6 +93,7 @@ pub struct Node {
     drills: drills::Drills,
     what_ifs: what_if::WhatIfs,
     disk: disk::Disk,
+    tokens: tokens::TokenFile,
     reloads: reload::Reloads,
     /// Boxed: there is hardly ever one.
     regrouping: Option<Box<regroup::Regrouping>>,
@@ -387,6 +389,7 @@ impl Node {
                 {
                     self.ignore("step", id.0);
                 }
+                self.save_tokens();
                 self.pump(now);
             }
             Done::Checkpoint(bytes) => self.on_checkpoint(id, bytes),

@@ -45,6 +45,9 @@ use crate::{
 /// The name of the checkpoint in the data directory.
 pub const CHECKPOINT_FILE: &str = "campana.checkpoint";
 
+/// The name of the file of rotated OAuth2 refresh tokens in the data directory. It is secret.
+pub const TOKENS_FILE: &str = "campana.tokens";
+
 /// The first bytes of every checkpoint.
 const MAGIC: &[u8; 8] = b"campana\n";
 /// Raised whenever an older program could not read the body.

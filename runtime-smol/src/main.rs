@@ -62,7 +62,8 @@ fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, .. } = started;
     let _lock = started.lock;
     let signals = signal::take().map_err(|e| unfit("signals", &e))?;
-    let node = Node::new(clock.now(), started.start);
+    let mut node = Node::new(clock.now(), started.start);
+    campana_host::storage::restore_tokens(&mut node, &options);
 
     let [executor, senders, compute] = [(); 3].map(|()| leak(Executor::new()));
     threads::wait(cores, [executor, senders]).map_err(|e| unfit("threads", &e))?;

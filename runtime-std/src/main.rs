@@ -61,7 +61,8 @@ fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, listeners, .. } = started;
     let _lock = started.lock;
     let signals = signal::take().map_err(|e| unfit("signals", &e))?;
-    let node = Node::new(clock.now(), started.start);
+    let mut node = Node::new(clock.now(), started.start);
+    campana_host::storage::restore_tokens(&mut node, &options);
 
     let (mailbox, inbox) = Mailbox::new();
     let site = Site::new(&options, &external_url, cores);

@@ -10,8 +10,8 @@ use super::{
     files::Files,
     hidden::{Hidden, shorten},
     http::Auth,
-    memory::Memory,
-    oauth2::{self, Asking, Circumstances, Client, Told},
+    memory::{Exclusive, Memory},
+    oauth2::{Asking, Circumstances, Client, Told},
     outcome::{fail, retry},
     request,
     secret::MASK,
@@ -114,7 +114,8 @@ impl Conversation {
     /// Goes on after what has happened.
     pub fn feed(&mut self, sender: &Sender<'_>, fed: Fed) -> Next {
         match fed {
-            Fed::Start => {}
+            // An attempt starts over if it has waited for another one to fetch the token.
+            Fed::Start => self.asking = None,
             Fed::File(content) => {
                 if let Err(outcome) = self.files.put(content) {
                     return Next::Done(outcome);
@@ -146,6 +147,20 @@ impl Conversation {
         }
         let first = client.first(&self.memory, self.now);
         self.ask(sender, first)
+    }
+
+    /// Discards the token of [`fetch_token`](Self::fetch_token), which was refused.
+    pub(crate) fn forget_token(&mut self, sender: &Sender<'_>) {
+        if let Auth::OAuth2(config) = &sender.http.auth {
+            self.remember(Client::new(config, &self.files).forget(&self.memory));
+            self.token = None;
+        }
+    }
+
+    /// Returns how the last request is serialized, if it is one for a token.
+    pub(crate) fn exclusive(&self, sender: &Sender<'_>) -> Option<Exclusive> {
+        let Auth::OAuth2(config) = &sender.http.auth else { return None };
+        self.asking.map(|_| Client::new(config, &self.files).exclusive())
     }
 
     /// Returns what the next conversation is to remember, if this one has learned anything.
@@ -219,7 +234,7 @@ impl Conversation {
             };
         }
         if answer.status == 401 {
-            self.remember(oauth2::forget(&self.memory));
+            self.remember(client.forget(&self.memory));
             if !self.is_fresh {
                 // The token was taken back before its time; a new one may do.
                 return self.send_with(sender, None);
@@ -243,10 +258,9 @@ impl Conversation {
     fn unsent(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
         // A mail: its session said what it was doing, and hid what must not be seen.
         let Some(request) = &self.request else {
-            // The integration pauses logins with a password, which makes a retry safe.
-            let is_paused = is_login_refused(error) && !matches!(sender.http.auth, Auth::OAuth2(_));
+            // Refused logins are paused, which makes a retry safe.
             return match error.kind {
-                SendErrorKind::Invalid if !is_paused => fail(error),
+                SendErrorKind::Invalid if !is_login_refused(error) => fail(error),
                 _ => retry(error),
             };
         };

@@ -1,13 +1,50 @@
 //! What an integration remembers from one attempt to the next, such as an access token.
+//!
+//! Entries named by an [`Account`] are shared by all integrations that use the account.
 
-use alloc::{collections::BTreeMap, string::String};
+use alloc::{collections::BTreeMap, format, string::String};
+use core::{ops::Bound, time::Duration};
 
 use super::Secret;
-use crate::time::Timestamp;
+use crate::{hash::sha256_hex, time::Timestamp};
+
+/// The prefix of the names of all entries that belong to an account.
+const SHARED: &str = "account/";
+
+/// A secret, and when it expires.
+pub(crate) type Entry = (Secret, Timestamp);
+
+/// An account at a mail server or token server.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Account(String);
+
+impl Account {
+    /// Identifies an account by a hash of `parts`. The hash is stored with refresh tokens, so it
+    /// must not change between versions.
+    pub(crate) fn new(parts: &[&str]) -> Self {
+        Self(format!("{SHARED}{}/", sha256_hex(&parts.join("\n"))))
+    }
+
+    /// Returns the name of one of the account's entries.
+    pub(crate) fn entry(&self, name: &str) -> String {
+        format!("{}{name}", self.0)
+    }
+}
+
+/// A request of which only one per account should be in flight, because its result decides whether
+/// the others are needed.
+#[derive(Clone, Debug)]
+pub(crate) struct Exclusive {
+    pub(crate) account: Account,
+    /// The account of the access token that the request carries, if that is another one.
+    pub(crate) token_account: Option<Account>,
+    /// How long to wait for another such request before sending this one anyway.
+    pub(crate) wait_max: Duration,
+}
 
 /// Secrets by name, each until a time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Memory(BTreeMap<String, (Secret, Timestamp)>);
+pub struct Memory(BTreeMap<String, Entry>);
 
 impl Memory {
     /// Returns what is remembered under a name, unless its time is over.
@@ -29,5 +66,46 @@ impl Memory {
         let mut memory = self.clone();
         memory.0.remove(name);
         memory
+    }
+
+    /// Returns the entries of all accounts.
+    pub(crate) fn shared(&self) -> impl Iterator<Item = (&String, &Entry)> {
+        self.with_prefix(SHARED)
+    }
+
+    /// Returns whether two memories have the same entries for an account.
+    pub(crate) fn agrees_with(&self, other: &Self, account: &Account) -> bool {
+        self.with_prefix(&account.0).eq(other.with_prefix(&account.0))
+    }
+
+    /// Returns this memory without the entries of accounts.
+    pub(crate) fn without_shared(mut self) -> Self {
+        self.retain(|name, _| !name.starts_with(SHARED));
+        self
+    }
+
+    /// Returns this memory with the account entries of `other` in place of its own.
+    pub(crate) fn with_shared(&self, other: &Self) -> Self {
+        let mut memory = self.clone().without_shared();
+        memory.0.extend(other.shared().map(|(name, entry)| (name.clone(), entry.clone())));
+        memory
+    }
+
+    /// Returns an entry, even if it has expired.
+    pub(crate) fn entry(&self, name: &str) -> Option<&Entry> {
+        self.0.get(name)
+    }
+
+    pub(crate) fn insert(&mut self, name: String, entry: Entry) {
+        self.0.insert(name, entry);
+    }
+
+    pub(crate) fn retain(&mut self, mut keep: impl FnMut(&str, &Entry) -> bool) {
+        self.0.retain(|name, entry| keep(name, entry));
+    }
+
+    fn with_prefix<'a>(&'a self, prefix: &'a str) -> impl Iterator<Item = (&'a String, &'a Entry)> {
+        let tail = self.0.range::<str, _>((Bound::Included(prefix), Bound::Unbounded));
+        tail.take_while(move |(name, _)| name.starts_with(prefix))
     }
 }

@@ -24,24 +24,29 @@ use super::{
     files::Files,
     hidden::Hidden,
     http::{JWT_BEARER, OAuth2},
-    memory::Memory,
+    memory::{Account, Exclusive, Memory},
     proxy::Proxies,
     url,
 };
-use crate::{hash::sha256_hex, template::escape_query, time::Timestamp};
+use crate::{
+    hash::sha256_hex,
+    limits::{ACCOUNT_WAIT_MAX, REFRESH_TOKEN_RETENTION, REFRESH_WAIT_MAX},
+    template::escape_query,
+    time::Timestamp,
+};
 
 /// How long before its end a token is not used any more.
 const MARGIN: Duration = Duration::from_secs(10);
 /// How long an assertion is valid.
 const ASSERTION_AGE: u64 = 600;
-/// Under which names a token is remembered, and how its server wants to be asked.
-const TOKEN: &str = "oauth2 token";
-const STYLE: &str = "oauth2 style";
-/// And the refresh token that stands for the configured one since.
-const REFRESH: &str = "oauth2 refresh token";
+/// The account's entries: the access token, how its server wants to be asked, and the refresh token
+/// that has replaced the configured one.
+const TOKEN: &str = "access token";
+const STYLE: &str = "style";
+const REFRESH: &str = "refresh token";
 
 /// One integration's settings, with what its files hold.
-pub(super) struct Client<'a> {
+pub(crate) struct Client<'a> {
     config: &'a OAuth2,
     secret: &'a str,
     key: &'a str,
@@ -68,13 +73,13 @@ pub(super) enum Told {
     Refused(String),
 }
 
-/// Returns a memory without the token, for one that was refused.
-pub(crate) fn forget(memory: &Memory) -> Memory {
-    memory.without(TOKEN)
+/// Returns whether an entry of a memory is a rotated refresh token.
+pub(crate) fn is_refresh_token(name: &str) -> bool {
+    name.ends_with(REFRESH)
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(config: &'a OAuth2, files: &'a Files) -> Self {
+    pub(crate) fn new(config: &'a OAuth2, files: &'a Files) -> Self {
         let read = |source: &'a Option<super::SecretSource>| {
             source.as_ref().map_or("", |source| files.secret(source))
         };
@@ -90,6 +95,33 @@ impl<'a> Client<'a> {
         *self.config.grant_type == *JWT_BEARER
     }
 
+    /// Identifies the grant. A new client secret or other scopes do not invalidate a rotated
+    /// refresh token, but a new configured one does.
+    pub(crate) fn account(&self) -> Account {
+        Account::new(&["oauth2", &self.config.token_url, &self.config.client_id, self.refresh])
+    }
+
+    /// Returns the name of an entry that only clients with equal settings share.
+    fn entry(&self, name: &str) -> String {
+        self.account().entry(&format!("{name} {}", sha256_hex(&format!("{:?}", self.config))))
+    }
+
+    /// Returns how requests for tokens are serialized.
+    pub(super) fn exclusive(&self) -> Exclusive {
+        let wait_max = if self.refresh.is_empty() { ACCOUNT_WAIT_MAX } else { REFRESH_WAIT_MAX };
+        Exclusive { account: self.account(), token_account: None, wait_max }
+    }
+
+    /// Returns a text that changes with the settings and with the secrets.
+    pub(crate) fn fingerprint(&self) -> String {
+        self.entry(&self.mark())
+    }
+
+    /// Returns the memory without the access token, which was refused.
+    pub(super) fn forget(&self, memory: &Memory) -> Memory {
+        memory.without(&self.entry(TOKEN))
+    }
+
     /// What a token belongs to: another secret needs another token.
     fn mark(&self) -> String {
         let mut text = format!("{}\n{}\n{}", self.config.client_id, self.secret, self.key);
@@ -101,13 +133,14 @@ impl<'a> Client<'a> {
 
     /// Returns the value of `Authorization` for a token that is still good.
     pub(super) fn recall(&self, memory: &Memory, now: Timestamp) -> Option<Secret> {
-        let (mark, value) = memory.recall(TOKEN, now)?.expose().split_once(' ')?;
+        let (mark, value) = memory.recall(&self.entry(TOKEN), now)?.expose().split_once(' ')?;
         (mark == self.mark()).then(|| Secret::new(value))
     }
 
     /// Says how to ask for a token first.
     pub(super) fn first(&self, memory: &Memory, now: Timestamp) -> Asking {
-        let known = memory.recall(STYLE, now).and_then(|style| style.expose().split_once(' '));
+        let known =
+            memory.recall(&self.entry(STYLE), now).and_then(|style| style.expose().split_once(' '));
         match known {
             _ if self.is_jwt() => Asking { in_body: true, is_guess: false },
             Some((mark, style)) if mark == self.mark() => {
@@ -142,10 +175,8 @@ impl<'a> Client<'a> {
         add("User-Agent", of.user_agent);
         let mut form = self.form()?;
         if !self.refresh.is_empty() {
-            let known = of.memory.recall(REFRESH, of.now);
-            let known = known.and_then(|known| known.expose().split_once(' '));
-            let current = known.filter(|(mark, _)| *mark == self.mark()).map(|(_, token)| token);
-            let current = current.unwrap_or(self.refresh);
+            let rotated = of.memory.recall(&self.account().entry(REFRESH), of.now);
+            let current = rotated.map_or(self.refresh, Secret::expose);
             hidden.add(current);
             form.push(("refresh_token", current.to_string()));
         }
@@ -266,16 +297,20 @@ impl<'a> Client<'a> {
                     0 => Timestamp::MAX,
                     seconds => now + Duration::from_secs(seconds) - MARGIN,
                 };
-                let mut memory =
-                    memory.with(TOKEN, Secret::new(format!("{mark} {}", token.value)), until);
-                if let Some(refresh) = token.refresh {
-                    let refresh = Secret::new(format!("{mark} {refresh}"));
-                    memory = memory.with(REFRESH, refresh, Timestamp::MAX);
+                let mut memory = memory.with(
+                    &self.entry(TOKEN),
+                    Secret::new(format!("{mark} {}", token.value)),
+                    until,
+                );
+                if let Some(refresh) = token.refresh.filter(|_| !self.refresh.is_empty()) {
+                    let (name, until) =
+                        (self.account().entry(REFRESH), now + REFRESH_TOKEN_RETENTION);
+                    memory = memory.with(&name, Secret::new(refresh), until);
                 }
                 if asking.is_guess {
                     let style = if asking.in_body { "body" } else { "header" };
                     let style = Secret::new(format!("{mark} {style}"));
-                    memory = memory.with(STYLE, style, Timestamp::MAX);
+                    memory = memory.with(&self.entry(STYLE), style, Timestamp::MAX);
                 }
                 Told::Token(Secret::new(token.value), memory)
             }

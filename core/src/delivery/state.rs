@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::{Attempted, End, Errand, Finished, Plan};
 use crate::{
-    client::Cause,
+    client::{Cause, memory::Account},
     id::{DeliveryId, ReadId, SendId},
     limits::FLUSH_TIME_MIN,
     nflog,
@@ -18,6 +18,8 @@ use crate::{
 pub(super) enum State {
     /// For the next attempt.
     Backoff,
+    /// For another delivery's request to the same account; has the step that is held back.
+    Parked(Box<super::StepDone>),
     /// For a concurrency slot.
     Queued,
     /// For a file.
@@ -75,6 +77,8 @@ pub(super) struct Delivery {
     pub(super) is_unsure: bool,
     /// What the integration keeps for the group's next notification.
     pub(super) store: Option<BTreeMap<String, nflog::Value>>,
+    /// The account for which the attempt has waited, and when it stops waiting.
+    pub(super) account_wait: Option<(Account, Instant)>,
     /// When the attempt that is under way began.
     attempt_began: Option<Instant>,
     first_began: Option<Instant>,
@@ -84,6 +88,7 @@ pub(super) struct Delivery {
 impl Delivery {
     pub(super) fn new(now: Instant, plan: Plan) -> Self {
         Self {
+            account_wait: None,
             attempt_began: None,
             decision: None,
             intent_write: None,
@@ -107,6 +112,7 @@ impl Delivery {
 
     pub(super) fn begin_attempt(&mut self, now: Instant) {
         self.attempts += 1;
+        self.account_wait = None;
         self.is_unreachable = false;
         self.attempt_began = Some(now);
         self.first_began.get_or_insert(now);

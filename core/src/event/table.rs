@@ -166,6 +166,12 @@ events! {
     /// Garbage collection or checkpoint failed.
     MaintenanceFailed { part: Part, err: String }
         => Error, part.as_str(), "Running maintenance failed";
+    /// The file of rotated refresh tokens is unreadable or invalid.
+    RefreshTokensNotRead { file: String, err: String }
+        => Warn, "storage", "Reading rotated OAuth2 refresh tokens failed; using the configured ones";
+    /// The file of rotated refresh tokens could not be written. The next checkpoint retries it.
+    RefreshTokensNotSaved { err: String }
+        => Error, "storage", "Saving a rotated OAuth2 refresh token failed; a restart would lose it";
     /// History could not be written; said once until it can be.
     HistoryNotWritten { err: String }
         => Warn, "history", "History cannot be written, and has a hole";

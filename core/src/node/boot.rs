@@ -194,6 +194,7 @@ impl Node {
             drills: Default::default(),
             what_ifs: Default::default(),
             disk: Disk::new(now.instant, &options, &saved),
+            tokens: Default::default(),
             reloads: reload::Reloads::default(),
             regrouping: None,
             chores: Default::default(),

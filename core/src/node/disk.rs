@@ -316,9 +316,13 @@ impl Disk {
 
     /// Notes that the encoded checkpoint is on its way, and returns the id of its write.
     pub(super) fn write_checkpoint(&mut self) -> SaveId {
-        let id = SaveId(self.save_ids.next());
+        let id = self.next_save_id();
         self.schedule.write(id);
         id
+    }
+
+    pub(super) fn next_save_id(&mut self) -> SaveId {
+        SaveId(self.save_ids.next())
     }
 
     /// Notes how a write went. Returns whether the id was the one under way.

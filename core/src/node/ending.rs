@@ -163,7 +163,7 @@ impl Node {
         if waited >= EVENT_DRAIN {
             self.give_events_up();
         }
-        if !self.watchers.is_idle() {
+        if !self.watchers.is_idle() || (self.tokens.is_saving() && waited < EVENT_DRAIN) {
             return;
         }
         self.ending.stage = Stage::Leaving;

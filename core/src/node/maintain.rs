@@ -89,6 +89,9 @@ impl Node {
     }
 
     pub(super) fn on_saved(&mut self, now: Now, id: SaveId, result: Result<(), String>) {
+        if self.on_tokens_saved(id, &result) {
+            return;
+        }
         if !self.disk.on_saved(now.instant, id, result.is_ok()) {
             return self.ignore("checkpoint", id.0);
         }
@@ -119,6 +122,7 @@ impl Node {
     /// Begins a checkpoint. `false` means that one is under way already.
     pub(super) fn checkpoint(&mut self) -> bool {
         let Some(journal) = self.disk.begin_checkpoint() else { return false };
+        self.retry_tokens();
         let id = WorkId(self.ids.work.next());
         let image = Image {
             journal,

@@ -4,15 +4,21 @@
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 
 use super::{
-    Integration, Job,
+    Integration, Job, Kind,
+    email::LoginState,
     render::{Broken, Notes, Role},
     service::{Keep, Talk, Turn},
 };
 pub use crate::client::Fed;
 use crate::{
     client::{
-        Answer, Conversation, Exchange, Outcome, Request, conversation::Next, files::Files,
-        hidden::shorten, memory::Memory, outcome::fail, smtp::Session,
+        Answer, Conversation, Exchange, Outcome, Request,
+        conversation::Next,
+        files::Files,
+        hidden::shorten,
+        memory::{Exclusive, Memory},
+        outcome::fail,
+        smtp::{self, Session},
     },
     limits::{ATTEMPT_REQUESTS_MAX, ERROR_DETAIL_BYTES_MAX},
     time::Timestamp,
@@ -49,6 +55,14 @@ pub struct Attempt {
     said: Vec<String>,
     /// The request that is sent instead of the integration's own; see [`Attempt::of`].
     only: Option<Box<Request>>,
+    /// The memory as it was when its changes were last taken.
+    baseline: Arc<Memory>,
+    /// Set if the last step asks for a request that is serialized per account.
+    exclusive: Option<Exclusive>,
+    /// Whether a mail session is in progress.
+    is_mailing: bool,
+    /// Whether an access token that the mail server refused was replaced already.
+    has_replaced_token: bool,
 }
 
 /// A message that leaves with something else for texts whose templates failed.
@@ -83,6 +97,10 @@ impl Attempt {
     /// what earlier attempts of the integration remember.
     pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>) -> Self {
         Self {
+            baseline: memory.clone(),
+            exclusive: None,
+            is_mailing: false,
+            has_replaced_token: false,
             conversation: Conversation::new(now, nonce, memory, Files::default()),
             answers: Vec::new(),
             keep: Keep::default(),
@@ -118,12 +136,25 @@ impl Attempt {
                 self.conversation.remember(memory);
             }
         }
-        let step = match self.conversation.feed(&job.sender(), fed) {
+        let next = if self.learn_from_login(job, &fed) {
+            Next::Turn(None)
+        } else {
+            self.conversation.feed(&job.sender(), fed)
+        };
+        let step = match next {
             Next::Turn(answer) => {
                 self.answers.extend(answer);
                 self.turn(job)
             }
             next => next.into(),
+        };
+        self.is_mailing = matches!(step, Step::Mail(_));
+        self.exclusive = match step {
+            Step::Mail(_) => self
+                .login(job)
+                .and_then(|it| it.exclusive(&self.conversation.memory, self.conversation.now)),
+            Step::Send(_) => self.conversation.exclusive(&job.sender()),
+            Step::Done(_) | Step::Print(_) | Step::Read(_) => None,
         };
         if matches!(step, Step::Done(_)) && self.keep.memory.is_none() {
             self.keep.memory = self.conversation.learned().cloned();
@@ -152,6 +183,67 @@ impl Attempt {
     /// Returns what the operator should know, each thing once in an attempt.
     pub fn take_remarks(&mut self) -> Option<Remarks> {
         self.remarks.take()
+    }
+
+    /// Returns the wall clock of the attempt.
+    pub(crate) const fn now(&self) -> Timestamp {
+        self.conversation.now
+    }
+
+    /// Returns the memory, with the changes of this attempt.
+    pub(crate) fn memory(&self) -> &Memory {
+        &self.conversation.memory
+    }
+
+    /// Returns the memory as it was at the last call, if it has changed since.
+    pub(crate) fn take_baseline(&mut self) -> Option<Arc<Memory>> {
+        let baseline = core::mem::replace(&mut self.baseline, self.conversation.memory.clone());
+        (!Arc::ptr_eq(&baseline, &self.baseline)).then_some(baseline)
+    }
+
+    /// Returns how the request of the last step is serialized, if it is.
+    pub(crate) const fn exclusive(&self) -> Option<&Exclusive> {
+        self.exclusive.as_ref()
+    }
+
+    /// Discards the request of the last step, which was not sent. The next step, with
+    /// [`Fed::Start`], decides again with these account entries and the responses so far.
+    pub(crate) fn resume(&mut self, now: Timestamp, accounts: &Memory) {
+        // The integration's own entries stay: the responses so far are interpreted by them.
+        self.conversation.memory = Arc::new(self.conversation.memory.with_shared(accounts));
+        self.baseline = self.conversation.memory.clone();
+        self.conversation.now = now;
+        self.conversation.token = None;
+    }
+
+    fn login(&self, job: &Job) -> Option<LoginState> {
+        let Kind::Email(config) = &job.integration.kind else { return None };
+        LoginState::of(config, &self.conversation.files)
+    }
+
+    /// Records the login result of a mail session. Returns whether the session is to be repeated
+    /// with a new access token, since a token can be revoked before it expires.
+    fn learn_from_login(&mut self, job: &Job, fed: &Fed) -> bool {
+        let is_accepted = match fed {
+            Fed::Sent(Ok(_)) if self.is_mailing => true,
+            Fed::Sent(Err(error)) if self.is_mailing && smtp::is_login_refused(error) => false,
+            _ => return false,
+        };
+        if !is_accepted && self.conversation.token.is_some() {
+            self.conversation.forget_token(&job.sender());
+            if !core::mem::replace(&mut self.has_replaced_token, true) {
+                return true;
+            }
+        }
+        if let Some(login) = self.login(job) {
+            let conversation = &mut self.conversation;
+            conversation.remember(login.record(
+                is_accepted,
+                &conversation.memory,
+                conversation.now,
+            ));
+        }
+        false
     }
 
     /// Advances an attempt that was created by [`Attempt::of`].

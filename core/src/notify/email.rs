@@ -6,6 +6,7 @@
 mod address;
 #[cfg(test)]
 mod deferral_tests;
+mod login;
 mod mime;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use alloc::{
 
 use sha2::{Digest as _, Sha256};
 
+pub(super) use self::login::LoginState;
 use super::{
     facts::{Form, Markup},
     global::Global,
@@ -28,18 +30,16 @@ use super::{
 };
 use crate::{
     client::{
-        Answer, HttpConfig, Outcome, Secret, SendError,
+        Answer, HttpConfig, Outcome, Secret,
         header::{canonical, is_token},
         http::{Auth, OAuth2, TlsConfig},
-        memory::Memory,
-        oauth2,
         outcome::{fail, retry},
         smtp::{self, Login, Mail, Mechanism, Security, Session, Settings},
     },
-    limits::{FACTS_BYTES_MAX, REFUSED_LOGIN_PAUSE_MAX},
+    limits::FACTS_BYTES_MAX,
     nflog::Value,
     schema::{Context, Smarthost, schema},
-    time::{Timestamp, civil::Civil},
+    time::civil::Civil,
     yaml::{Abort, At},
 };
 
@@ -75,7 +75,7 @@ schema! {
         pub auth_secret_file: String,
         /// The identity for PLAIN.
         pub auth_identity: String,
-        /// Header lines; the values are templates.
+        /// Header lines; the values are templates. `Cc` and `Bcc` add recipients.
         pub headers: BTreeMap<String, String>,
         /// The HTML part; a template. Empty for none.
         pub html: String = r#"{{ template "email.default.html" . }}"#.to_string(),
@@ -220,8 +220,8 @@ impl EmailConfig {
     fn mail(&self, talk: &Talk<'_>) -> Result<Mail, Outcome> {
         let mut render = talk.render(0);
         let from = render.text(&self.from);
-        let to = render.text(&self.to);
-        let headers = self.headers(talk, &mut render);
+        let mut lists = Vec::from([("to", render.text(&self.to))]);
+        let headers = self.headers(talk, &mut render, &mut lists);
         let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let text = render.told("text", &self.text, &form);
         let form = Form::lines(Markup::HtmlPage, FACTS_BYTES_MAX);
@@ -232,13 +232,19 @@ impl EmailConfig {
         let [from] = <[String; 1]>::try_from(from).map_err(|from| {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
-        let to = recipients(&render, &[("to", to)])?;
+        let to = recipients(&render, &lists)?;
         let content = mime::message(&headers, &boundary(talk), &text, &html);
         Ok(Mail { from, to, content })
     }
 
-    /// Returns the header lines above those that describe the parts.
-    fn headers(&self, talk: &Talk<'_>, render: &mut Render<'_>) -> Vec<(String, String)> {
+    /// Returns the header lines above those that describe the parts. Adds the values of `Cc` and
+    /// `Bcc` to `lists`.
+    fn headers(
+        &self,
+        talk: &Talk<'_>,
+        render: &mut Render<'_>,
+        lists: &mut Vec<(&'static str, String)>,
+    ) -> Vec<(String, String)> {
         let defaults = [
             ("From", &*self.from),
             ("Subject", r#"{{ template "email.default.subject" . }}"#),
@@ -260,6 +266,15 @@ impl EmailConfig {
                 }
                 name => render.beside(&format!("headers.{name}"), template, ""),
             };
+            match name {
+                "Cc" => lists.push(("Cc", value.clone())),
+                // The other recipients must not see it.
+                "Bcc" => {
+                    lists.push(("Bcc", value));
+                    continue;
+                }
+                _ => {}
+            }
             let value = if mime::has_addresses(name) {
                 mime::addresses(&value)
             } else {
@@ -354,33 +369,6 @@ fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
     let addresses: Vec<&str> = deferred.iter().map(|(address, _)| *address).collect();
     store.insert(DEFERRED.into(), Value::Str(addresses.join("\n")));
     Turn::Done(outcome, Keep { store: Some(store), memory: None })
-}
-
-/// The name under which a refused login is remembered. Repeated often, it would lock the account.
-const REFUSED_LOGIN: &str = "refused login";
-
-/// Returns when a login that the server refused may be tried again, if that is still ahead.
-fn login_paused_until(talk: &Talk<'_>, settings: &Settings) -> Option<Timestamp> {
-    let known = talk.memory.recall(REFUSED_LOGIN, talk.now)?.expose();
-    let (login, until) = known.split_once(' ')?;
-    let until = Timestamp::from_nanos(until.parse().ok()?);
-    // A wall clock that was set back does not lengthen the pause.
-    let is_current = until.since(talk.now) <= REFUSED_LOGIN_PAUSE_MAX;
-    (is_current && login == login_hash(settings)).then_some(until)
-}
-
-/// Returns the memory with a pause for this login.
-fn pause_login(talk: &Talk<'_>, settings: &Settings) -> Memory {
-    let until = talk.now + REFUSED_LOGIN_PAUSE_MAX;
-    let text = Secret::new(format!("{} {}", login_hash(settings), until.as_nanos()));
-    talk.memory.with(REFUSED_LOGIN, text, until)
-}
-
-fn login_hash(settings: &Settings) -> String {
-    let login = settings.login.as_ref();
-    let text = login
-        .map(|it| format!("{}\n{}\n{}", it.username, it.password.expose(), it.secret.expose()));
-    crate::hash::sha256_hex(&text.unwrap_or_default())
 }
 
 /// Tells whether a machine's name says where it is.
@@ -484,18 +472,19 @@ impl Service for EmailConfig {
             return Ok(conclude(talk, answer));
         }
         let mut mail = self.mail(talk)?;
+        let login = LoginState::of(self, talk.files);
+        if let Some(until) = login.and_then(|it| it.paused_until(talk.memory, talk.now)) {
+            let wait = until.since(talk.now).as_secs() + 1;
+            return Err(retry(format!(
+                "the mail server refused the login of {}, which is tried again in {wait} s, or at \
+                 once with other credentials",
+                self.auth_username
+            )));
+        }
         if self.auth_oauth2.is_some() && talk.token.is_none() {
             return Ok(Turn::Token);
         }
         let settings = self.settings(talk)?;
-        if let Some(until) = login_paused_until(talk, &settings) {
-            let wait = until.since(talk.now).as_secs() + 1;
-            return Err(retry(format!(
-                "the mail server refused the login of {}, which is tried again in {wait} s, or at \
-                 once with another password",
-                self.auth_username
-            )));
-        }
         let owed = deferred_earlier(talk);
         if owed.is_empty() {
             return Ok(Turn::Mail(Box::new(Session::new(settings, mail))));
@@ -508,17 +497,5 @@ impl Service for EmailConfig {
         if let Some(oauth2) = &self.auth_oauth2 {
             http.auth = Auth::OAuth2(Box::new(oauth2.clone()));
         }
-    }
-
-    fn learn(&self, talk: &Talk<'_>, error: &SendError) -> Option<Memory> {
-        if !smtp::is_login_refused(error) {
-            return None;
-        }
-        if self.auth_oauth2.is_some() {
-            // It may have been taken back before its time.
-            return Some(oauth2::forget(talk.memory));
-        }
-        let settings = self.settings(talk).ok()?;
-        Some(pause_login(talk, &settings))
     }
 }

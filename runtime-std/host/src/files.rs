@@ -14,6 +14,7 @@ use std::{
 use campana_core::{
     config::{TemplateFile, glob},
     limits::{FILE_BYTES_MAX, FILE_PATIENCE},
+    persist::TOKENS_FILE,
     wire::text,
 };
 
@@ -182,7 +183,13 @@ pub fn save(directory: &str, name: &str, bytes: &[u8]) -> Result<(), String> {
 }
 
 fn replace(directory: &Path, temporary: &Path, name: &Path, bytes: &[u8]) -> io::Result<()> {
-    let mut file = File::create(temporary)?;
+    let mut file = if name.ends_with(TOKENS_FILE) {
+        // A leftover would keep its mode, and may be open elsewhere.
+        fs::remove_file(temporary).ok();
+        OpenOptions::new().write(true).create_new(true).mode(0o600).open(temporary)?
+    } else {
+        File::create(temporary)?
+    };
     for (number, piece) in bytes.chunks(PIECE).enumerate() {
         if number > 0 {
             file.sync_data()?;

@@ -17,7 +17,7 @@ use std::{
 use campana_core::{
     cli::Options,
     event::{Event, Part},
-    node::Input,
+    node::{Input, Node},
     persist::{self, Append, Found, Recovery, Saved, Step},
 };
 
@@ -50,6 +50,15 @@ pub fn open(log: &Log, options: &Options) -> Result<(Saved, Lock), Event> {
         Err(e) => log.write(&Event::HistoryNotWritten { err: e.to_string() }),
     }
     Ok((saved, lock))
+}
+
+/// Gives a new node the rotated refresh tokens of the last run, and has it save later ones.
+pub fn restore_tokens(node: &mut Node, options: &Options) {
+    match fs::read(Path::new(&options.storage_path).join(persist::TOKENS_FILE)) {
+        Ok(bytes) => node.persist_refresh_tokens(Ok(Some(&bytes))),
+        Err(e) if e.kind() == io::ErrorKind::NotFound => node.persist_refresh_tokens(Ok(None)),
+        Err(e) => node.persist_refresh_tokens(Err(e.to_string())),
+    }
 }
 
 /// Writes the state in Alertmanager's format, where the flags ask for that. Tells whether they do.

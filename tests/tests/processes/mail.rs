@@ -2,6 +2,8 @@
 //! servers that refuse, stall and die.
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
+mod accounts;
+
 use std::{
     env, fs,
     io::{BufRead as _, BufReader, Read as _, Write as _},
@@ -25,6 +27,7 @@ use tempfile::TempDir;
 
 campana_tests::on_both! {
     a_mail_is_handed_in,
+    cc_and_bcc_are_recipients,
     mails_equal_alertmanagers,
     starttls_and_plain,
     starttls_is_required,
@@ -206,6 +209,22 @@ fn a_mail_is_handed_in(executable: &Path) {
     assert_eq!((&mail["hello"], &mail["from"]), (&json!("am.test"), &json!("am@b.test")));
     assert_eq!(mail["to"], json!(["a@b.test", "c@d.test"]));
     assert_eq!((&mail["tls"], &mail["auth"]), (&json!(false), &json!(null)));
+}
+
+fn cc_and_bcc_are_recipients(executable: &Path) {
+    let Some(server) = Server::start(json!({})) else { return };
+    let keys = format!(
+        "smarthost: '{}', require_tls: false, headers: {{CC: 'Lead <lead@b.test>, c@d.test', \
+         bcc: '{{{{ .Status }}}}@b.test, invalid'}}",
+        server.program.address()
+    );
+    let sender = Sender::start(executable, &keys);
+    let mail = server.mail(&sender.program);
+    assert_eq!(mail["to"], json!(["a@b.test", "c@d.test", "firing@b.test", "lead@b.test"]));
+    let content = mail["content"].as_str().expect("a text");
+    assert!(content.starts_with("Cc: Lead <lead@b.test>, c@d.test\r\n"), "{content}");
+    assert!(!content.contains("Bcc") && !content.contains("firing@"), "{content}");
+    sender.wait_log("parse 'Bcc' addresses: missing '@'");
 }
 
 fn mails_equal_alertmanagers(executable: &Path) {

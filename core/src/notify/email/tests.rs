@@ -15,6 +15,7 @@ use crate::{
         Attempt, Job, Kind, Step, Told,
         fixture::{attempt, firing, job, resolved, told},
     },
+    time::Timestamp,
 };
 
 const RECORDED: &str = include_str!("recorded.jsonl");

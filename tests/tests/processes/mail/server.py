@@ -31,7 +31,8 @@ class Server(SMTP):
 
     async def auth_XOAUTH2(self, server, args):
         expected = b"user=" + USER + b"\x01auth=Bearer " + PASSWORD + b"\x01\x01"
-        return AuthResult(success=base64.b64decode(args[1]) == expected, auth_data="XOAUTH2")
+        right = base64.b64decode(args[1]) == expected
+        return AuthResult(success=right, handled=False, auth_data="XOAUTH2")
 
 
 class Handler:
@@ -70,6 +71,7 @@ def keep(mail):
 
 
 def authenticate(server, session, envelope, mechanism, data):
+    print("login attempt", file=sys.stderr, flush=True)
     right = data.login == USER and data.password == PASSWORD
     return AuthResult(success=right, handled=False, auth_data=mechanism)
 

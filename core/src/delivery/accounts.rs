@@ -1,0 +1,202 @@
+//! State that integrations share because they use the same account: tokens and login results.
+//!
+//! An attempt works on a copy, and its changes are merged after every step. A request that changes
+//! an account's state is serialized: the other attempts wait, and then continue with its result.
+
+#[cfg(test)]
+mod tests;
+
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    sync::Arc,
+    vec::Vec,
+};
+
+use super::{Deliveries, Ids, StepDone, queue::lane_of, state::State};
+use crate::{
+    client::{
+        Fed, Secret,
+        http::Auth,
+        memory::{Account, Entry, Exclusive, Memory},
+        oauth2::is_refresh_token,
+    },
+    id::DeliveryId,
+    limits::ACCOUNT_ENTRIES_MAX,
+    notify::{Attempt, Kind},
+    time::{Instant, Timestamp},
+};
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Accounts {
+    memory: Memory,
+    /// Whether a refresh token has changed since they were last encoded.
+    has_unsaved_tokens: bool,
+    /// The delivery whose serialized request is in flight, for each account.
+    holders: BTreeMap<Account, DeliveryId>,
+    /// The deliveries that wait for a holder.
+    waiting: BTreeMap<Account, BTreeSet<DeliveryId>>,
+    /// Waiting deliveries that are to be looked at again.
+    woken: Vec<DeliveryId>,
+}
+
+/// The stored form of the refresh tokens, as JSON: entry name, token, expiry in Unix nanoseconds.
+type Stored = Vec<(String, String, i64)>;
+
+impl Accounts {
+    /// Adds the refresh tokens of an earlier process.
+    ///
+    /// # Errors
+    /// Where the file is invalid, without any of its content.
+    pub(crate) fn restore(&mut self, bytes: &[u8]) -> Result<(), String> {
+        let stored: Stored = serde_json::from_slice(bytes).map_err(|error| {
+            format!("invalid at line {}, column {}", error.line(), error.column())
+        })?;
+        for (name, token, until) in stored.into_iter().filter(|it| is_refresh_token(&it.0)) {
+            self.memory.insert(name, (Secret::new(token), Timestamp::from_nanos(until)));
+        }
+        Ok(())
+    }
+
+    /// Encodes the refresh tokens if they have changed since the last call.
+    pub(crate) fn take_unsaved(&mut self) -> Option<Vec<u8>> {
+        core::mem::take(&mut self.has_unsaved_tokens).then(|| {
+            let tokens = self.memory.shared().filter(|(name, _)| is_refresh_token(name));
+            let stored: Stored = tokens
+                .map(|(name, (token, until))| {
+                    (name.clone(), token.expose().into(), until.as_nanos())
+                })
+                .collect();
+            serde_json::to_vec(&stored).expect("strings and integers are valid JSON")
+        })
+    }
+
+    /// Records that the result of [`take_unsaved`](Self::take_unsaved) was not written.
+    pub(crate) const fn mark_unsaved(&mut self) {
+        self.has_unsaved_tokens = true;
+    }
+
+    /// Merges the changes of an attempt's last step.
+    pub(super) fn merge(&mut self, attempt: &mut Attempt) {
+        let Some(before) = attempt.take_baseline() else { return };
+        let after = attempt.memory();
+        // A refused token is removed only if no other attempt has replaced it meanwhile.
+        self.memory
+            .retain(|name, entry| after.entry(name).is_some() || before.entry(name) != Some(entry));
+        for (name, entry) in after.shared().filter(|(name, it)| before.entry(name) != Some(it)) {
+            self.has_unsaved_tokens |= is_refresh_token(name);
+            self.memory.insert(name.clone(), entry.clone());
+        }
+        self.sweep(attempt.now());
+    }
+
+    /// Ends a delivery's serialized request, if it has one, and wakes those that wait for it.
+    pub(super) fn release(&mut self, id: DeliveryId) {
+        for (account, _) in self.holders.extract_if(.., |_, holder| *holder == id) {
+            self.woken.extend(self.waiting.remove(&account).into_iter().flatten());
+        }
+    }
+
+    /// Has a waiting delivery looked at again.
+    pub(super) fn wake(&mut self, id: DeliveryId) {
+        self.woken.push(id);
+    }
+
+    fn sweep(&mut self, now: Timestamp) {
+        // A wall clock that is wrong for a while must not cost a refresh token.
+        self.memory.retain(|name, (_, until)| now < *until || is_refresh_token(name));
+        if self.memory.shared().count() <= ACCOUNT_ENTRIES_MAX {
+            return;
+        }
+        let tokens = self.memory.shared().filter(|(name, _)| is_refresh_token(name));
+        let mut tokens: Vec<(String, Entry)> =
+            tokens.map(|(k, v)| (k.clone(), v.clone())).collect();
+        tokens.sort_by_key(|(_, (_, until))| core::cmp::Reverse(*until));
+        self.memory = Memory::default();
+        for (name, entry) in tokens.into_iter().take(ACCOUNT_ENTRIES_MAX / 2) {
+            self.memory.insert(name, entry);
+        }
+    }
+}
+
+impl Deliveries {
+    pub(crate) const fn accounts_mut(&mut self) -> &mut Accounts {
+        &mut self.accounts
+    }
+
+    /// Returns the memory for an attempt: its integration's own, and that of the accounts.
+    pub(super) fn memory_for(&self, id: DeliveryId) -> Arc<Memory> {
+        let plan = &self.table[&id].plan;
+        let memory = self.memories.get(&lane_of(plan)).cloned().unwrap_or_default();
+        let integration = &plan.integration;
+        if matches!(integration.kind, Kind::Email(_))
+            || matches!(integration.http.auth, Auth::OAuth2(_))
+        {
+            return Arc::new(memory.with_shared(&self.accounts.memory));
+        }
+        memory
+    }
+
+    /// Returns the step if it can be carried out now. Otherwise the delivery waits for another
+    /// one's request, or repeats the step because the account's state has changed.
+    pub(super) fn serialize(
+        &mut self,
+        now: Instant,
+        ids: &mut Ids,
+        id: DeliveryId,
+        mut done: StepDone,
+    ) -> Option<StepDone> {
+        let exclusive = done.attempt.exclusive().cloned();
+        if exclusive.as_ref().is_some_and(|it| self.accounts.holders.get(&it.account) == Some(&id))
+        {
+            return Some(done);
+        }
+        self.accounts.release(id);
+        let delivery = self.table.get_mut(&id)?;
+        let deadline = delivery.plan.deadline;
+        let Some(Exclusive { account, token_account, wait_max }) =
+            exclusive.filter(|_| now < deadline)
+        else {
+            return Some(done);
+        };
+        let is_current = |it| done.attempt.memory().agrees_with(&self.accounts.memory, it);
+        if !token_account.iter().chain([&account]).all(is_current) {
+            let wall = delivery.plan.basis.wall + now.since(delivery.decided);
+            done.attempt.resume(wall, &self.accounts.memory);
+            self.step(ids, id, done.attempt, Fed::Start);
+            return None;
+        }
+        if *self.accounts.holders.entry(account.clone()).or_insert(id) == id {
+            return Some(done);
+        }
+        let earlier = delivery.account_wait.take().filter(|(known, _)| *known == account);
+        let until = earlier.map_or(now + wait_max, |(_, until)| until);
+        delivery.account_wait = Some((account.clone(), until));
+        if now >= until {
+            return Some(done);
+        }
+        delivery.state = State::Parked(Box::new(done));
+        self.timers.set(id, until.min(deadline));
+        self.accounts.waiting.entry(account).or_default().insert(id);
+        None
+    }
+
+    /// Continues the deliveries whose wait for an account may be over.
+    pub(super) fn unpark(&mut self, now: Instant, ids: &mut Ids) {
+        while !self.accounts.woken.is_empty() {
+            for id in core::mem::take(&mut self.accounts.woken) {
+                let Some(delivery) = self.table.get_mut(&id) else { continue };
+                match core::mem::replace(&mut delivery.state, State::Working) {
+                    State::Parked(done) => {
+                        self.timers.set(id, delivery.plan.deadline);
+                        self.carry_out(now, ids, id, *done);
+                    }
+                    state => delivery.state = state,
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,210 @@
+//! Receivers that share a mail account share its login pause and its OAuth2 tokens.
+
+use std::{
+    fs,
+    io::{BufRead as _, BufReader, Read as _, Write as _},
+    net::{SocketAddr, TcpListener},
+    os::unix::fs::PermissionsExt as _,
+    path::{Path, PathBuf},
+    sync::{Arc, Mutex},
+    thread,
+    time::Duration,
+};
+
+use campana_tests::drivers::{Program, built_program};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::{PASSWORD, SOON, Server, wait};
+
+campana_tests::on_both! {
+    a_wrong_password_is_tried_once_for_all_receivers,
+    a_rotated_refresh_token_survives_reloads_and_kills,
+    a_refused_access_token_is_replaced_at_once,
+    a_damaged_token_file_does_not_stop_mail,
+}
+
+const RECEIVERS: usize = 8;
+
+/// A token server that rotates the refresh token at every request and refuses old ones.
+struct TokenServer {
+    address: SocketAddr,
+    /// The refresh tokens that it received.
+    received: Arc<Mutex<Vec<String>>>,
+}
+
+impl TokenServer {
+    /// Starts a server whose first `revoked` access tokens the mail server refuses.
+    fn start(revoked: usize) -> Self {
+        let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+        let address = listener.local_addr().expect("it listens");
+        let received: Arc<Mutex<Vec<String>>> = Arc::default();
+        let log = received.clone();
+        thread::spawn(move || {
+            let mut current = 0;
+            for mut stream in listener.incoming().take(100).map_while(Result::ok) {
+                let mut reader = BufReader::new(&stream);
+                let head = reader.by_ref().lines().map_while(Result::ok);
+                let head: Vec<String> = head.take_while(|line| !line.is_empty()).collect();
+                let length = head.iter().find_map(|line| {
+                    line.to_ascii_lowercase().strip_prefix("content-length: ")?.parse().ok()
+                });
+                let mut form = String::new();
+                reader.take(length.unwrap_or(0)).read_to_string(&mut form).expect("a form");
+                let token = form.rsplit('=').next().unwrap_or_default().to_owned();
+                let (status, body) = if token == format!("r3fresh-{current}") {
+                    current += 1;
+                    let access = if current > revoked { PASSWORD } else { "revoked" };
+                    (
+                        200,
+                        json!({"access_token": access, "expires_in": 3600, "refresh_token": format!("r3fresh-{current}")}),
+                    )
+                } else {
+                    (400, json!({"error": "invalid_grant"}))
+                };
+                log.lock().expect("no panics").push(token);
+                let head = "Content-Type: application/json\r\nConnection: close";
+                write!(stream, "HTTP/1.1 {status} X\r\n{head}\r\n\r\n{body}").ok();
+            }
+        });
+        Self { address, received }
+    }
+
+    fn received(&self) -> Vec<String> {
+        self.received.lock().expect("no panics").clone()
+    }
+
+    fn settings(&self, client_secret: &str) -> Value {
+        json!({"smtp_auth_oauth2": {
+            "client_id": "id",
+            "client_secret": client_secret,
+            "refresh_token": "r3fresh-0",
+            "token_url": format!("http://{}/token", self.address),
+        }})
+    }
+}
+
+/// A mail server, and the files of a program whose receivers all get every alert.
+struct Site {
+    server: Server,
+    folder: TempDir,
+}
+
+impl Site {
+    fn new(mechanism: &str, credentials: Value) -> Option<Self> {
+        let server = Server::start(json!({"auth": mechanism}))?;
+        let site = Self { server, folder: tempfile::tempdir().expect("a directory") };
+        site.configure(credentials);
+        Some(site)
+    }
+
+    fn configure(&self, mut global: Value) {
+        global["smtp_smarthost"] = self.server.program.address().to_string().into();
+        global["smtp_from"] = "am@b.test".into();
+        global["smtp_require_tls"] = false.into();
+        global["smtp_auth_username"] = "user".into();
+        let names = || (0..RECEIVERS).map(|number| format!("team{number}"));
+        let routes: Value =
+            names().map(|name| json!({"receiver": name, "continue": true})).collect();
+        let receiver = |name| json!({"name": name, "email_configs": [{"to": format!("{name}@b.test"), "html": ""}]});
+        let config = json!({
+            "global": global,
+            "route": {"receiver": "team0", "group_by": ["alertname"], "group_wait": "0s", "routes": routes},
+            "receivers": names().map(receiver).collect::<Value>(),
+        });
+        fs::write(self.path("config.yml"), config.to_string()).expect("the directory is ours");
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.folder.path().join(name)
+    }
+
+    fn start(&self, executable: &Path) -> Program {
+        let flags = ["--log.level=debug".into()];
+        Program::start(executable, &self.path("config.yml"), &self.path("data"), &flags)
+            .expect("it runs")
+    }
+
+    /// Waits until every receiver has a mail about an alert.
+    #[track_caller]
+    fn expect_mails(&self, program: &Program, name: &str) {
+        let has_mail = |number| {
+            self.server.mails().iter().any(|mail| {
+                mail["to"] == json!([format!("team{number}@b.test")])
+                    && mail["content"].as_str().is_some_and(|it| it.contains(name))
+            })
+        };
+        let arrived = wait(|| (0..RECEIVERS).all(has_mail));
+        let log = program.log().join("\n");
+        assert!(arrived && !log.contains("r3fresh") && !log.contains(PASSWORD), "{log}");
+    }
+}
+
+fn post(program: &Program, path: &str, body: &str) {
+    assert_eq!(program.request("POST", path, body.as_bytes()).expect("a response").status, 200);
+}
+
+fn fire(program: &Program, name: &str) {
+    post(program, "/api/v2/alerts", &json!([{"labels": {"alertname": name}}]).to_string());
+}
+
+fn a_wrong_password_is_tried_once_for_all_receivers(executable: &Path) {
+    let Some(site) = Site::new("PLAIN", json!({"smtp_auth_password": "wrong"})) else { return };
+    let program = site.start(executable);
+    fire(&program, "First");
+    assert!(program.wait_log("refused the login of user", SOON), "{:#?}", program.log());
+    thread::sleep(Duration::from_secs(2));
+    let logins = site.server.program.log().iter().filter(|it| *it == "login attempt").count();
+    assert_eq!(logins, 1);
+    site.configure(json!({"smtp_auth_password": PASSWORD}));
+    post(&program, "/-/reload", "");
+    site.expect_mails(&program, "First");
+}
+
+fn a_rotated_refresh_token_survives_reloads_and_kills(executable: &Path) {
+    let tokens = TokenServer::start(0);
+    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let mut program = site.start(executable);
+    fire(&program, "First");
+    site.expect_mails(&program, "First");
+    // Another client secret needs another access token.
+    site.configure(tokens.settings("two"));
+    post(&program, "/-/reload", "");
+    fire(&program, "Second");
+    site.expect_mails(&program, "Second");
+    let file = site.path("data/campana.tokens");
+    assert!(wait(|| fs::read_to_string(&file).is_ok_and(|it| it.contains("r3fresh-2"))));
+    assert_eq!(fs::metadata(&file).expect("it exists").permissions().mode() & 0o777, 0o600);
+    program.kill();
+    let mut program = site.start(executable);
+    fire(&program, "Third");
+    site.expect_mails(&program, "Third");
+    assert_eq!(tokens.received(), ["r3fresh-0", "r3fresh-1", "r3fresh-2"]);
+    assert_eq!(program.stop(), Ok(0));
+    for entry in fs::read_dir(site.path("data")).expect("it exists").map_while(Result::ok) {
+        let content = fs::read(entry.path()).unwrap_or_default();
+        let has_token = String::from_utf8_lossy(&content).contains("r3fresh-3");
+        assert_eq!(has_token, entry.path() == file, "{entry:?}");
+    }
+}
+
+fn a_refused_access_token_is_replaced_at_once(executable: &Path) {
+    let tokens = TokenServer::start(1);
+    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let program = site.start(executable);
+    fire(&program, "First");
+    site.expect_mails(&program, "First");
+    assert_eq!(tokens.received(), ["r3fresh-0", "r3fresh-1"]);
+    assert!(!program.log().join("\n").contains("Notify attempt failed"), "{:#?}", program.log());
+}
+
+fn a_damaged_token_file_does_not_stop_mail(executable: &Path) {
+    let tokens = TokenServer::start(0);
+    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    fs::create_dir(site.path("data")).expect("the directory is ours");
+    fs::write(site.path("data/campana.tokens"), r#"["r3fresh-9"#).expect("the directory is ours");
+    let program = site.start(executable);
+    assert!(program.wait_log("Reading rotated OAuth2 refresh tokens failed", SOON));
+    fire(&program, "First");
+    site.expect_mails(&program, "First");
+}
