@@ -6,6 +6,7 @@
 mod address;
 #[cfg(test)]
 mod deferral_tests;
+mod login;
 mod mime;
 #[cfg(test)]
 mod tests;
@@ -20,6 +21,7 @@ use alloc::{
 
 use sha2::{Digest as _, Sha256};
 
+pub(super) use self::login::LoginState;
 use super::{
     facts::{Form, Markup},
     global::Global,
@@ -28,18 +30,16 @@ use super::{
 };
 use crate::{
     client::{
-        Answer, HttpConfig, Outcome, Secret, SendError,
+        Answer, HttpConfig, Outcome, Secret,
         header::{canonical, is_token},
         http::{Auth, OAuth2, TlsConfig},
-        memory::Memory,
-        oauth2,
         outcome::{fail, retry},
         smtp::{self, Login, Mail, Mechanism, Security, Session, Settings},
     },
-    limits::{FACTS_BYTES_MAX, REFUSED_LOGIN_PAUSE_MAX},
+    limits::FACTS_BYTES_MAX,
     nflog::Value,
     schema::{Context, Smarthost, schema},
-    time::{Timestamp, civil::Civil},
+    time::civil::Civil,
     yaml::{Abort, At},
 };
 
@@ -75,7 +75,7 @@ schema! {
         pub auth_secret_file: String,
         /// The identity for PLAIN.
         pub auth_identity: String,
-        /// Header lines; the values are templates.
+        /// Header lines; the values are templates. `Cc` and `Bcc` add recipients.
         pub headers: BTreeMap<String, String>,
         /// The HTML part; a template. Empty for none.
         pub html: String = r#"{{ template "email.default.html" . }}"#.to_string(),
@@ -117,18 +117,27 @@ impl EmailConfig {
             if text.is_empty() || text.contains("{{") {
                 continue;
             }
-            if let Err(why) = address::parse_list(text) {
-                let advice = if text.contains(';') { "; separate them by commas" } else { "" };
-                let text = format!("no mail can be sent: parse '{key}' addresses: {why}{advice}");
-                context.warn_untold(at, text);
+            let Err(why) = address::parse_list(text) else { continue };
+            match address::valid_mailboxes(text) {
+                (valid, _) if valid.is_empty() || key == "from" => {
+                    let text = format!("no mail can be sent: parse '{key}' addresses: {why}");
+                    context.warn_untold(at, text);
+                }
+                (_, Some(why)) => {
+                    context.warn_untold(at, format!("an invalid 'to' address is skipped: {why}"));
+                }
+                (_, None) => {
+                    let text =
+                        "Alertmanager cannot parse these 'to' addresses; separate them by commas";
+                    context.warn(at, text);
+                }
             }
         }
         let mut headers = BTreeMap::new();
         for (name, value) in core::mem::take(&mut self.headers) {
             let name = canonical(&name);
             if !is_token(&name) {
-                let text = format!("{name:?} is no name of a header; no mail can be made");
-                context.warn_untold(at, text);
+                context.warn(at, invalid_header(&name));
             }
             if headers.insert(name.clone(), value).is_some() {
                 return Err(at.fail(format!("duplicate header {name:?} in email config")));
@@ -211,8 +220,8 @@ impl EmailConfig {
     fn mail(&self, talk: &Talk<'_>) -> Result<Mail, Outcome> {
         let mut render = talk.render(0);
         let from = render.text(&self.from);
-        let to = render.text(&self.to);
-        let headers = self.headers(talk, &mut render);
+        let mut lists = Vec::from([("to", render.text(&self.to))]);
+        let headers = self.headers(talk, &mut render, &mut lists);
         let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let text = render.told("text", &self.text, &form);
         let form = Form::lines(Markup::HtmlPage, FACTS_BYTES_MAX);
@@ -223,18 +232,19 @@ impl EmailConfig {
         let [from] = <[String; 1]>::try_from(from).map_err(|from| {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
-        let to = address::parse_list(&to)
-            .map_err(|error| fail(format!("parse 'to' addresses: {error}")))?;
-        let content = mime::message(&headers?, &boundary(talk), &text, &html);
+        let to = recipients(&render, &lists)?;
+        let content = mime::message(&headers, &boundary(talk), &text, &html);
         Ok(Mail { from, to, content })
     }
 
-    /// Returns the header lines above those that describe the parts.
+    /// Returns the header lines above those that describe the parts. Adds the values of `Cc` and
+    /// `Bcc` to `lists`.
     fn headers(
         &self,
         talk: &Talk<'_>,
         render: &mut Render<'_>,
-    ) -> Result<Vec<(String, String)>, Outcome> {
+        lists: &mut Vec<(&'static str, String)>,
+    ) -> Vec<(String, String)> {
         let defaults = [
             ("From", &*self.from),
             ("Subject", r#"{{ template "email.default.subject" . }}"#),
@@ -243,10 +253,10 @@ impl EmailConfig {
         let mut templates: BTreeMap<&str, &str> = defaults.into();
         templates.extend(self.headers.iter().map(|(name, value)| (&**name, &**value)));
         let mut headers = Vec::with_capacity(templates.len() + 4);
-        let mut bad = None;
         for (name, template) in templates {
             if !is_token(name) {
-                bad = Some(fail(format!("{name:?} is no name of a header")));
+                render.warn(invalid_header(name));
+                continue;
             }
             let value = match name {
                 "From" | "To" => render.text(template),
@@ -256,6 +266,15 @@ impl EmailConfig {
                 }
                 name => render.beside(&format!("headers.{name}"), template, ""),
             };
+            match name {
+                "Cc" => lists.push(("Cc", value.clone())),
+                // The other recipients must not see it.
+                "Bcc" => {
+                    lists.push(("Bcc", value));
+                    continue;
+                }
+                _ => {}
+            }
             let value = if mime::has_addresses(name) {
                 mime::addresses(&value)
             } else {
@@ -272,7 +291,7 @@ impl EmailConfig {
             headers.push(("In-Reply-To".to_string(), root));
         }
         headers.push(("Date".to_string(), mime::date(talk.now)));
-        bad.map_or(Ok(headers), Err)
+        headers
     }
 
     /// Returns the id of a mail that never was, to which all mails of a thread are answers.
@@ -287,6 +306,30 @@ impl EmailConfig {
         };
         format!("<alert-{}-{day}@alertmanager>", &hash[..16])
     }
+}
+
+fn invalid_header(name: &str) -> String {
+    format!("{name:?} is not a valid header name; omitted")
+}
+
+/// Returns the valid addresses of some named lists, each address once.
+fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<String>, Outcome> {
+    let mut recipients: Vec<String> = Vec::new();
+    let mut errors = Vec::new();
+    for (field, list) in lists {
+        let (valid, error) = address::valid_mailboxes(list);
+        errors.extend(error.map(|why| format!("parse '{field}' addresses: {why}")));
+        for mailbox in valid {
+            if !recipients.iter().any(|known| known.eq_ignore_ascii_case(&mailbox.address)) {
+                recipients.push(mailbox.address);
+            }
+        }
+    }
+    if recipients.is_empty() {
+        return Err(fail(errors.first().map_or("parse 'to' addresses: no address", |it| it)));
+    }
+    errors.iter().for_each(|error| render.warn(format!("{error}; sent to the valid addresses")));
+    Ok(recipients)
 }
 
 /// Returns the recipients that an earlier attempt left deferred while others got the mail.
@@ -326,33 +369,6 @@ fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
     let addresses: Vec<&str> = deferred.iter().map(|(address, _)| *address).collect();
     store.insert(DEFERRED.into(), Value::Str(addresses.join("\n")));
     Turn::Done(outcome, Keep { store: Some(store), memory: None })
-}
-
-/// The name under which a refused login is remembered. Repeated often, it would lock the account.
-const REFUSED_LOGIN: &str = "refused login";
-
-/// Returns when a login that the server refused may be tried again, if that is still ahead.
-fn login_paused_until(talk: &Talk<'_>, settings: &Settings) -> Option<Timestamp> {
-    let known = talk.memory.recall(REFUSED_LOGIN, talk.now)?.expose();
-    let (login, until) = known.split_once(' ')?;
-    let until = Timestamp::from_nanos(until.parse().ok()?);
-    // A wall clock that was set back does not lengthen the pause.
-    let is_current = until.since(talk.now) <= REFUSED_LOGIN_PAUSE_MAX;
-    (is_current && login == login_hash(settings)).then_some(until)
-}
-
-/// Returns the memory with a pause for this login.
-fn pause_login(talk: &Talk<'_>, settings: &Settings) -> Memory {
-    let until = talk.now + REFUSED_LOGIN_PAUSE_MAX;
-    let text = Secret::new(format!("{} {}", login_hash(settings), until.as_nanos()));
-    talk.memory.with(REFUSED_LOGIN, text, until)
-}
-
-fn login_hash(settings: &Settings) -> String {
-    let login = settings.login.as_ref();
-    let text = login
-        .map(|it| format!("{}\n{}\n{}", it.username, it.password.expose(), it.secret.expose()));
-    crate::hash::sha256_hex(&text.unwrap_or_default())
 }
 
 /// Tells whether a machine's name says where it is.
@@ -456,18 +472,19 @@ impl Service for EmailConfig {
             return Ok(conclude(talk, answer));
         }
         let mut mail = self.mail(talk)?;
+        let login = LoginState::of(self, talk.files);
+        if let Some(until) = login.and_then(|it| it.paused_until(talk.memory, talk.now)) {
+            let wait = until.since(talk.now).as_secs() + 1;
+            return Err(retry(format!(
+                "the mail server refused the login of {}, which is tried again in {wait} s, or at \
+                 once with other credentials",
+                self.auth_username
+            )));
+        }
         if self.auth_oauth2.is_some() && talk.token.is_none() {
             return Ok(Turn::Token);
         }
         let settings = self.settings(talk)?;
-        if let Some(until) = login_paused_until(talk, &settings) {
-            let wait = until.since(talk.now).as_secs() + 1;
-            return Err(retry(format!(
-                "the mail server refused the login of {}, which is tried again in {wait} s, or at \
-                 once with another password",
-                self.auth_username
-            )));
-        }
         let owed = deferred_earlier(talk);
         if owed.is_empty() {
             return Ok(Turn::Mail(Box::new(Session::new(settings, mail))));
@@ -480,17 +497,5 @@ impl Service for EmailConfig {
         if let Some(oauth2) = &self.auth_oauth2 {
             http.auth = Auth::OAuth2(Box::new(oauth2.clone()));
         }
-    }
-
-    fn learn(&self, talk: &Talk<'_>, error: &SendError) -> Option<Memory> {
-        if !smtp::is_login_refused(error) {
-            return None;
-        }
-        if self.auth_oauth2.is_some() {
-            // It may have been taken back before its time.
-            return Some(oauth2::forget(talk.memory));
-        }
-        let settings = self.settings(talk).ok()?;
-        Some(pause_login(talk, &settings))
     }
 }
