@@ -16,6 +16,7 @@ services:
     command: [--config.file=/etc/prometheus/prometheus.yml]
     ports: ["9090:9090"]
     volumes:
-      - ./prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./compose.prometheus.yml:/etc/prometheus/prometheus.yml:ro
+      - ./campana.rules.yml:/etc/prometheus/campana.rules.yml:ro
 volumes:
   campana: {}

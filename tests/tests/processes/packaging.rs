@@ -1,6 +1,10 @@
 //! Installing and the first minute: what the service manager is told, what the greeting says, and
 //! the Debian package.
 
+mod compose;
+mod debian;
+mod socket;
+
 use std::{
     env, fs,
     io::ErrorKind,
@@ -11,6 +15,10 @@ use std::{
     time::Duration,
 };
 
+use campana_core::{
+    metrics::Build,
+    yaml::{self, Node},
+};
 use campana_tests::drivers::{Program, built_program};
 
 campana_tests::on_both! {
@@ -85,7 +93,7 @@ fn the_debian_package_holds_programs_that_run() {
     built_program("campanactl");
     let programs = programs.parent().expect("a folder");
     let mut deb = Command::new(packaging().join("deb"));
-    deb.arg(programs).arg(&package).arg("none");
+    deb.arg(programs).arg(&package).arg("gzip");
     let (is_fine, text) = run(&mut deb).expect("it is there");
     assert!(is_fine, "{text}");
     let root = folder.path().join("root");
@@ -101,6 +109,7 @@ fn the_debian_package_holds_programs_that_run() {
     for file in ["usr/share/man/man1/campana.1.gz", "lib/systemd/system/campana.service"] {
         assert!(root.join(file).is_file(), "{file}");
     }
+    debian::check_policy(&package, &root);
 }
 
 /// Flags that stand in files for installing are those of the program.
@@ -142,6 +151,25 @@ const OPERATORS: [&str; 10] = [
     "--cluster.reconnect-timeout=5m",
     "--web.config.file=/etc/alertmanager/web_config/web-config.yaml",
 ];
+
+/// Without `version` the chart passes the image tag to the operator, which refuses campana's.
+#[test]
+fn the_helm_values_name_the_compatible_version() {
+    let path = packaging().join("examples/kube-prometheus-stack.values.yml");
+    let text = fs::read_to_string(path).expect("it is there");
+    let values = yaml::load(&text).expect("YAML").expect("a document");
+    let spec = field(field(&values, "alertmanager"), "alertmanagerSpec");
+    let (minor, _) = Build::this().compatible.rsplit_once('.').expect("three numbers");
+    assert_eq!(field(spec, "version").text(), Some(&*format!("v{minor}.0")));
+    assert_eq!(field(field(spec, "image"), "tag").text(), Some(env!("CARGO_PKG_VERSION")));
+}
+
+/// Returns the value of a key in a YAML map.
+fn field<'a>(map: &'a Node, name: &str) -> &'a Node {
+    let yaml::Value::Map(entries) = &map.value else { panic!("{name} is not in a map") };
+    let entry = entries.iter().find(|(key, _)| key.text() == Some(name));
+    &entry.unwrap_or_else(|| panic!("{name} is missing")).1
+}
 
 /// What Debian's package of Alertmanager may have in `ARGS`.
 const DEBIANS: [&str; 2] =

@@ -364,7 +364,7 @@ mod tls {
         }
         let file = fs::File::open(test.pki().path("config.yml")).expect("it was written");
         let error = start(file.into()).expect_err("a file is no socket");
-        assert!(error.contains("no listening TCP socket"), "{error}");
+        assert!(error.contains("is not a listening TCP socket"), "{error}");
     }
 
     /// Starts a program whose standard input is given, which the drivers take away.

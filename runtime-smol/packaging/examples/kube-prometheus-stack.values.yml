@@ -1,0 +1,11 @@
+# Helm values that run campana in place of Alertmanager:
+#   helm upgrade --install monitoring prometheus-community/kube-prometheus-stack -f THIS_FILE
+alertmanager:
+  alertmanagerSpec:
+    image:
+      registry: registry.example
+      repository: campana
+      tag: "0.2.0"
+    # The Alertmanager version that campana is compatible with. The operator chooses flags and
+    # configuration keys by it. It defaults to the image tag, which the operator refuses as too old.
+    version: v0.35.0
