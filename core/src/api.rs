@@ -26,10 +26,12 @@ mod head;
 mod health;
 mod history;
 mod json;
+mod mount;
 mod origin;
 mod page;
 mod places;
 mod query;
+mod refusals;
 mod response;
 mod rest;
 mod route;
@@ -56,6 +58,7 @@ pub use self::{
     head::Head,
     places::{Place, Places},
     query::Query,
+    refusals::RefusalLog,
     response::{PLAIN_ON_TLS, Response},
     rest::Rest,
     what_if::WhatIfAsk,
@@ -63,6 +66,7 @@ pub use self::{
 use self::{
     decode::Refusal,
     history::Question,
+    mount::Mount,
     origin::Origins,
     query::{Ask, Params},
     route::{Endpoint, Operation, Target, route},
@@ -83,7 +87,7 @@ use crate::{
 /// The HTTP side of one process: what does not change while it runs.
 #[derive(Clone, Debug)]
 pub struct Site {
-    prefix: String,
+    mount: Mount,
     mode: Mode,
     get_max: usize,
     timeout: Option<Duration>,
@@ -168,7 +172,7 @@ impl Site {
         };
         let build = Build::this();
         Self {
-            prefix: external.route_prefix.clone(),
+            mount: Mount::new(external),
             mode,
             get_max: usize::try_from(options.get_concurrency(cores)).unwrap_or(usize::MAX),
             timeout: options.web_timeout.filter(|timeout| !timeout.is_zero()),
@@ -238,7 +242,11 @@ impl Site {
         };
         match target.endpoint {
             Endpoint::Page => match page::find(self, head) {
-                Some(page) => query(Ask::Page(Box::new(page), page::offset(head))),
+                Some(page) => query(Ask::Page(
+                    Box::new(page),
+                    page::offset(head),
+                    self.mount.link_prefix(head),
+                )),
                 None => respond(Response::empty(404)),
             },
             Endpoint::AskWhatIf => {
@@ -249,7 +257,7 @@ impl Site {
                 Handled { action, events: Vec::new() }
             }
             Endpoint::Description => {
-                let response = page::description(self).handler(target.handler);
+                let response = page::description(self, head).handler(target.handler);
                 respond(self.dress(response, head))
             }
             Endpoint::Asset(asset) if page::is_known(head, asset) => {
@@ -316,7 +324,7 @@ impl Site {
                 (Response::text(500, format!("failed to reload config: {error}\n")), false)
             }
             Reply::WhatIf(result) => match self.target(head).map(|target| target.endpoint) {
-                Ok(Endpoint::AskWhatIf) => (page::asked(self, &result), false),
+                Ok(Endpoint::AskWhatIf) => (page::asked(self, head, &result), false),
                 _ => (what_if::answer(&result), true),
             },
             Reply::Stopping => (Response::text(503, "The server is shutting down.\n"), false),
@@ -349,7 +357,7 @@ impl Site {
 
     /// Finds where a request leads, or answers it, preflights included.
     fn target<'a>(&self, head: &Head<'a>) -> Result<Target<'a>, Response> {
-        let found = route(&self.prefix, head);
+        let found = route(&self.mount, head);
         let handler = match &found {
             Ok(target) => Cow::Borrowed(target.handler),
             Err(response) => response.handler.clone(),

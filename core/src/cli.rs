@@ -15,8 +15,9 @@ pub mod shell;
 #[cfg(test)]
 mod tests;
 mod url;
+mod zone;
 
-use alloc::{collections::BTreeMap, string::String, vec::Vec};
+use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -26,7 +27,7 @@ pub use self::{
     flags::FEATURES,
     handed::handed_over,
     help::version,
-    parse::parse,
+    parse::{parse, parse_integer},
     scan::{Given, ReadFile, Scanned, scan},
     url::{ExternalUrl, resolve_external_url, unused, welcome},
 };
@@ -75,6 +76,7 @@ pub const ENVIRONMENT: &[&str] = &[
     "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT",
     "OTEL_RESOURCE_ATTRIBUTES",
     "OTEL_SERVICE_NAME",
+    "TZ",
     "http_proxy",
     "https_proxy",
     "no_proxy",
@@ -289,6 +291,11 @@ impl Options {
                 reason: "there is no garbage collector to limit".into(),
             });
         }
+        let peers = self.cluster.peers.iter().filter(|peer| has_invalid_port(peer));
+        events.extend(peers.map(|peer| Event::SettingIgnored {
+            setting: format!("cluster.peer={peer}"),
+            reason: "the port is not a number from 0 to 65535".into(),
+        }));
         if self.dispatch_maintenance_interval != Self::default().dispatch_maintenance_interval {
             events.push(Event::SettingIgnored {
                 setting: "dispatch.maintenance-interval".into(),
@@ -297,6 +304,13 @@ impl Options {
         }
         events
     }
+}
+
+/// Returns whether `host:port` has a port that cannot be dialled. Alertmanager starts with such a
+/// peer, although not with one that has no port at all.
+pub(crate) fn has_invalid_port(peer: &str) -> bool {
+    let port = peer.rsplit_once(':').map(|(_, port)| port);
+    port.is_some_and(|port| !port.contains(']') && port.parse::<u16>().is_err())
 }
 
 impl Default for Options {

@@ -10,6 +10,7 @@ mod client;
 mod dump;
 mod error;
 pub mod glob;
+mod invisible;
 pub mod parts;
 mod place;
 pub mod raw;
@@ -45,7 +46,7 @@ use crate::{
     route,
     schema::Context,
     template,
-    time::Timestamp,
+    time::{Timestamp, zone::LocalZone},
     wire::text,
     yaml::{self, Abort, At, Log, Problem},
 };
@@ -84,9 +85,20 @@ pub struct Config {
     pub broken_templates: usize,
     /// The document, for the places of what [`Config::complete`] finds.
     document: Option<Arc<yaml::Node>>,
+    /// The zone of the host, for the templates that [`Config::complete`] reads.
+    local: LocalZone,
 }
 
 impl Config {
+    /// Makes `Local` stand for `local` in time intervals and templates. It is UTC otherwise.
+    #[must_use]
+    pub fn in_zone(mut self, local: &LocalZone) -> Self {
+        self.intervals.localize(local);
+        self.templates = self.templates.map(|set| set.in_zone(local));
+        self.local = local.clone();
+        self
+    }
+
     /// Returns the time intervals that mute the groups of a route at a time: those outside of which
     /// it is not active, or those that say so.
     pub fn muted_by(&self, route: &route::Route, at: Timestamp) -> Vec<Arc<str>> {
@@ -191,7 +203,17 @@ receivers:
 
 fn read(bytes: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
     let text = decode(bytes).map_err(|problem| Vec::from([problem]))?;
-    let root = yaml::load(&text).map_err(|problem| Vec::from([problem]))?;
+    let mut config = parse(&text, origin, rules).map_err(|mut problems| {
+        let check = |text: &str| parse(text, origin, rules).err().unwrap_or_default();
+        invisible::explain(&text, &mut problems, check);
+        problems
+    })?;
+    config.hash = config_hash(bytes);
+    Ok(config)
+}
+
+fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
+    let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
     let root = root.filter(|root| !root.is_null()).ok_or_else(|| {
         let advice = "add at least `route: {receiver: NAME}` and that receiver";
         Vec::from([whole(alloc::format!("no route provided in config; {advice}"))])
@@ -205,7 +227,6 @@ fn read(bytes: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<
         return Err(problems);
     }
     let mut config = resolve::resolve(&mut file, rules, context.warnings.into_inner())?;
-    config.hash = config_hash(bytes);
     config.untold = context.untold.into_inner();
     config.untold.extend(advice::untold(&config, &root));
     config.document = Some(Arc::new(root));

@@ -20,6 +20,7 @@ pub use self::field::{
 use crate::time::{
     Timestamp,
     civil::{date_of, days_in_month, weekday},
+    zone::LocalZone,
 };
 
 /// One calendar rule. A field that is `None` does not restrict.
@@ -94,6 +95,12 @@ impl Intervals {
     /// Adds an interval and returns the one that had this name.
     pub fn insert(&mut self, name: Arc<str>, interval: TimeInterval) -> Option<TimeInterval> {
         self.0.insert(name, interval)
+    }
+
+    /// Makes the location `Local` stand for `local`.
+    pub(crate) fn localize(&mut self, local: &LocalZone) {
+        let specs = self.0.values_mut().flat_map(|interval| &mut interval.specs);
+        specs.filter_map(|spec| spec.location.as_mut()).for_each(|it| it.localize(local));
     }
 
     /// Returns the interval of a name.

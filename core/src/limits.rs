@@ -10,6 +10,16 @@ pub use self::events::*;
 /// would expand without end; parsing fails at the bound.
 pub const CLI_ARGUMENTS_MAX: usize = 10_000;
 
+/// How long a reason for refusing alerts is not logged again. Prometheus resends every minute.
+pub const REFUSAL_LOG_WINDOW: Duration = Duration::from_secs(60);
+
+/// Different reasons for refusing alerts that are logged per [`REFUSAL_LOG_WINDOW`]. Further ones
+/// are only counted.
+pub const REFUSAL_LOG_LINES_MAX: usize = 10;
+
+/// Bytes of a logged reason for refusing alerts, and of the sender's name. The rest is cut.
+pub const REFUSAL_LOG_BYTES_MAX: usize = 512;
+
 /// The longest text, in bytes, that the matcher parsers read; a longer one is an error. Far above
 /// what people write, and low enough that one request cannot keep the node parsing.
 pub const MATCHERS_BYTES: usize = REGEX_NAMES_BYTES_MAX + 4096;

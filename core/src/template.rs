@@ -49,7 +49,7 @@ use crate::{
         TEMPLATE_BYTES_MAX, TEMPLATE_DEPTH_MAX, TEMPLATE_OUTPUT_MAX, TEMPLATE_STEPS_MAX,
         TEMPLATE_VALUE_DEPTH_MAX,
     },
-    time::Timestamp,
+    time::{Timestamp, zone::LocalZone},
 };
 
 /// How deep templates may nest the values they build.
@@ -62,12 +62,21 @@ type Templates = BTreeMap<Text, Tree>;
 #[derive(Clone, Debug, Default)]
 pub struct Set {
     templates: Arc<Templates>,
+    local: LocalZone,
 }
 
 /// Why a text is no template, in Go's words: `template: name:line: reason`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ParseError(pub(crate) String);
+
+impl ParseError {
+    /// Returns the line of the error in the source called `name`.
+    pub(crate) fn line(&self, name: &str) -> Option<u32> {
+        let rest = self.0.strip_prefix("template: ")?.strip_prefix(name)?.strip_prefix(':')?;
+        rest.split(':').next()?.parse().ok()
+    }
+}
 
 /// Why a rendering failed, in Go's words.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -135,6 +144,12 @@ impl Set {
         set
     }
 
+    /// Sets the zone of `now`, `.Local` and `tz "Local"`, which is UTC otherwise.
+    #[must_use]
+    pub fn in_zone(self, local: &LocalZone) -> Self {
+        Self { local: local.clone(), ..self }
+    }
+
     /// Checks that a text is a template with Go's own functions only, as Alertmanager reads some
     /// settings when it loads them.
     ///
@@ -181,11 +196,11 @@ impl Set {
             && tree.name.is_empty()
         {
             // It defines no others: there is no need for a set of its own.
-            return exec::run(&self.templates, tree, data, env);
+            return exec::run(&self.templates, tree, data, env, &self.local);
         }
         let Some(set) = self.with_text(text)? else { return Ok(String::new()) };
         let Some(tree) = set.templates.get("") else { return Ok(String::new()) };
-        exec::run(&set.templates, tree, data, env)
+        exec::run(&set.templates, tree, data, env, &self.local)
     }
 
     /// Renders a text as HTML: what actions write is escaped for the place it stands in.
@@ -201,7 +216,7 @@ impl Set {
         let Some(set) = self.with_text(text)? else { return Ok(String::new()) };
         let escaped = html::escape::escape(&set.templates, "")?;
         let Some(tree) = escaped.get("") else { return Ok(String::new()) };
-        exec::run(&escaped, tree, data, env)
+        exec::run(&escaped, tree, data, env, &self.local)
     }
 
     /// Returns a set in which a text is the nameless template.

@@ -7,6 +7,7 @@
 pub mod civil;
 pub mod duration;
 pub mod rfc3339;
+pub mod zone;
 
 use core::{
     fmt,

@@ -31,6 +31,7 @@ use campana_core::{
 };
 use campana_host::{
     ready,
+    refusals::Refusals,
     start::{self, Started, unfit},
     storage::Writer,
     web::WebConfig,
@@ -75,6 +76,7 @@ fn serve(started: Started) -> Result<(), Event> {
         executor,
         compute,
         log,
+        refusals: Refusals::new(log),
         traffic: Mutex::new(Traffic::new(options.get_concurrency(cores))),
         large_bodies: Semaphore::new(LARGE_BODIES_MAX),
         web,

@@ -13,7 +13,7 @@ use campana_core::{
     node::{Input, Served},
     view::View,
 };
-use campana_host::{answer, caught::caught, clock, log::Log, web::WebConfig};
+use campana_host::{answer, caught::caught, clock, log::Log, refusals::Refusals, web::WebConfig};
 use http_body_util::BodyExt as _;
 use hyper::{
     HeaderMap, Method, Request, StatusCode,
@@ -38,6 +38,7 @@ pub(crate) struct Server {
     /// Runs what computes.
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) log: Log,
+    pub(crate) refusals: Refusals,
     pub(crate) traffic: Mutex<Traffic>,
     pub(crate) large_bodies: Semaphore,
     /// Who may use the web side; `None` without a file that says so.
@@ -48,6 +49,15 @@ pub(crate) struct Server {
     pub(crate) history_queries: Semaphore,
     /// Buffers for the pieces of long answers.
     pub(crate) spare: Spare,
+}
+
+impl Server {
+    fn observe_refusal(&self, head: &OwnedHead, response: &Response) {
+        // Borrowing the head allocates, which a successful request is spared.
+        if response.status >= 400 {
+            head.with(|head| self.refusals.observe(head, response));
+        }
+    }
 }
 
 /// Why a request is not answered at all: its connection is closed instead.
@@ -75,6 +85,7 @@ pub(crate) async fn respond(
     if let Some(web) = server.web
         && let Err(response) = pass(server, web, &head).await
     {
+        server.observe_refusal(&head, &response);
         discard(&head, body).await;
         return Ok(assemble(response, None, is_head, serving));
     }
@@ -89,6 +100,7 @@ pub(crate) async fn respond(
             future::or(answer, late).await?
         }
     };
+    server.observe_refusal(&head, &response);
     let noted = Noted::new(server, head.method.clone(), &response, begun);
     let rest = rest.map(|rest| (rest, noted));
     if server.mailbox.is_traced.load(Relaxed) {

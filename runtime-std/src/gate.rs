@@ -307,7 +307,11 @@ impl Gate {
         };
         client.deadline = Instant::now() + BODY_WAIT;
         let mut held = Share::new(self.budget.clone());
-        let body = client.body(&frame, body_max, &mut held)?;
+        let body = client.body(&frame, body_max, &mut held).inspect_err(|end| {
+            if matches!(end, End::TooLarge) {
+                frame.with_head(|head| self.server.observe_too_large(head));
+            }
+        })?;
         let mut inner = self.inner.take().ok_or((503, "too many requests"))?;
         let long = if frame.body == Body::Length(0) {
             inner.send(&frame, id)?;

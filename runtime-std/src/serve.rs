@@ -17,7 +17,7 @@ use campana_core::{
     metrics::Traffic,
     node::{Input, Served},
 };
-use campana_host::{answer, caught::caught, log::Log, web::WebConfig};
+use campana_host::{answer, caught::caught, log::Log, refusals::Refusals, web::WebConfig};
 use tiny_http::{HTTPVersion, Header, Request, StatusCode};
 
 use crate::{inner::INNER_MAX, node::Mailbox};
@@ -31,6 +31,7 @@ pub(crate) struct Server {
     mailbox: Mailbox,
     traffic: Mutex<Traffic>,
     log: Log,
+    refusals: Refusals,
     web: Option<WebConfig>,
     /// Answers that go on, each until the connection that asked takes it.
     long: Mutex<BTreeMap<u64, Long>>,
@@ -51,7 +52,15 @@ impl Server {
     pub(crate) fn new(site: Site, mailbox: Mailbox, log: Log, web: Option<WebConfig>) -> Self {
         let get_max = u32::try_from(site.get_max()).unwrap_or(u32::MAX);
         let traffic = Mutex::new(Traffic::new(get_max));
-        Self { site, mailbox, traffic, log, web, long: Mutex::default() }
+        Self {
+            site,
+            mailbox,
+            traffic,
+            log,
+            refusals: Refusals::new(log),
+            web,
+            long: Mutex::default(),
+        }
     }
 
     /// Starts the threads that take requests from tiny_http: one for each inner connection, so
@@ -85,6 +94,15 @@ impl Server {
 
     /// Decides by the head alone: how long the body may be, or what to respond without it.
     pub(crate) fn admit(&self, head: &Head<'_>) -> Result<usize, Response> {
+        self.check(head).inspect_err(|response| self.refusals.observe(head, response))
+    }
+
+    /// Logs that the body of a request turned out longer than it may be.
+    pub(crate) fn observe_too_large(&self, head: &Head<'_>) {
+        self.refusals.observe(head, &self.site.body_too_large());
+    }
+
+    fn check(&self, head: &Head<'_>) -> Result<usize, Response> {
         if let Some(web) = &self.web {
             if web.is_due() {
                 web.look();
@@ -145,6 +163,7 @@ impl Server {
             self.log.write(&Event::WorkPanicked { err });
             (answer::failed(), None)
         });
+        self.refusals.observe(head, &response);
         let method = head.method;
         let long = rest.map(|rest| {
             let status = response.status;

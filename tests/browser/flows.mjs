@@ -338,7 +338,7 @@ export const flows = {
     const to = async (link, path, check) => {
       await page.goto("about:blank", { waitUntil: "commit" });
       await page.goto(`${url}/#${link}`, { waitUntil: "commit" });
-      await page.waitForURL((at) => at.pathname === path && !at.hash, { waitUntil: "commit" });
+      await page.waitForURL((at) => at.origin + at.pathname === url + path && !at.hash, { waitUntil: "commit" });
       await check();
     };
     const lists =

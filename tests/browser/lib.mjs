@@ -16,6 +16,8 @@ const FLAGS = [
   "--disable-background-networking",
   "--disable-component-update",
   "--disable-sync",
+  // A host name that, unlike a loopback address, is not a secure context.
+  "--host-resolver-rules=MAP campana.test 127.0.0.1",
 ];
 // A busy machine can be slow, and pages of one host may share a process with others that work.
 const PATIENCE = Number(process.env.CAMPANA_BROWSER_PATIENCE ?? 60000);

@@ -115,7 +115,8 @@ export const noscript = {
 
   "another configuration is compared by a plain form": async ({ browser, url }) => {
     const { page, close } = await open(browser);
-    await page.goto(url + "/what-if");
+    // Outside a secure context the browser sends no Sec-Fetch-Site, so the server goes by Origin.
+    await page.goto(url.replace("127.0.0.1", "campana.test") + "/what-if");
     await page.fill("#config", "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n");
     await leads(page, () => page.click("#what-if .main"));
     for (let i = 0; i < 100 && (await page.locator("progress").count()); i += 1)

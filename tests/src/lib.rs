@@ -9,6 +9,7 @@ pub mod cluster;
 pub mod drivers;
 pub mod host;
 pub mod http;
+pub mod nginx;
 pub mod probe;
 pub mod relay;
 pub mod runner;

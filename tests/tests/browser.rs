@@ -1,8 +1,8 @@
 //! The pages of both programs in headless Chromium: `tests/browser/` has the tests themselves,
 //! which one browser plays on servers that are started here.
 //!
-//! What must be there: `node`, `chromium`, and the packages of `tests/browser/` (`npm ci` there).
-//! `.ci/run` sees to all three. `CAMPANA_BROWSER_ONLY` may hold a regular expression for the
+//! It needs `node`, `chromium`, `nginx`, and the packages of `tests/browser/` (`npm ci`).
+//! `.ci/run` installs them. `CAMPANA_BROWSER_ONLY` may hold a regular expression for the
 //! tests to play, as `campana narrow:.*silence`.
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a skipped test says so")]
 
@@ -14,7 +14,10 @@ use std::{
     process::Command,
 };
 
-use campana_tests::drivers::{Program, built_program};
+use campana_tests::{
+    drivers::{Program, built_program},
+    nginx,
+};
 use serde_json::json;
 
 /// Names Chromium's executable where it is not at one of Debian's places.
@@ -46,11 +49,20 @@ fn browser() -> Result<PathBuf, String> {
     if !packages.is_dir() {
         return Err("the packages of tests/browser are not installed; run npm ci there".into());
     }
+    if !Path::new(nginx::EXECUTABLE).is_file() {
+        return Err(format!("there is no {}", nginx::EXECUTABLE));
+    }
     Ok(chromium)
 }
 
 /// The looks of `tests/browser/lib.mjs`, those that take longest first.
 const LOOKS: [&str; 6] = ["narrow", "light", "dark", "dark-narrow", "noscript", "noscript-narrow"];
+
+/// The looks that are played through nginx, which strips [`PROXY_PREFIX`].
+const PROXIED_LOOKS: [&str; 2] = ["dark", "noscript-narrow"];
+
+/// Also the path of the pages of single alerts, which must not be confused with it.
+const PROXY_PREFIX: &str = "/alerts";
 
 /// Starts a program on the configuration of the browser tests.
 fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
@@ -58,6 +70,18 @@ fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
     all.extend_from_slice(flags);
     Program::start(&built_program(name), &folder().join("config.yml"), data, &all)
         .unwrap_or_else(|why| panic!("{name}: {why}"))
+}
+
+/// Starts a program behind nginx. Returns its external URL, and both processes.
+fn serve_proxied(name: &str, data: &Path) -> (String, [Program; 2]) {
+    let reserved = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = reserved.local_addr().expect("bound");
+    let url = format!("http://{address}{PROXY_PREFIX}");
+    let flags = [format!("--web.external-url={url}"), "--web.route-prefix=/".to_owned()];
+    let server = serve(name, &data.join("data"), &flags);
+    drop(reserved);
+    let proxy = nginx::start(&data.join("nginx"), address, PROXY_PREFIX, server.address());
+    (url, [server, proxy.unwrap_or_else(|why| panic!("{why}"))])
 }
 
 /// Starts both programs as one cluster.
@@ -92,6 +116,7 @@ fn both_programs_in_a_browser() {
     let data = tempfile::tempdir().expect("a folder for data");
     let clustered = cluster(data.path());
     let mut programs = Vec::new();
+    let mut proxied = Vec::new();
     let mut servers = Vec::new();
     for (name, member) in ["campana", "campana-std"].into_iter().zip(&clustered) {
         let mut start = |kind: &str, flags: &[String]| {
@@ -101,10 +126,17 @@ fn both_programs_in_a_browser() {
         let prefixed = start("prefixed", &["--web.route-prefix=/am".to_owned()]) + "/am";
         let big = start("big", &[]);
         for look in LOOKS {
+            let url = if PROXIED_LOOKS.contains(&look) {
+                let (url, both) = serve_proxied(name, &data.path().join(format!("{name}-{look}")));
+                proxied.extend(both);
+                url
+            } else {
+                start(look, &[])
+            };
             servers.push(json!({
                 "name": name,
                 "look": look,
-                "url": start(look, &[]),
+                "url": url,
                 "prefixed": prefixed,
                 "big": big,
                 "clustered": member.url(),

@@ -68,8 +68,8 @@ impl Query {
                 let silences = view.silences.list(now, *states, filter);
                 return self.list(site, Rest::silences(silences, now), piece);
             }
-            Ask::Page(page, offset) => {
-                let page = (&**page, *offset);
+            Ask::Page(page, offset, prefix) => {
+                let page = (&**page, *offset, &**prefix);
                 let response = super::page::render(site, self, page, view, now, side.foresee);
                 return (response.handler(self.handler), None);
             }

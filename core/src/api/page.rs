@@ -2,7 +2,9 @@
 
 use alloc::{format, string::String, sync::Arc};
 
-use super::{Ahead, Foresee, Head, Query, Response, Site, WhatIfAsk, head::parse_query};
+use super::{
+    Ahead, Foresee, Head, Query, Response, Site, WhatIfAsk, head::parse_query, route::prefix_of,
+};
 use crate::{
     hash::fnv1a,
     time::{Timestamp, duration},
@@ -13,7 +15,7 @@ use crate::{
 /// Finds the page of a request, which is known to lead to one.
 pub(super) fn find(site: &Site, head: &Head<'_>) -> Option<Page> {
     let path = super::head::unescape_path(head.raw_path())?;
-    let inside = if site.prefix == "/" { &*path } else { path.strip_prefix(&site.prefix)? };
+    let inside = path.strip_prefix(prefix_of(&site.mount, head))?;
     let inside = if inside.is_empty() { "/" } else { inside };
     Page::find(inside, &parse_query(head.raw_query().unwrap_or_default()))
 }
@@ -32,12 +34,11 @@ pub(super) fn offset(head: &Head<'_>) -> i16 {
 pub(super) fn render(
     site: &Site,
     query: &Query,
-    (page, offset): (&Page, i16),
+    (page, offset, prefix): (&Page, i16, &str),
     view: &Arc<View>,
     now: Timestamp,
     foresee: Foresee,
 ) -> Response {
-    let prefix = if site.prefix == "/" { "" } else { &site.prefix };
     let about = About { prefix, mode: site.mode, build: &site.build };
     let beside = Beside {
         offset,
@@ -51,7 +52,8 @@ pub(super) fn render(
         .header("Content-Security-Policy", CONTENT_POLICY)
         .header("X-Content-Type-Options", "nosniff")
         .header("X-Frame-Options", "deny")
-        .header("Referrer-Policy", "no-referrer")
+        // With `no-referrer` browsers post forms with `Origin: null`, which counts as foreign.
+        .header("Referrer-Policy", "same-origin")
         .header("Cache-Control", "no-cache, no-store, must-revalidate")
         .header("Pragma", "no-cache")
         .header("Expires", "0");
@@ -71,8 +73,12 @@ pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
 }
 
 /// Leads to the page with the answer, or says why there is none.
-pub(super) fn asked(site: &Site, result: &Result<Option<Question>, String>) -> Response {
-    let prefix = if site.prefix == "/" { "" } else { &site.prefix };
+pub(super) fn asked(
+    site: &Site,
+    head: &Head<'_>,
+    result: &Result<Option<Question>, String>,
+) -> Response {
+    let prefix = site.mount.link_prefix(head);
     match result {
         Ok(question) => {
             let number = question.as_ref().map_or(0, |question| question.number);
@@ -115,8 +121,8 @@ fn tag_of(asset: Asset) -> String {
 }
 
 /// Returns the description of API v2, for where it is. A test compares it with the routes.
-pub(super) fn description(site: &Site) -> Response {
-    let prefix = if site.prefix == "/" { "" } else { &site.prefix };
+pub(super) fn description(site: &Site, head: &Head<'_>) -> Response {
+    let prefix = site.mount.link_prefix(head);
     let place = format!("- url: {prefix}/api/v2\n");
     let text = include_str!("openapi.yaml").replacen("- url: /api/v2\n", &place, 1);
     let response = Response::empty(200).header("Content-Type", "application/yaml");

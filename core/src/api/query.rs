@@ -39,7 +39,7 @@ impl Query {
     ) -> Option<(&'a str, Timestamp)> {
         match &self.ask {
             Ask::History(question) => Some((&site.storage, question.since(now))),
-            Ask::Page(page, offset) if !site.storage.is_empty() => {
+            Ask::Page(page, offset, _) if !site.storage.is_empty() => {
                 Some((&site.storage, page.wants_history(now, *offset)?))
             }
             _ => None,
@@ -71,8 +71,8 @@ pub(super) enum Ask {
     Silence(String),
     Silences(States, Vec<Matcher>),
     Status,
-    /// With the minutes by which the reader's clock is ahead of UTC.
-    Page(Box<Page>, i16),
+    /// With the minutes by which the reader's clock is ahead of UTC, and the prefix of links.
+    Page(Box<Page>, i16, String),
     /// Asked like the rest, because answers to queries are packed.
     Asset(Asset),
     Explain(String),

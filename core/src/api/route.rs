@@ -1,15 +1,11 @@
 //! From a request's path and method to what it asks for.
 
-use alloc::{
-    borrow::Cow,
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
 use super::{
     head::{Head, clean_path, escape_path, unescape_path},
     history::Form,
+    mount::Mount,
     response::{Response, allow},
 };
 use crate::ui::{self, Asset, Page};
@@ -113,44 +109,64 @@ const V1_SILENCE: Plain =
     Plain { path: "/api/v1/silence/:sid", methods: &["DELETE", "GET"], endpoint: Endpoint::V1 };
 
 /// Finds where a request leads, or answers it at once.
-pub(super) fn route<'a>(prefix: &str, head: &Head<'a>) -> Result<Target<'a>, Response> {
+pub(super) fn route<'a>(mount: &Mount, head: &Head<'a>) -> Result<Target<'a>, Response> {
+    route_below(mount, prefix_of(mount, head), head)
+}
+
+/// Returns the prefix that the path of a request is relative to. Links carry the external path, so
+/// that one is served too, for a browser that bypasses the proxy (`kubectl port-forward`).
+pub(super) fn prefix_of<'m>(mount: &'m Mount, head: &Head<'_>) -> &'m str {
+    let Mount { route, external } = mount;
+    if external.is_empty() || external == route {
+        return route;
+    }
+    let path = unescape_path(head.raw_path()).unwrap_or_default();
+    let endpoint = |prefix: &str| route_below(mount, prefix, head).ok().map(|it| it.endpoint);
+    let is_external = path.strip_prefix(&**external).is_some_and(|rest| rest.starts_with('/'))
+        && endpoint(external).is_some()
+        // The pages of alerts and silences match any id, as in `/alerts/status`.
+        && endpoint(route).is_none_or(|endpoint| endpoint == Endpoint::Page);
+    if is_external { external } else { route }
+}
+
+fn route_below<'a>(mount: &Mount, prefix: &str, head: &Head<'a>) -> Result<Target<'a>, Response> {
     let raw = head.raw_path();
     let Some(path) = unescape_path(raw).filter(|path| path.starts_with('/')) else {
         return Err(Response::text(400, "400 Bad Request: invalid path\n"));
     };
     let clean = clean_path(&path);
     if clean != path {
-        return Err(redirect(301, head, &clean));
+        let public = strip(prefix, &clean).map(|inside| mount.public(head, inside));
+        return Err(redirect(301, head, public.as_deref().unwrap_or(&clean)));
     }
-    let inside = if prefix == "/" {
-        Some(&*path)
-    } else if path == "/" {
+    if !prefix.is_empty() && path == "/" {
         return Err(if head.method == "GET" {
-            Response::redirect(302, prefix.to_string(), true)
+            Response::redirect(302, mount.link_prefix(head), true)
         } else {
             not_allowed(head.method, &["GET"])
         });
-    } else {
-        path.strip_prefix(prefix).filter(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
-    let Some(inside) = inside else { return Err(not_found()) };
+    }
+    let Some(inside) = strip(prefix, &path) else { return Err(not_found()) };
     if inside == "/api/v2" {
-        return Err(redirect(301, head, &format!("{clean}/")));
+        return Err(redirect(301, head, &mount.public(head, "/api/v2/")));
     }
     if inside.starts_with("/api/v2/") {
-        let shown = if prefix == "/" { raw } else { raw.strip_prefix(prefix).unwrap_or(raw) };
-        return route_v2(head, inside, shown);
+        return route_v2(head, inside, raw.strip_prefix(prefix).unwrap_or(raw));
     }
     // Links to the second UI that Alertmanager has since version 0.35; browsers keep what follows
     // #.
     if matches!(inside, "/ui" | "/ui/") && head.method == "GET" {
-        let home = if prefix == "/" { "/".to_string() } else { format!("{prefix}/") };
-        return Err(Response::redirect(302, home, true));
+        return Err(Response::redirect(302, mount.link_prefix(head) + "/", true));
     }
-    route_plain(head, inside, &clean)
+    route_plain(mount, head, inside)
 }
 
-fn route_plain<'a>(head: &Head<'_>, inside: &str, whole: &str) -> Result<Target<'a>, Response> {
+/// Returns the part of `path` below `prefix`.
+fn strip<'p>(prefix: &str, path: &'p str) -> Option<&'p str> {
+    path.strip_prefix(prefix).filter(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Target<'a>, Response> {
     let is_silence = |path: &str| {
         path.strip_prefix("/api/v1/silence/").is_some_and(|id| !id.is_empty() && !id.contains('/'))
     };
@@ -183,9 +199,8 @@ fn route_plain<'a>(head: &Head<'_>, inside: &str, whole: &str) -> Result<Target<
             && plain.methods.contains(&head.method)
     });
     let Some(plain) = meant else { return Err(not_found()) };
-    let base = whole.strip_suffix(inside).unwrap_or_default();
     let status = if head.method == "GET" { 301 } else { 308 };
-    Err(redirect(status, head, &format!("{base}{}", plain.path)))
+    Err(redirect(status, head, &mount.public(head, plain.path)))
 }
 
 fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>, Response> {

@@ -591,7 +591,9 @@ fn the_description_has_every_operation_and_no_other() {
             .replace("{silenceID}", "00000000-0000-4000-8000-000000000000")
             .replace("{fingerprint}", "0011223344556677")
             .replace("{id}", "1");
-        let answer = |method: &str| route("/", &head(method, &target, &[])).map(|it| it.handler);
+        let answer = |method: &str| {
+            route(&Mount::default(), &head(method, &target, &[])).map(|it| it.handler)
+        };
         assert_eq!(answer(method).ok(), Some(&**path), "{method}");
         // All methods that are not described are refused.
         let others = ["GET", "POST", "PUT", "DELETE", "HEAD"].into_iter();
@@ -599,5 +601,62 @@ fn the_description_has_every_operation_and_no_other() {
         for other in others.filter(|it| !has(it)) {
             assert_eq!(answer(other).map_err(|it| it.status), Err(405), "{other} {target}");
         }
+    }
+}
+
+fn site_behind_proxy(url: &str) -> Site {
+    let options = Options {
+        web_external_url: Some(url.to_owned()),
+        web_route_prefix: Some("/".to_owned()),
+        ..Options::default()
+    };
+    Site::new(&options, &resolve_external_url(&options, "host", 9093).expect("a valid URL"), 4)
+}
+
+#[test]
+fn redirects_carry_the_prefix_that_a_proxy_strips() {
+    let forwarded = [("X-Forwarded-Prefix", "/alerts/")];
+    for (url, headers) in [("https://h/alerts/", &[][..]), ("https://h", &forwarded[..])] {
+        let site = site_behind_proxy(url);
+        for (target, location) in [
+            ("/ui/", "/alerts/"),
+            ("//silences?a=b", "/alerts/silences?a=b"),
+            ("/metrics/", "/alerts/metrics"),
+            ("/api/v2", "/alerts/api/v2/"),
+        ] {
+            let response = send(&site, &head("GET", target, headers), b"");
+            assert_eq!(value(&response, "Location"), Some(location), "{url} {target}");
+        }
+        let description = send(&site, &head("GET", "/api/v2/openapi.yaml", headers), b"");
+        assert!(text(&description).contains("- url: /alerts/api/v2\n"));
+    }
+}
+
+#[test]
+fn a_forwarded_prefix_cannot_name_another_host() {
+    for (prefix, location) in [
+        ("//other.example", "/other.example/"),
+        ("/\\other.example", "/%5Cother.example/"),
+        ("https://other.example", "/"),
+        ("/\"><a", "/%22%3E%3Ca/"),
+    ] {
+        let response = send(&site(), &head("GET", "/ui", &[("X-Forwarded-Prefix", prefix)]), b"");
+        assert_eq!(value(&response, "Location"), Some(location));
+    }
+}
+
+#[test]
+fn the_external_path_is_served_without_the_proxy() {
+    for (url, target, prefix) in [
+        ("https://h/alerts", "/alerts/", "/alerts"),
+        ("https://h/alerts", "/alerts/status", "/alerts"),
+        ("https://h/alerts", "/alerts/api/v2/status", "/alerts"),
+        ("https://h/alerts", "/alerts/alerts/0123456789abcdef", "/alerts"),
+        ("https://h/alerts", "/alerts/0123456789abcdef", ""),
+        ("https://h/silences", "/silences", ""),
+        ("https://h/api/v2", "/api/v2/status", ""),
+    ] {
+        let site = site_behind_proxy(url);
+        assert_eq!(route::prefix_of(&site.mount, &head("GET", target, &[])), prefix, "{target}");
     }
 }

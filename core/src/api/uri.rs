@@ -1,7 +1,8 @@
-//! The check of a `generatorURL`: what Go's `url.ParseRequestURI` accepts.
+//! The check of a `generatorURL`: what Go's `url.ParseRequestURI` accepts, with any fragment.
 
 /// Tells whether a text is a request URI: an absolute URL or an absolute path.
 pub(super) fn is_request_uri(text: &str) -> bool {
+    let text = memchr::memchr(b'#', text.as_bytes()).map_or(text, |at| &text[..at]);
     // Without an early end it looks at many bytes at once.
     if text.bytes().fold(false, |any, b| any | (b < 0x20) | (b == 0x7f)) {
         return false;
@@ -91,6 +92,9 @@ mod tests {
             "http://h%C3%A9/",
             "a+b.c-1:x",
             "/ü %41",
+            "http://h#f",
+            "http://h:80#@tenant/x",
+            "http://h/#90%-full",
         ] {
             assert!(is_request_uri(good), "{good}");
         }
@@ -107,7 +111,7 @@ mod tests {
             "http://[::1/",
             "http://h%41/",
             "http://u ser@h/",
-            "http://h#f",
+            "#f",
             "http://h/\n",
             "../up",
         ] {

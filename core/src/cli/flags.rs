@@ -99,7 +99,7 @@ pub(super) const FLAGS: &[Flag] = &[
         "dispatch.maintenance-interval",
         Duration,
         "30s",
-        "Time between two sweeps of empty groups.",
+        "Accepted, without effect: empty groups are removed at once.",
     ),
     flag(
         "dispatch.start-delay",

@@ -25,6 +25,7 @@ use crate::{
     limits::{MAINTENANCE_INTERVAL, PEER_TIMEOUT_MIN, RETENTION_OF_ZERO},
     persist::Sync,
     time::duration::parse_flag,
+    wire::text::invisible,
 };
 
 /// The names by which Alertmanager is called, with the configuration file and the folder for data
@@ -70,6 +71,7 @@ pub fn parse(
     let path = argv.first().map_or("campana", String::as_str);
     let program = path.rsplit(['/', '\\']).next().unwrap_or(path);
     run(program, argv.get(1..).unwrap_or_default(), read_file)
+        .map_err(invisible::annotate)
         .map_err(|message| format!("{program}: error: {message}, try --help"))
 }
 
@@ -80,6 +82,7 @@ fn run(
 ) -> Result<Invocation, String> {
     // What packages and shells ask for.
     let texts = match argv.first().map_or("", |first| first) {
+        "--help-long" => Some(help::help(program)),
         "--help-man" => Some(manual::server(program)),
         "--completion-script-bash" => shell::script("bash", program),
         "--completion-script-zsh" => shell::script("zsh", program),
@@ -100,6 +103,14 @@ fn run(
         return Ok(Invocation::Print(help::version(program)));
     }
     Ok(Invocation::Run(Box::new(options(program, &line.given)?)))
+}
+
+/// Reads the value of an integer flag. Like kingpin it accepts a float and drops the fraction:
+/// Helm prints a million as `1e+06`.
+pub fn parse_integer(text: &str) -> Option<i64> {
+    let digits = text.replace('_', "");
+    let float = || digits.parse::<f64>().ok().filter(|number| number.is_finite());
+    digits.parse().ok().or_else(|| float().map(|number| number as i64))
 }
 
 /// Returns the options of a command line without flags.
@@ -164,9 +175,17 @@ impl Values<'_> {
         if span.is_zero() { Err(format!("--{name} must be greater than 0")) } else { Ok(span) }
     }
 
+    /// Reads a timeout. Zero or less would fail every operation, so it means the default.
+    fn timeout(&self, name: &'static str) -> Result<Duration, String> {
+        match self.duration(name)? {
+            Duration::ZERO => Values { given: &Given::default(), ..*self }.duration(name),
+            timeout => Ok(timeout),
+        }
+    }
+
     fn integer(&self, name: &'static str) -> Result<i64, String> {
         let text = self.text(name);
-        text.parse().map_err(|_| invalid(name, text, "not a whole number"))
+        parse_integer(text).ok_or_else(|| invalid(name, text, "not a whole number"))
     }
 
     /// Reads a limit, where zero and less mean none.
@@ -236,7 +255,9 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
     let v = Values { program, given };
     v.span("auto-gomemlimit.refresh-interval")?;
     let web_listen_addresses = v.list("web.listen-address");
-    web_listen_addresses.iter().try_for_each(|address| listen_address(address))?;
+    if !v.switch("web.systemd-socket") {
+        web_listen_addresses.iter().try_for_each(|address| listen_address(address))?;
+    }
     let web_external_url = v.optional("web.external-url");
     web_external_url.as_deref().map(url::check).transpose()?;
     let features = features(v.text("enable-feature"))?;
@@ -253,7 +274,7 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
         storage_journal: v.switch("storage.journal"),
         storage_repair: v.switch("storage.repair"),
         storage_export: v.optional("storage.export"),
-        data_retention: match v.span("data.retention")? {
+        data_retention: match v.duration("data.retention")? {
             // Without a log every flush would tell everything again.
             Duration::ZERO => RETENTION_OF_ZERO,
             retention => retention,
@@ -347,17 +368,17 @@ fn cluster(v: &Values<'_>) -> Result<Cluster, String> {
         listen_address: v.optional("cluster.listen-address"),
         advertise_address: v.optional("cluster.advertise-address"),
         peer_name: v.optional("cluster.peer-name"),
-        peers: v.list("cluster.peer"),
-        peer_timeout: v.span("cluster.peer-timeout")?.max(PEER_TIMEOUT_MIN),
-        peers_resolve_timeout: v.span("cluster.peers-resolve-timeout")?,
-        gossip_interval: v.span("cluster.gossip-interval")?,
-        pushpull_interval: v.span("cluster.pushpull-interval")?,
-        tcp_timeout: v.interval("cluster.tcp-timeout")?,
-        probe_timeout: v.interval("cluster.probe-timeout")?,
-        probe_interval: v.span("cluster.probe-interval")?,
+        peers: v.list("cluster.peer").iter().map(|peer| peer.trim().to_owned()).collect(),
+        peer_timeout: v.duration("cluster.peer-timeout")?.max(PEER_TIMEOUT_MIN),
+        peers_resolve_timeout: v.duration("cluster.peers-resolve-timeout")?,
+        gossip_interval: v.duration("cluster.gossip-interval")?,
+        pushpull_interval: v.duration("cluster.pushpull-interval")?,
+        tcp_timeout: v.timeout("cluster.tcp-timeout")?,
+        probe_timeout: v.timeout("cluster.probe-timeout")?,
+        probe_interval: v.duration("cluster.probe-interval")?,
         settle_timeout: v.duration("cluster.settle-timeout")?,
-        reconnect_interval: v.span("cluster.reconnect-interval")?,
-        reconnect_timeout: v.span("cluster.reconnect-timeout")?,
+        reconnect_interval: v.duration("cluster.reconnect-interval")?,
+        reconnect_timeout: v.duration("cluster.reconnect-timeout")?,
         tls_config: v.optional("cluster.tls-config"),
         allow_insecure_public_advertise_address_discovery: v
             .switch("cluster.allow-insecure-public-advertise-address-discovery"),
@@ -398,10 +419,15 @@ fn listen_address(address: &str) -> Result<(), String> {
             "--{name}={address} is not available in this version: vsock listeners are not built yet"
         ));
     }
+    if address.is_empty() {
+        return Ok(());
+    }
     let Some((host, port)) = address.rsplit_once(':') else {
         return Err(invalid(name, address, "missing port in address"));
     };
-    if port.parse::<u16>().is_err() || port.starts_with('+') {
+    // The runtime looks up service names, and takes a free port for an empty one.
+    let is_service = port.starts_with(|c: char| c.is_ascii_alphabetic());
+    if !port.is_empty() && !is_service && port.parse::<u16>().is_err() {
         return Err(invalid(name, address, "the port must be a number from 0 to 65535"));
     }
     let bracketed = host.starts_with('[') && host.ends_with(']');

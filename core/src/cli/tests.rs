@@ -105,6 +105,43 @@ fn zero_switches_off_what_can_do_without() {
 }
 
 #[test]
+fn values_that_alertmanager_starts_with_are_accepted() {
+    let o = options(&[
+        "--silences.max-silence-size-bytes=1e+06",
+        "--silences.max-silences=1_000",
+        "--web.get-concurrency=8.0",
+        "--data.retention=-1h",
+        "--cluster.tcp-timeout=0s",
+        "--cluster.probe-timeout=0s",
+        "--cluster.pushpull-interval=-1s",
+        "--cluster.peer=a:9094 ",
+        "--cluster.peer=b:",
+    ]);
+    assert_eq!((o.silence_size_max, o.silences_max), (1_000_000, 1000));
+    assert_eq!(o.web_get_concurrency, Some(8));
+    assert_eq!(o.data_retention, Duration::from_secs(86_400));
+    let defaults = Options::default().cluster;
+    assert_eq!(o.cluster.tcp_timeout, defaults.tcp_timeout);
+    assert_eq!(o.cluster.probe_timeout, defaults.probe_timeout);
+    assert_eq!(o.cluster.pushpull_interval, Duration::ZERO);
+    assert_eq!(o.cluster.peers, ["a:9094", "b:"]);
+    assert!(matches!(
+        &o.start_events()[2..],
+        [Event::SettingIgnored { setting, .. }] if setting == "cluster.peer=b:"
+    ));
+}
+
+#[test]
+fn the_help_of_a_flag_without_effect_says_so() {
+    let o = options(&["--dispatch.maintenance-interval=1m", "--auto-gomemlimit"]);
+    let ignored = o.start_events().into_iter().filter_map(|event| match event {
+        Event::SettingIgnored { setting, .. } => flags::find(&setting),
+        _ => None,
+    });
+    assert_eq!(ignored.filter(|flag| flag.help.contains("without effect")).count(), 2);
+}
+
+#[test]
 fn values_come_in_both_forms() {
     let o = options(&[
         "--config.file=/etc/a=b.yml",
@@ -163,7 +200,11 @@ fn mistakes_get_the_dialects_texts() {
         (&["--config.file="], "--config.file must not be empty"),
         (&["--storage.path="], "--storage.path must not be empty"),
         (&["--alerts.gc-interval=0s"], "--alerts.gc-interval must be greater than 0"),
-        (&["--data.retention=-1h"], "--data.retention must not be negative."),
+        (
+            &["--log.level\u{a0}info"],
+            "unknown long flag '--log.level\u{a0}info'; \
+             it contains the invisible character U+00A0 (no-break space)",
+        ),
         (
             &["--auto-gomemlimit.refresh-interval=-1s"],
             "--auto-gomemlimit.refresh-interval must not be negative.",
@@ -194,7 +235,7 @@ fn mistakes_get_the_dialects_texts() {
         "--data.retention=5",
         "--web.listen-address=9093",
         "--web.listen-address=::1:9093",
-        "--web.listen-address=:x",
+        "--web.listen-address=:70000",
         "--web.listen-address=vsock://:9093",
         "--web.external-url=ftp://x/",
         "--notify.deny-egress=10.0.0.0/40",
@@ -278,6 +319,10 @@ fn external_urls_resolve() {
         ("", "am/", "http://host:9093", "/am"),
         ("https://am.example/", "", "https://am.example", "/"),
         ("HTTP://am.example/a/b//", "", "http://am.example/a/b", "/a/b"),
+        ("http://:9093", "", "http://host:9093", "/"),
+        ("http:///am", "", "http://host/am", "/am"),
+        ("http:/am", "", "http://host/am", "/am"),
+        ("http://h/a b", "", "http://h/a%20b", "/a b"),
         ("http://h/a%20b/", "", "http://h/a%20b", "/a b"),
         ("http://u:p@[::1]:9/am?x=1", "/", "http://u:p@[::1]:9/am?x=1", "/"),
     ] {
@@ -287,15 +332,7 @@ fn external_urls_resolve() {
             "{url} {prefix}"
         );
     }
-    for url in [
-        "ftp://x",
-        "x.example/am",
-        "http://",
-        "http:///am",
-        "http://h:99999/",
-        "http://h/%zz",
-        "http://a b",
-    ] {
+    for url in ["ftp://x", "x.example/am", "http://h/%zz", "http://a b"] {
         assert!(external(url, "").is_err(), "{url}");
     }
     let text = external("http://user:secret@h:port", "").expect_err("bad port");

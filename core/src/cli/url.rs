@@ -20,6 +20,14 @@ pub struct ExternalUrl {
     pub route_prefix: String,
 }
 
+impl ExternalUrl {
+    /// Returns the decoded path of the URL without a trailing slash; empty for the root.
+    pub(crate) fn path(&self) -> String {
+        let path = split(&self.text).ok().and_then(|parts| decode(parts.path)).unwrap_or_default();
+        path.split('/').filter(|step| !step.is_empty()).flat_map(|step| ["/", step]).collect()
+    }
+}
+
 /// Works out the external URL and the route prefix.
 ///
 /// Without `--web.external-url` the URL is `http://<hostname>:<bound_port>`, where the port is the
@@ -40,8 +48,12 @@ pub fn resolve_external_url(
         Some(prefix) => prefix.clone(),
         None => decode(path).ok_or_else(|| refuse(&given, "its path is not valid"))?,
     };
+    // An unset variable leaves a URL such as `http://:9093`.
+    let host =
+        if parts.authority.is_empty() || parts.authority.starts_with(':') { hostname } else { "" };
+    let text = format!("{}://{host}{}{path}{}", parts.scheme, parts.authority, parts.rest);
     Ok(ExternalUrl {
-        text: format!("{}://{}{path}{}", parts.scheme, parts.authority, parts.rest),
+        text: text.replace(' ', "%20"),
         route_prefix: format!("/{}", prefix.trim_matches('/')),
     })
 }
@@ -85,10 +97,13 @@ struct Parts<'a> {
 }
 
 fn split(text: &str) -> Result<Parts<'_>, String> {
-    if text.chars().any(|c| c.is_control() || c == ' ') {
-        return Err(refuse(text, "it has a space or a control character"));
+    if text.chars().any(|c| c.is_control()) {
+        return Err(refuse(text, "it has a control character"));
     }
-    let (scheme, tail) = text.split_once("://").unwrap_or(("", text));
+    let split = text.split_once(":/").map(|(scheme, tail)| {
+        (scheme, tail.strip_prefix('/').unwrap_or(&text[scheme.len() + 1..]))
+    });
+    let (scheme, tail) = split.unwrap_or(("", text));
     let scheme = scheme.to_ascii_lowercase();
     if !matches!(scheme.as_str(), "http" | "https") {
         return Err(refuse(
@@ -100,15 +115,12 @@ fn split(text: &str) -> Result<Parts<'_>, String> {
     let (authority, path) = location.split_at(location.find('/').unwrap_or(location.len()));
     let host_port = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
     // A colon inside brackets belongs to an IPv6 address.
-    let (host, port) = match host_port.rsplit_once(':') {
-        Some((host, port)) if !port.contains(']') => (host, port),
-        _ => (host_port, ""),
-    };
-    if host.is_empty() {
-        return Err(refuse(text, "it has no host"));
+    let port = host_port.rsplit_once(':').map(|(_, port)| port).filter(|port| !port.contains(']'));
+    if authority.contains(' ') {
+        return Err(refuse(text, "its host has a space"));
     }
-    if !port.is_empty() && port.parse::<u16>().is_err() {
-        return Err(refuse(text, "its port is not a number from 0 to 65535"));
+    if port.is_some_and(|port| !port.bytes().all(|byte| byte.is_ascii_digit())) {
+        return Err(refuse(text, "its port is not a number"));
     }
     Ok(Parts { scheme, authority, path, rest })
 }
@@ -122,7 +134,7 @@ fn refuse(text: &str, why: &str) -> String {
     format!("cannot use --web.external-url {shown:?}: {why}")
 }
 
-/// Decodes `%XX`; `None` on a broken escape or on bytes that are not UTF-8.
+/// Decodes `%XX`; `None` on a broken escape.
 fn decode(path: &str) -> Option<String> {
     if !path.contains('%') {
         return Some(path.to_string());
@@ -138,5 +150,5 @@ fn decode(path: &str) -> Option<String> {
             out.push(byte);
         }
     }
-    String::from_utf8(out).ok()
+    Some(String::from_utf8_lossy(&out).into_owned())
 }

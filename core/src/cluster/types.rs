@@ -81,10 +81,10 @@ impl Settings {
     /// A peer without a port, a label of more than 255 bytes, or a span of zero that must not be.
     pub fn check(&self) -> Result<(), String> {
         for peer in &self.peers {
-            split_host_port(peer)?;
+            split_host_port(peer).map_err(|err| format!("--cluster.peer: {err}"))?;
         }
         if self.label.len() > 255 {
-            return Err(format!("cluster label has {} bytes, at most 255 fit", self.label.len()));
+            return Err(format!("--cluster.label has {} bytes, at most 255 fit", self.label.len()));
         }
         for (name, span) in
             [("TCP timeout", self.tcp_timeout), ("probe timeout", self.probe_timeout)]

@@ -83,6 +83,7 @@ pub(super) fn resolve(
         untold: Vec::new(),
         broken_templates: 0,
         document: None,
+        local: crate::time::zone::LocalZone::default(),
         tree,
     })
 }

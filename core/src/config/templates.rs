@@ -66,12 +66,8 @@ impl Config {
         if self.templates.is_some() {
             return Ok(self);
         }
-        let mut set = Set::with_defaults();
+        let mut set = Set::with_defaults().in_zone(&self.local);
         for file in files {
-            let fail = |text: String| ConfigError {
-                file: file.path.clone(),
-                problems: Vec::from([whole(text)]),
-            };
             let name = file.path.rsplit('/').next().unwrap_or_default();
             let (text, is_text) = match text::decode(&file.text) {
                 Ok(text) => (text, true),
@@ -81,7 +77,11 @@ impl Config {
                 let text = "it does not hold UTF-8 text; what is none shows as U+FFFD";
                 self.warnings.push(Warning(whole(format!("{}: {text}", file.path))));
             }
-            set.parse(name, &text).map_err(|error| fail(error.to_string()))?;
+            set.parse(name, &text).map_err(|error| {
+                let line = error.line(name).unwrap_or(1);
+                let problem = Problem { line, ..whole(error.to_string()) };
+                ConfigError { file: file.path.clone(), problems: Vec::from([problem]) }
+            })?;
         }
         self.try_receivers(&set, files);
         self.templates = Some(set);

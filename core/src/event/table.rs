@@ -99,6 +99,11 @@ events! {
         => Error, "web", "Unable to use the web configuration, keeping the one in force";
     /// A client and the server did not agree on TLS.
     HandshakeFailed { err: String } => Debug, "web", "TLS handshake failed";
+    /// A listen address cannot be used as given, so another one is used.
+    ListenAddressReplaced { given: String, used: String, reason: String }
+        => Warn, "cluster", "Not using --cluster.listen-address as given";
+    /// The time zone of the host is not known, so `Local` is UTC.
+    TimeZoneUnknown { err: String } => Warn, "", "Unknown local time zone, using UTC";
     /// A listener could not be opened.
     ListenFailed { address: String, err: String } => Error, "", "Listen error";
     /// A signal ends the process.
@@ -342,6 +347,10 @@ events! {
     /// A request was refused because of what it says.
     RequestRefused { method: String, path: String, code: u16, err: String }
         => Debug, "api", "Request refused";
+    /// A post of alerts got a 4xx response. `suppressed` such posts since the previous line were
+    /// not logged.
+    AlertsRefused { code: u16, err: String, user_agent: String, suppressed: u64 }
+        => Warn, "api", "Refused posted alerts";
     /// A connection was turned away because too many are open.
     ConnectionsLimited { limit: u64 } => Warn, "api", "Too many connections, refusing new ones";
     /// A queue or table is full and something was dropped.

@@ -149,14 +149,14 @@ impl World for Then {
 pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
     let mut config = load_config(text, options).map_err(|e| e.to_string())?;
     if config.templates.is_none() {
-        config.templates = Some(template::Set::with_defaults());
+        config.templates = Some(template::Set::with_defaults().in_zone(&options.local_zone()));
     }
     Ok(config)
 }
 
 /// Takes over the flags of then.
 fn go_by(options: &mut Options, flags: &str) {
-    let flags = flags.split_whitespace().map(String::from);
+    let flags = flags.split_whitespace().filter(|word| word.starts_with("--")).map(String::from);
     let argv: Vec<String> = [String::from("campana")].into_iter().chain(flags).collect();
     let mut no_file = |_: &str| Err(String::from("flags of history name no files"));
     // Flags that a later version knows change nothing here.
@@ -213,6 +213,8 @@ impl Replay {
         let warm_up = options.dispatch_warm_up;
         let mut options = undisturbed(options);
         go_by(&mut options, &course.flags);
+        let zone = course.local_zone();
+        options.set_local_zone(&zone);
         if course.warms_up {
             options.dispatch_warm_up = warm_up;
         }
@@ -222,7 +224,7 @@ impl Replay {
         let options = Arc::new(options);
         let is_fixed = config.is_some();
         let config = match config {
-            Some(config) => config,
+            Some(config) => config.in_zone(&zone),
             None => read_config(course.config.as_bytes(), &options)?,
         };
         let world = Then::new(&course);

@@ -11,7 +11,7 @@ use crate::{
     alert::Alert,
     persist::Saved,
     silence::Silence,
-    time::{Stamp, Timestamp},
+    time::{Stamp, Timestamp, zone::LocalZone},
 };
 
 /// Something that happened to a server, as it is played again.
@@ -90,12 +90,21 @@ pub struct Course {
     pub outages: Vec<Outage>,
     /// The deliveries whose length matters.
     pub deliveries: Vec<Delivery>,
-    /// The flags that matter to who is told what, where they were not as usual.
+    /// The flags that matter to who is told what, where they were not as usual. A local time zone
+    /// other than UTC comes first, as `TZ=Asia/Tokyo`.
     pub flags: String,
     /// Whether the program had just begun, and so held back what it was to tell.
     pub warms_up: bool,
     /// Whether other members told some of it.
     pub had_peers: bool,
+}
+
+impl Course {
+    /// Returns the local time zone of the server when the course begins.
+    pub fn local_zone(&self) -> LocalZone {
+        let text = self.flags.split_whitespace().find_map(|word| word.strip_prefix("TZ="));
+        text.and_then(LocalZone::parse).unwrap_or_default()
+    }
 }
 
 /// More than passes between the beginning of a delivery and its first attempt.

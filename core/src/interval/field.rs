@@ -5,7 +5,9 @@
 use alloc::{format, string::String, sync::Arc};
 use core::{fmt, num::IntErrorKind};
 
-use jiff::tz::{TimeZone, TimeZoneDatabase};
+use jiff::tz::TimeZone;
+
+use crate::time::zone::{self, LocalZone};
 
 /// Why a field of a time interval is refused, in Alertmanager's words.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -309,6 +311,13 @@ impl Location {
         &self.name
     }
 
+    /// Makes `Local` stand for `local`. Other locations stay as they are.
+    pub(super) fn localize(&mut self, local: &LocalZone) {
+        if matches!(&*self.name, "Local" | "localtime") {
+            self.zone = local.rules().cloned().unwrap_or(TimeZone::UTC);
+        }
+    }
+
     /// Returns how many seconds the zone is ahead of UTC at `utc` (seconds since the epoch). A
     /// second outside of the years -9999 to 9999 counts as UTC.
     pub fn offset_seconds(&self, utc: i64) -> i64 {
@@ -334,22 +343,19 @@ impl fmt::Display for Location {
 
 /// Finds a zone by its IANA name.
 ///
-/// `UTC`, the empty name and `Local` are UTC: core does not know where its host stands, and a
-/// cluster must decide alike on every host.
+/// The empty name is UTC. So is `Local`, until the configuration is given the zone of the host.
 ///
 /// # Errors
 /// The name could leave the database's folder, or no zone has it (case counts).
 pub fn parse_location(name: &str) -> Result<Location, IntervalError> {
     let zone = match name {
-        "" | "UTC" | "Local" => TimeZone::UTC,
+        "" | "UTC" | "Local" | "localtime" => TimeZone::UTC,
         _ if name.split(['/', '\\']).any(|part| part == "..") || name.starts_with(['/', '\\']) => {
             return Err(IntervalError("time: invalid location name".into()));
         }
-        _ => TimeZoneDatabase::bundled()
-            .get(name)
-            .ok()
-            .filter(|zone| zone.iana_name() == Some(name))
-            .ok_or_else(|| IntervalError(format!("unknown time zone {name}")))?,
+        _ => {
+            zone::bundled(name).ok_or_else(|| IntervalError(format!("unknown time zone {name}")))?
+        }
     };
     let name = if name.is_empty() { "UTC" } else { name };
     Ok(Location { name: Arc::from(name), zone })

@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     alert::{RouteLists, Store},
-    cli::Options,
+    cli::{self, Options},
     cluster::{self, Cluster},
     config::{self, Config, ConfigError},
     delivery::{Deliveries, Ids},
@@ -72,7 +72,7 @@ pub fn load_config(text: &[u8], options: &Options) -> Result<Config, ConfigError
         directory: file.and_then(|file| file.rsplit_once('/')).map_or("", |(folder, _)| folder),
     };
     let rules = config::Rules { mode: label_mode(options), retention: options.data_retention };
-    let mut config = config::load(text, &origin, &rules)?;
+    let mut config = config::load(text, &origin, &rules)?.in_zone(&options.local_zone());
     config.warnings.extend(config::advise(&config, text));
     if !options.features.event_recorder {
         config.event_recorder = None;
@@ -96,7 +96,7 @@ pub fn gossip_settings(
     let settings = cluster::Settings {
         name: given.peer_name.clone().unwrap_or_default(),
         advertise,
-        peers: given.peers.clone(),
+        peers: given.peers.iter().filter(|peer| !cli::has_invalid_port(peer)).cloned().collect(),
         gossip_interval: given.gossip_interval,
         push_pull_interval: given.pushpull_interval,
         tcp_timeout: given.tcp_timeout,
@@ -119,7 +119,7 @@ pub fn gossip_settings(
 /// best first. The event, if any, is for the log.
 ///
 /// # Errors
-/// What is wrong with the flags.
+/// What is wrong, with the name of the flag.
 pub fn gossip_start(
     options: &Options,
     bound: SocketAddr,
@@ -134,7 +134,8 @@ pub fn gossip_start(
         public,
         given.allow_insecure_public_advertise_address_discovery,
         &given.peers,
-    )?;
+    )
+    .map_err(|err| alloc::format!("--cluster.advertise-address: {err}"))?;
     let settings = gossip_settings(options, found.address)?;
     let address = found.address.to_string();
     Ok((settings, found.is_unroutable.then_some(Event::AdvertiseUnroutable { address })))

@@ -56,6 +56,7 @@ const NOTES_PER_PIECE: usize = 256;
 fn flags(options: &Options) -> String {
     let usual = Options::default();
     let mut flags = Vec::new();
+    flags.extend(options.local_zone().text().map(|zone| format!("TZ={zone}")));
     if options.dispatch_flush_on_unmute != usual.dispatch_flush_on_unmute {
         flags.push("--no-dispatch.flush-on-unmute".to_string());
     }

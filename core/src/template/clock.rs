@@ -2,12 +2,13 @@
 
 use alloc::string::String;
 
-use jiff::tz::{TimeZone, TimeZoneDatabase};
+use jiff::tz::TimeZone;
 
 use super::{layout, value::Text};
 use crate::time::{
     Stamp, Timestamp,
     civil::{self, Civil},
+    zone::{self, LocalZone},
 };
 
 /// Seconds from 1970 back to Go's zero time.
@@ -26,14 +27,14 @@ pub enum Zone {
 }
 
 impl Zone {
-    /// Finds a zone by its IANA name. `Local` is UTC: core does not know where its host stands.
+    /// Finds a zone by its IANA name. `Local` is UTC here; a [`Set`](super::Set) knows the host's.
     ///
     /// # Errors
     /// Go's words when no zone has the name.
     pub fn load(name: &str) -> Result<Self, String> {
         match name {
             "" | "UTC" => return Ok(Self::Utc),
-            "Local" => return Ok(Self::Fixed(0, "Local".into())),
+            "Local" => return Ok(Self::local(&LocalZone::default())),
             _ if name.contains("..") || name.starts_with(['/', '\\']) => {
                 return Err("time: invalid location name".into());
             }
@@ -47,18 +48,17 @@ impl Zone {
         } {
             return Ok(Self::Fixed(hours * 3600, name.into()));
         }
-        // Systems have these files beside the zones.
-        let zone = match name.strip_prefix("posix/").unwrap_or(name) {
-            "localtime" => "Etc/UTC",
-            "posixrules" => "America/New_York",
-            zone => zone,
-        };
-        TimeZoneDatabase::bundled()
-            .get(zone)
-            .ok()
-            .filter(|found| found.iana_name() == Some(zone))
+        zone::bundled(if name == "localtime" { "Etc/UTC" } else { name })
             .map(|zone| Self::Named(name.into(), zone))
             .ok_or_else(|| alloc::format!("unknown time zone {name}"))
+    }
+
+    /// Returns the zone called `Local`.
+    pub(super) fn local(local: &LocalZone) -> Self {
+        match local.rules() {
+            Some(rules) => Self::Named("Local".into(), rules.clone()),
+            None => Self::Fixed(0, "Local".into()),
+        }
     }
 
     /// Returns the zone's name.
@@ -307,7 +307,7 @@ impl Time {
         let month = layout::month_name(i64::from(month));
         let zone = match &self.zone {
             Zone::Utc => "time.UTC".into(),
-            Zone::Fixed(0, name) if &**name == "Local" => "time.Local".into(),
+            zone if zone.name() == "Local" => "time.Local".into(),
             zone => alloc::format!("time.Location({})", super::quote::quote(zone.name())),
         };
         alloc::format!(

@@ -9,6 +9,22 @@ use alloc::{
 use serde::Deserialize;
 
 use super::{Alert, Data, Kv, Text, Time};
+use crate::wire::json::Lenient;
+
+const FIELDS: Lenient = Lenient::new(
+    &[
+        "receiver",
+        "status",
+        "alerts",
+        "notification_reason",
+        "externalURL",
+        "startsAt",
+        "endsAt",
+        "generatorURL",
+        "fingerprint",
+    ],
+    &["groupLabels", "commonLabels", "commonAnnotations", "routeLabels", "labels", "annotations"],
+);
 
 #[derive(Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -50,13 +66,23 @@ fn time(raw: Option<String>) -> Result<Time, String> {
     raw.map_or_else(|| Ok(Time::default()), |text| Time::parse_rfc3339(&text))
 }
 
+fn decode(text: &str) -> Result<RawData, String> {
+    let value = serde_json::from_str(text).map_err(|error| error.to_string())?;
+    FIELDS.decode(value).map_err(|error| {
+        // Only the decoder that reads the text itself knows line and column.
+        let located = serde_json::from_str::<RawData>(text).err().map(|error| error.to_string());
+        let error = error.to_string();
+        located.filter(|located| located.starts_with(&error)).unwrap_or(error)
+    })
+}
+
 impl Data {
-    /// Reads the data from JSON; unknown fields are ignored, missing ones are empty.
+    /// Reads the data from JSON; unknown fields are ignored, missing and `null` ones are empty.
     ///
     /// # Errors
     /// The text is no JSON object of the right shape, or a time is none.
     pub fn from_json(text: &str) -> Result<Self, String> {
-        let raw: RawData = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        let raw = decode(text)?;
         let alerts = match raw.alerts {
             None => None,
             Some(alerts) => {

@@ -9,6 +9,7 @@ use super::{
     quote::quote,
     value::{Kv, Text, Val, Value},
 };
+use crate::time::zone::LocalZone;
 
 mod eval;
 
@@ -19,6 +20,7 @@ pub(super) struct Exec<'a> {
     templates: &'a Templates,
     root: &'a Tree,
     pub(super) env: &'a Env<'a>,
+    pub(super) local: &'a LocalZone,
     pub(super) out: String,
     vars: Vec<(Text, Val)>,
     /// Where the variables of the running template start.
@@ -45,6 +47,7 @@ pub(super) fn run<'a>(
     tree: &'a Tree,
     data: &Value,
     env: &'a Env<'a>,
+    local: &'a LocalZone,
 ) -> Result<String> {
     let root = Val::from(data.clone());
     let route_labels = match data {
@@ -55,6 +58,7 @@ pub(super) fn run<'a>(
         templates,
         root: tree,
         env,
+        local,
         out: String::new(),
         vars: [("$".into(), root.clone())].into(),
         base: 0,

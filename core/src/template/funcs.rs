@@ -341,13 +341,18 @@ pub(super) fn date(_: &mut Exec<'_>, args: &[Val]) -> Result {
     done(time(args, 1).format(&text(args, 0)))
 }
 
-pub(super) fn tz(_: &mut Exec<'_>, args: &[Val]) -> Result {
-    let zone = Zone::load(&text(args, 0))?;
+pub(super) fn tz(exec: &mut Exec<'_>, args: &[Val]) -> Result {
+    let zone = match &*text(args, 0) {
+        "Local" => Zone::local(exec.local),
+        "localtime" if exec.local.rules().is_some() => Zone::local(exec.local),
+        name => Zone::load(name)?,
+    };
     Ok(Value::Time(time(args, 1).in_zone(zone)).into())
 }
 
 pub(super) fn now(exec: &mut Exec<'_>, _: &[Val]) -> Result {
-    Ok(Value::Time(exec.env.now.into()).into())
+    let zone = if exec.local.rules().is_some() { Zone::local(exec.local) } else { Zone::Utc };
+    Ok(Value::Time(Time::from(exec.env.now).in_zone(zone)).into())
 }
 
 pub(super) fn since(exec: &mut Exec<'_>, args: &[Val]) -> Result {

@@ -192,7 +192,8 @@ fn time(name: &str) -> Option<Method> {
         "UnixMicro" => on!(t => Value::Int((t.total().div_euclid(1000)) as i64, IntType::Int64)),
         "UnixNano" => on!(t => Value::Int(t.total() as i64, IntType::Int64)),
         "UTC" => on!(t => Value::Time(t.in_zone(Zone::Utc))),
-        "Local" => on!(t => Value::Time(t.in_zone(Zone::Fixed(0, "Local".into())))),
+        // The caller knows the zone of the host, and converts the result.
+        "Local" => on!(t => Value::Time(t.clone())),
         "Location" => on!(t => Value::Zone(t.zone.clone())),
         "IsZero" => on!(t => Value::Bool(t.is_zero())),
         "IsDST" => on!(t => Value::Bool(t.is_dst())),

@@ -32,6 +32,9 @@ impl core::error::Error for TimeError {}
 /// nanosecond are cut, years outside the range of [`Timestamp`] are clamped, and
 /// `0001-01-01T00:00:00Z` is [`Timestamp::ZERO`].
 ///
+/// The layout with a space may end in a zone, as `date`, SQL, Python and Go print it: `Z`,
+/// `+02:00`, `+0200`, `+02`, ` +0200`, ` +0200 CEST` or ` UTC`.
+///
 /// # Errors
 /// The text follows none of the layouts, or a field is out of range.
 pub fn parse_api(text: &str) -> Result<Stamp, TimeError> {
@@ -41,8 +44,9 @@ pub fn parse_api(text: &str) -> Result<Stamp, TimeError> {
     read_api(text.as_bytes()).map_err(|fault| fault.explain(text, ""))
 }
 
-/// Reads a strict RFC 3339 time, as command-line tools accept it: seconds and offset (`Z` or
-/// `+02:00`) are required, a fraction is allowed.
+/// Reads an RFC 3339 time, as command-line tools accept it: seconds and offset (`Z` or `+02:00`)
+/// are required, a fraction is allowed. With a space in place of `T`, the zone may have any form
+/// that [`parse_api`] accepts.
 ///
 /// # Errors
 /// The text is not RFC 3339, or a field is out of range.
@@ -50,11 +54,11 @@ pub fn parse_rfc3339(text: &str) -> Result<Stamp, TimeError> {
     let read = || {
         let mut scan = Scan { rest: text.as_bytes() };
         let mut fields = scan.date()?;
-        scan.literal(b'T', "T")?;
+        let blank = scan.separator()?;
         scan.clock(&mut fields)?;
         scan.literal(b':', ":")?;
         scan.seconds(&mut fields)?;
-        let offset = scan.offset(true)?;
+        let offset = if blank { scan.printed_zone()? } else { scan.offset(true)? };
         scan.end()?;
         Ok(stamp(&fields, offset))
     };
@@ -67,20 +71,18 @@ fn read_api(text: &[u8]) -> Result<Stamp, Fault<'_>> {
     if scan.rest.is_empty() {
         return Ok(stamp(&fields, 0));
     }
-    let blank = scan.rest.first() == Some(&b' ');
-    if blank {
-        scan.literal(b' ', " ")?;
-    } else {
-        scan.literal(b'T', "T")?;
-    }
+    let blank = scan.separator()?;
     scan.clock(&mut fields)?;
     if !blank && matches!(scan.rest, [] | [b'Z']) {
         return Ok(stamp(&fields, 0));
     }
     scan.literal(b':', ":")?;
     scan.seconds(&mut fields)?;
-    // Only the layout with `T` has an offset; the one with a blank ends here.
-    let offset = if blank || scan.rest.is_empty() { 0 } else { scan.offset(false)? };
+    let offset = match scan.rest {
+        [] => 0,
+        _ if blank => scan.printed_zone()?,
+        _ => scan.offset(false)?,
+    };
     scan.end()?;
     Ok(stamp(&fields, offset))
 }
@@ -141,9 +143,17 @@ impl<'a> Scan<'a> {
         Ok(Civil { year, month, day, hour: 0, minute: 0, second: 0, nanos: 0 })
     }
 
-    /// Hours and minutes.
+    /// `T` or a space. Returns whether it is a space.
+    fn separator(&mut self) -> Result<bool, Fault<'a>> {
+        let blank = self.rest.first() == Some(&b' ');
+        self.literal(if blank { b' ' } else { b'T' }, "T")?;
+        Ok(blank)
+    }
+
+    /// Hours and minutes. As in Go, the hour may have one digit.
     fn clock(&mut self, fields: &mut Civil) -> Result<(), Fault<'a>> {
-        fields.hour = self.digits(2, "15")? as u8;
+        let width = if self.rest.get(1) == Some(&b':') { 1 } else { 2 };
+        fields.hour = self.digits(width, "15")? as u8;
         if fields.hour > 23 {
             return Err(Fault::Range("hour"));
         }
@@ -198,6 +208,29 @@ impl<'a> Scan<'a> {
             return Err(Fault::Range("time zone offset"));
         }
         Ok(sign * (hours * 60 + minutes) as i16)
+    }
+
+    /// A zone as scripts print it; in minutes east. An abbreviation other than UTC or GMT is
+    /// ambiguous, so it needs an offset before it.
+    fn printed_zone(&mut self) -> Result<i16, Fault<'a>> {
+        self.rest = self.rest.strip_prefix(b" ").unwrap_or(self.rest);
+        let offset = match self.rest {
+            b"UTC" | b"GMT" => 0,
+            [sign @ (b'+' | b'-'), tens @ b'0'..=b'1', ones @ b'0'..=b'9'] => {
+                let minutes = i16::from((tens - b'0') * 10 + (ones - b'0')) * 60;
+                if *sign == b'-' { -minutes } else { minutes }
+            }
+            _ => {
+                let offset = self.offset(false)?;
+                let is_letter = |byte: &u8| byte.is_ascii_alphanumeric() || b"+-".contains(byte);
+                match self.rest {
+                    [b' ', name @ ..] if !name.is_empty() && name.iter().all(is_letter) => offset,
+                    _ => return Ok(offset),
+                }
+            }
+        };
+        self.rest = &[];
+        Ok(offset)
     }
 
     fn end(&self) -> Result<(), Fault<'a>> {
@@ -444,6 +477,23 @@ mod tests {
     }
 
     #[test]
+    fn timestamps_that_scripts_print_are_read() {
+        for (text, shown) in [
+            ("2026-11-22 00:54:42Z", "2026-11-22T00:54:42.000Z"),
+            ("2026-11-22 00:54:42.486123+02:00", "2026-11-22T00:54:42.486+02:00"),
+            ("2026-11-22 00:54:42-03", "2026-11-22T00:54:42.000-03:00"),
+            ("2026-11-22 00:54:42 +0530", "2026-11-22T00:54:42.000+05:30"),
+            ("2026-11-22 00:54:42.5 +0100 CET", "2026-11-22T00:54:42.500+01:00"),
+            ("2026-11-22 00:54:42 UTC", "2026-11-22T00:54:42.000Z"),
+            ("2026-11-22T0:54:42Z", "2026-11-22T00:54:42.000Z"),
+        ] {
+            assert_eq!(millis(text), shown, "{text}");
+            assert_eq!(parse_rfc3339(text), parse_api(text), "{text}");
+        }
+        assert!(parse_rfc3339("2026-11-22 00:54:42").is_err(), "a command line needs a zone");
+    }
+
+    #[test]
     fn other_texts_are_refused() {
         for text in [
             "bad",
@@ -459,10 +509,10 @@ mod tests {
             "2026-11-22T24:00:00Z",
             "2026-11-22T00:60:00Z",
             "2026-11-22T00:00:60Z",
-            "2026-11-22T0:00:00Z",
             "2026-11-22T00:54+02:00",
             "2026-11-22 00:54",
-            "2026-11-22 00:54:42Z",
+            "2026-11-22 00:54:42 CET",
+            "2026-11-22 00:54:42 ",
             "2026-11-22t00:54:42z",
             "2026-11-22T00:54:42.Z",
             "2026-11-22T00:54:42+2",

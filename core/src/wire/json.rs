@@ -1,11 +1,15 @@
 //! JSON texts with the escapes of Go's `encoding/json`, which bodies must equal byte for byte.
 
 mod grow;
+mod lenient;
 
 use alloc::{string::String, vec::Vec};
 use core::ops::Range;
 
-pub use self::grow::{Escape, Json};
+pub use self::{
+    grow::{Escape, Json},
+    lenient::Lenient,
+};
 
 use crate::word;
 

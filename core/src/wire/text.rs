@@ -1,6 +1,8 @@
 //! Text files as people save them: with a byte-order mark or without, in UTF-8 or in the UTF-16
 //! that some editors and shells on Windows write.
 
+pub mod invisible;
+
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
 /// Reads a text without its byte-order mark.

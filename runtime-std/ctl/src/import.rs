@@ -14,12 +14,12 @@ use std::{
     time::{Duration, Instant},
 };
 
-use campana_core::{limits::SILENCES_BODY_MAX, wire::text};
-use serde::de::{Deserializer as _, SeqAccess, Visitor};
+use campana_core::{cli::parse_integer, limits::SILENCES_BODY_MAX, wire::text};
+use serde::de::{Deserializer as _, Error, SeqAccess, Visitor};
 
 use crate::{
     client::Client,
-    model::{Imported, NewSilence, to_json},
+    model::{Imported, NewSilence, SILENCE_FIELDS, to_json},
     server::connect,
     session::{Failure, Session, print},
     silence::{bring, bring_many, takes_many},
@@ -38,7 +38,7 @@ const PROGRESS_PAUSE: Duration = Duration::from_millis(100);
 
 /// Adds the silences of a file.
 pub(crate) fn import(session: &Session) -> Result<(), Failure> {
-    let workers = session.text("worker").parse::<i64>().unwrap_or(1);
+    let workers = parse_integer(session.text("worker")).unwrap_or(1);
     if workers < 1 {
         return Err("--worker must be at least 1".to_owned());
     }
@@ -120,7 +120,7 @@ impl Batches {
     }
 }
 
-/// Reads an array and hands its elements on as they come.
+/// Reads one or more arrays and hands their elements on as they come.
 fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<()> {
     struct Elements<'a>(&'a mut Batches);
     impl<'de> Visitor<'de> for Elements<'_> {
@@ -131,9 +131,14 @@ fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<()> {
         }
 
         fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<(), A::Error> {
-            while let Some(silence) = seq.next_element()? {
-                self.0.add(silence);
+            while let Some(value) = seq.next_element()? {
+                self.0.add(SILENCE_FIELDS.decode(value).map_err(Error::custom)?);
             }
+            Ok(())
+        }
+
+        /// `null`, which is how Go and jq print a missing list.
+        fn visit_unit<E: Error>(self) -> Result<(), E> {
             Ok(())
         }
     }
@@ -149,8 +154,14 @@ fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<()> {
         return read(text.as_bytes(), batches);
     }
     let mut deserializer = serde_json::Deserializer::from_reader(input);
-    deserializer.deserialize_seq(Elements(batches))?;
-    deserializer.end()
+    loop {
+        deserializer.deserialize_any(Elements(batches))?;
+        match deserializer.end() {
+            // More input follows, as in concatenated exports.
+            Err(error) if error.is_syntax() => {}
+            result => return result,
+        }
+    }
 }
 
 fn work(client: &Client, batches: &Mutex<Receiver<Vec<Item>>>, many: bool, progress: &Progress) {
@@ -267,8 +278,9 @@ mod tests {
     #[test]
     fn arrays_are_read_to_their_end() {
         assert_eq!(count("[]"), Some(0));
+        assert_eq!(count("null"), Some(0));
         assert_eq!(count(&format!("[{ONE},{ONE}]")), Some(2));
-        for bad in ["", "{}", "[", "garbage", "[] x", "[{}]", "null"] {
+        for bad in ["", "{}", "[", "garbage", "[] x", "[{}]", "[null]"] {
             assert_eq!(count(bad), None, "{bad}");
         }
         assert_eq!(count(&format!("[{ONE}] garbage")), None);

@@ -82,6 +82,11 @@ impl Incident {
         let mut firing: BTreeSet<Vec<u8>> = BTreeSet::new();
         let mut happenings = Vec::new();
         let mut notes = Vec::new();
+        if let Some(zone) = course.local_zone().text()
+            && course.config.contains("location: Local")
+        {
+            notes.push(format!("Local was {zone} on the server and is UTC in tests"));
+        }
         let since = asked.since.max(course.begins);
         let mut alert = |at: Timestamp, alert: &Alert, ends: bool| {
             let labels = &alert.labels;

@@ -34,7 +34,10 @@ use std::{
     process::ExitCode,
 };
 
-use campana_core::cli::{Scanned, scan, shell, version};
+use campana_core::{
+    cli::{Scanned, scan, shell, version},
+    wire::text::invisible,
+};
 use campana_host::files;
 
 use crate::{
@@ -50,6 +53,7 @@ fn main() -> ExitCode {
     match run(program, argv.get(1..).unwrap_or_default()) {
         Ok(()) => ExitCode::SUCCESS,
         Err(text) => {
+            let text = invisible::annotate(text);
             // Nobody is left to tell when this fails.
             writeln!(io::stderr(), "{program}: error: {text}").ok();
             ExitCode::FAILURE

@@ -8,6 +8,7 @@ use campana_core::{
         Stamp,
         rfc3339::{parse_api, write_millis},
     },
+    wire::json::Lenient,
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
@@ -120,6 +121,23 @@ pub(crate) struct SilenceBody {
     pub(crate) matchers: Vec<SilenceMatcher>,
     pub(crate) starts_at: When,
 }
+
+/// The fields of a [`NewSilence`] in a file.
+pub(crate) const SILENCE_FIELDS: Lenient = Lenient::new(
+    &[
+        "id",
+        "comment",
+        "createdBy",
+        "startsAt",
+        "endsAt",
+        "matchers",
+        "name",
+        "value",
+        "isEqual",
+        "isRegex",
+    ],
+    &["annotations"],
+);
 
 /// A silence to post.
 #[derive(Clone, Debug, Serialize, Deserialize)]

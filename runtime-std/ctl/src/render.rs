@@ -5,6 +5,7 @@ use std::sync::Arc;
 use campana_core::{
     template::{Alert, Data, Env, Kv, Set, Time, Value},
     time::Timestamp,
+    wire::text,
 };
 use campana_host::files;
 
@@ -16,13 +17,13 @@ use crate::{
 /// Renders a text with the templates of files.
 pub(crate) fn render(session: &Session) -> Result<(), Failure> {
     let globs: Vec<String> = session.list("template.glob").into_iter().map(str::to_owned).collect();
-    let set = load(&globs)?;
+    let set = load(&globs)?.in_zone(&session.local_zone());
     let now = now();
     let data = match session.optional("template.data") {
         Some(path) => {
-            let text =
-                String::from_utf8(source::read(path)?).map_err(|_| format!("{path}: not UTF-8"))?;
-            Data::from_json(&text)?
+            let bytes = source::read(path)?;
+            let text = text::decode(&bytes).map_err(|_| format!("{path}: not UTF-8"))?;
+            Data::from_json(&text).map_err(|error| format!("{path}: {error}"))?
         }
         None => sample(now),
     };
@@ -41,9 +42,9 @@ pub(crate) fn render(session: &Session) -> Result<(), Failure> {
 fn load(globs: &[String]) -> Result<Set, Failure> {
     let mut set = Set::with_defaults();
     for file in files::glob(globs)? {
-        let text = str::from_utf8(&file.text).map_err(|_| format!("{}: not UTF-8", file.path))?;
+        let text = text::decode(&file.text).map_err(|_| format!("{}: not UTF-8", file.path))?;
         let name = file.path.rsplit('/').next().unwrap_or(&file.path);
-        set.parse(name, text).map_err(|e| e.to_string())?;
+        set.parse(name, &text).map_err(|e| format!("{}: {e}", file.path))?;
     }
     Ok(set)
 }

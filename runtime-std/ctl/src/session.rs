@@ -10,15 +10,15 @@ use std::{
 };
 
 use campana_core::{
-    cli::{FEATURES, Flag, Kind, Scanned},
+    cli::{FEATURES, Flag, Kind, Scanned, parse_integer},
     label::{
         Matcher, Mode, lookalike,
         parse::{self, Warning},
     },
-    time::{Timestamp, duration},
+    time::{Timestamp, duration, zone::LocalZone},
     yaml::{self, Value},
 };
-use campana_host::files;
+use campana_host::{files, zone};
 
 use crate::table::PROGRAM;
 
@@ -90,7 +90,7 @@ impl Session {
                 Kind::Switch if read_switch(value).is_none() => {
                     return wrong("must be true or false");
                 }
-                Kind::Integer if value.parse::<i64>().is_err() => {
+                Kind::Integer if parse_integer(value).is_none() => {
                     return wrong("not a whole number");
                 }
                 Kind::Duration => {
@@ -208,6 +208,14 @@ impl Session {
         }
         self.verbose(format_args!("{text} is read as {matcher}"));
         Ok(matcher)
+    }
+
+    /// Returns the time zone of this host, or UTC with a warning.
+    pub(crate) fn local_zone(&self) -> LocalZone {
+        zone::local().unwrap_or_else(|error| {
+            self.warn(format_args!("{error}; Local is UTC"));
+            LocalZone::default()
+        })
     }
 
     /// Writes a warning to standard error.

@@ -34,7 +34,8 @@ pub(crate) fn load(session: &Session) -> Result<Config, Failure> {
 pub(crate) fn parse(session: &Session, file: &str, text: &[u8]) -> Result<Config, Failure> {
     let directory = file.rsplit_once('/').map_or("", |(folder, _)| folder);
     let rules = Rules { mode: session.mode, retention: Options::default().data_retention };
-    config::load(text, &Origin { file, directory }, &rules).map_err(|e| e.to_string())
+    let config = config::load(text, &Origin { file, directory }, &rules);
+    Ok(config.map_err(|e| e.to_string())?.in_zone(&session.local_zone()))
 }
 
 /// Checks that a path names something that can be read as a file.

@@ -70,7 +70,10 @@ pub(crate) fn labels(session: &Session) -> Result<Pairs, Failure> {
     let mut labels = Pairs::new();
     for (i, text) in session.values().iter().enumerate() {
         let matcher = match session.matcher(text) {
-            Err(_) if i == 0 && !text.contains('=') => {
+            Err(_) if i == 0 && (session.is_amtool() || !text.contains('=')) => {
+                if text.contains('=') {
+                    session.warn(format_args!("{} is taken as the name of an alert", quote(text)));
+                }
                 labels.insert("alertname".to_owned(), text.clone());
                 continue;
             }
@@ -107,7 +110,15 @@ pub(crate) fn sample(session: &Session) -> Result<Pairs, Failure> {
 pub(crate) fn annotations(session: &Session) -> Result<Pairs, Failure> {
     let mut all = Pairs::new();
     for text in session.list("annotation") {
-        // A value may be anything, so it is not read as a matcher.
+        // amtool unquotes, unescapes and trims by the rules of matchers.
+        if session.is_amtool()
+            && let Ok((matcher, _)) = parse::matcher(session.mode, text)
+            && matcher.op() == Op::Equal
+        {
+            all.insert(matcher.name().to_owned(), matcher.value().to_owned());
+            continue;
+        }
+        // Otherwise a value may be anything.
         let (name, value) =
             text.split_once('=').filter(|(name, _)| !name.is_empty()).ok_or_else(|| {
                 format!("annotations must be specified as key=value pairs: {}", quote(text))
@@ -126,7 +137,7 @@ pub(crate) fn annotations(session: &Session) -> Result<Pairs, Failure> {
 /// Reads a flag that is a time.
 pub(crate) fn time(session: &Session, name: &str) -> Result<Option<When>, Failure> {
     let Some(text) = session.optional(name) else { return Ok(None) };
-    parse_rfc3339(text).map(|stamp| Some(When(stamp))).map_err(|e| e.to_string())
+    parse_rfc3339(text).map(|stamp| Some(When(stamp))).map_err(|e| format!("--{name}: {e}"))
 }
 
 /// Reads `--duration`, counted from `start`.

@@ -58,10 +58,13 @@ pub fn open(log: &Log, options: &Options) -> Result<Option<(Sockets, Settings)>,
     let failed = |address: &str, err| Event::ListenFailed { address: address.into(), err };
     let tls = options.cluster.tls_config.as_ref().map(|file| read_tls(log, file)).transpose();
     let tls = tls.map_err(|err| failed("--cluster.tls-config", err))?;
+    let (address, warning) = listen::gossip_address(address);
+    let address = &*address;
+    warning.iter().for_each(|event| log.write(event));
     let sockets = bind(address, tls).map_err(|e| failed(address, e.to_string()))?;
     let bound = sockets.streams.local_addr().map_err(|e| failed(address, e.to_string()))?;
     let (settings, event) = gossip_start(options, canonical(bound), own_addresses())
-        .map_err(|err| failed("--cluster.advertise-address", err))?;
+        .map_err(|err| failed(address, err))?;
     event.iter().for_each(|event| log.write(event));
     Ok(Some((sockets, settings)))
 }

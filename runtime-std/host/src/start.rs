@@ -17,6 +17,7 @@ use campana_core::{
     event::Event,
     node::{Start, load_config},
     rng::Seed,
+    time::zone::LocalZone,
 };
 
 use crate::{
@@ -29,6 +30,7 @@ use crate::{
     storage::{self, Lock},
     trust,
     web::WebConfig,
+    zone,
 };
 
 /// Where a configuration lies that somebody may expect to be used.
@@ -82,6 +84,10 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
         Ok(Invocation::Run(mut options)) => {
             options.environment = process::environment();
             let log = Log { level: options.log_level, format: options.log_format };
+            options.set_local_zone(&zone::local().unwrap_or_else(|err| {
+                log.write(&Event::TimeZoneUnknown { err });
+                LocalZone::default()
+            }));
             let result = match storage::export(&log, &options) {
                 Ok(false) => start(clock, log, files_max, *options, has_http2)
                     .and_then(|started| crate::log::in_background(|| serve(started))),

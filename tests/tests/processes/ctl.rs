@@ -3,6 +3,7 @@
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod import;
+mod ordinary;
 mod own;
 mod same;
 mod server;

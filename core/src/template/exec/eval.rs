@@ -6,6 +6,7 @@ use super::{
     super::{
         DEPTH_MAX,
         ast::{At, Command, Number, Operand, Word},
+        clock::Zone,
         func::{Call, Function, Param, lookup},
         method,
         quote::quote,
@@ -168,6 +169,9 @@ impl<'a> Exec<'a> {
         };
         let args = self.args(dot, method.params, None, args, last)?;
         match call(value, &args) {
+            Ok(Value::Time(time)) if name == "Local" => {
+                Ok(Value::Time(time.in_zone(Zone::local(self.local))).into())
+            }
             Ok(value) => Ok(value.into()),
             Err(message) => {
                 self.at = at;

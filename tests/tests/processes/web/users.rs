@@ -125,7 +125,7 @@ pub(super) fn headers_are_set(name: &'static str) {
         assert!(policy.contains("frame-ancestors 'none'") && !policy.contains("unsafe"));
         assert_eq!(answer.header("x-frame-options"), Some("deny"));
         assert_eq!(answer.header("x-content-type-options"), Some("nosniff"));
-        assert_eq!(answer.header("referrer-policy"), Some("no-referrer"));
+        assert_eq!(answer.header("referrer-policy"), Some("same-origin"));
     }
     drop(plain);
     let headers = "http_server_config:\n  headers:\n    Strict-Transport-Security: max-age=3600\n    \

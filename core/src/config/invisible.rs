@@ -1,0 +1,39 @@
+//! Finds the problems of a configuration that an invisible character causes.
+
+use alloc::{format, string::String, vec::Vec};
+
+use crate::{
+    wire::text::invisible::{as_seen, describe},
+    yaml::Problem,
+};
+
+/// Names the character in each of `problems` that disappears when `check` reads the text as it
+/// looks. An invisible character in a comment or a message causes none, and is not mentioned.
+pub(super) fn explain(
+    text: &str,
+    problems: &mut [Problem],
+    check: impl FnOnce(&str) -> Vec<Problem>,
+) {
+    let found: Vec<(u32, usize, String)> = (1..)
+        .zip(text.lines())
+        .filter_map(|(number, line)| {
+            let mut chars = (1..).zip(line.chars());
+            chars.find_map(|(column, c)| Some((number, column, describe(c)?)))
+        })
+        .collect();
+    if found.is_empty() {
+        return;
+    }
+    let remaining = check(&as_seen(text));
+    for problem in problems.iter_mut().take(crate::limits::CONFIG_PROBLEMS_MAX) {
+        if remaining.iter().any(|other| other.line == problem.line) {
+            continue;
+        }
+        let nearest = found.iter().min_by_key(|(line, ..)| line.abs_diff(problem.line));
+        if let Some((line, column, character)) = nearest {
+            problem.text += &format!(
+                "; line {line} has the invisible character {character} in column {column}"
+            );
+        }
+    }
+}

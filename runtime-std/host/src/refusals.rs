@@ -1,0 +1,33 @@
+//! Logs refused posts of alerts from any thread.
+
+use std::sync::{Mutex, PoisonError};
+
+use campana_core::api::{Head, RefusalLog, Response};
+
+use crate::{clock::Clock, log::Log};
+
+/// A [`RefusalLog`] with a clock and a log.
+#[derive(Debug)]
+pub struct Refusals {
+    clock: Clock,
+    log: Log,
+    limiter: Mutex<RefusalLog>,
+}
+
+impl Refusals {
+    /// Makes one that writes to `log`.
+    pub fn new(log: Log) -> Self {
+        Self { clock: Clock::start(), log, limiter: Mutex::default() }
+    }
+
+    /// Logs `response` if it refuses a post of alerts and the rate limit allows it.
+    pub fn observe(&self, head: &Head<'_>, response: &Response) {
+        if !RefusalLog::applies(head, response) {
+            return;
+        }
+        let mut limiter = self.limiter.lock().unwrap_or_else(PoisonError::into_inner);
+        let event = limiter.record(self.clock.now().instant, head, response);
+        drop(limiter);
+        event.iter().for_each(|event| self.log.write(event));
+    }
+}

@@ -1,0 +1,101 @@
+//! The time zone `Local` is the host's: in time intervals, in templates, after a reload, and in a
+//! replay on another host.
+
+use std::{
+    fs,
+    path::Path,
+    process::Command,
+    thread,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use campana_core::limits::SAME_TIME;
+use campana_tests::{
+    drivers::{Program, built_program},
+    sink::Sink,
+};
+use serde_json::{Value, json};
+
+campana_tests::on_both! {
+    intervals_templates_and_replays_use_the_zone_of_the_server,
+    an_unknown_zone_is_logged,
+}
+
+fn start(executable: &Path, directory: &Path, zone: &str, config: &Value) -> Program {
+    fs::write(directory.join("config.yml"), config.to_string()).expect("a file");
+    let mut command = Command::new(executable);
+    command.current_dir(directory).env("TZ", zone);
+    command.args(["--config.file=config.yml", "--storage.path=data"]);
+    command.args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="]);
+    Program::spawn(command, "msg=\"Listening on\"").expect("it starts")
+}
+
+fn campanactl(directory: &Path, zone: &str, args: &[&str]) -> String {
+    let mut command = Command::new(built_program("campanactl"));
+    let output = command.current_dir(directory).env("TZ", zone).args(args).output();
+    let output = output.expect("it runs");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("UTF-8")
+}
+
+fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let sink = Sink::open().expect("a port");
+    // This hour and the next in Tokyo, which do not include the current time in UTC.
+    let hour = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs() / 3600;
+    let times = [(hour + 9) % 24, (hour + 10) % 24].map(|hour| {
+        json!({"start_time": format!("{hour:02}:00"), "end_time": format!("{:02}:00", hour + 1)})
+    });
+    let config = json!({
+        "route": {
+            "receiver": "a", "group_by": ["alertname"], "group_wait": "1s",
+            "routes": [{"active_time_intervals": ["shift"]}],
+        },
+        "time_intervals": [
+            {"name": "shift", "time_intervals": [{"location": "Local", "times": times}]},
+        ],
+        "receivers": [{"name": "a", "webhook_configs": [{
+            "url": sink.url() + "/{{ (index .Alerts 0).StartsAt.Local.Format `MST` }}",
+        }]}],
+    });
+    let mut server = start(executable, directory.path(), "Asia/Tokyo", &config);
+    // A replay does not compare notifications this close to either end of the recording.
+    thread::sleep(SAME_TIME);
+    for (count, name) in [(1, "BeforeReload"), (2, "AfterReload")] {
+        let alerts = json!([{"labels": {"alertname": name}}]).to_string();
+        let response = server.request("POST", "/api/v2/alerts", alerts.as_bytes());
+        assert_eq!(response.expect("a response").status, 200);
+        let has_arrived = (0..400).any(|_| {
+            thread::sleep(Duration::from_millis(50));
+            sink.count() == count
+        });
+        assert!(has_arrived, "{name}: {:#?}", server.log());
+        assert_eq!(server.request("POST", "/-/reload", b"").expect("a response").status, 200);
+    }
+    assert!(sink.received().iter().all(|request| request.line.contains("/JST")));
+    thread::sleep(SAME_TIME);
+    assert_eq!(server.stop(), Ok(0));
+    let replayed = campanactl(directory.path(), "UTC", &["replay", "--history=data"]);
+    assert!(replayed.starts_with("2 notifications, 2 of them the same"), "{replayed}");
+}
+
+fn an_unknown_zone_is_logged(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = json!({"route": {"receiver": "a"}, "receivers": [{"name": "a"}]});
+    let log = start(executable, directory.path(), "Europe/Atlantis", &config).log().concat();
+    assert!(log.contains("Unknown local time zone") && log.contains("Europe/Atlantis"), "{log}");
+}
+
+#[test]
+fn every_form_of_tz_is_read() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("localtime");
+    fs::write(&file, "TZif2\0\nJST-9\n").expect("a file");
+    let text = "--template.text={{ now.Format `-0700` }} {{ now.UTC.Local.Format `MST` }} \
+                {{ now.UTC | tz `Local` | date `MST` }}";
+    let render = ["template", "render", "--template.glob=*.tmpl", text];
+    for zone in ["Asia/Tokyo", ":Asia/Tokyo", "JST-9", &format!(":{}", file.display())] {
+        assert_eq!(campanactl(directory.path(), zone, &render), "+0900 JST JST", "{zone}");
+    }
+    assert_eq!(campanactl(directory.path(), "", &render), "+0000 UTC UTC");
+}
