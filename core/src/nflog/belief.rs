@@ -271,8 +271,10 @@ pub fn reconciled(later: &Entry, earlier: &Entry, lasts: Duration) -> Option<Ent
         let words = (word(later, &later_unsure, hash), word(earlier, &earlier_unsure, hash));
         let holds = match words {
             (Word::Fires, Word::Over) | (Word::Over, Word::Fires) if !is_clear => Word::Unsure,
-            // It may have been told as over before the doubt.
-            (Word::Fires, Word::Unsure) if !is_clear && !has_told_nothing(earlier) => Word::Unsure,
+            // The doubt may stand for the opposite state, which may have arrived last.
+            (Word::Fires | Word::Over, Word::Unsure) if !is_clear && !has_told_nothing(earlier) => {
+                Word::Unsure
+            }
             // Cut off or not, it said that it fires, and so did the other one.
             (Word::Unsure, Word::Fires) if has_told_nothing(later) => Word::Fires,
             (Word::Nothing, Word::Fires) if !is_last => Word::Unsure,
@@ -450,6 +452,13 @@ mod tests {
         assert_eq!(reconciled(&later(3600), &earlier, lasts), None);
         let doubted = doubted(&earlier, at(1), &[1]);
         assert_eq!(reconciled(&later(300), &doubted, lasts).map(|it| unsure(&it)), Some(vec![1]));
+    }
+
+    #[test]
+    fn a_second_concurrent_resolution_does_not_settle_a_conflict() {
+        let resolved = |secs| Entry { timestamp: at(secs), ..entry(&[], &[1]) };
+        let both = reconciled(&resolved(1), &entry(&[1], &[]), HOUR).expect("they differ");
+        assert_eq!(reconciled(&resolved(2), &both, HOUR).map(|it| unsure(&it)), Some(vec![1]));
     }
 
     #[test]

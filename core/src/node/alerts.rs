@@ -199,7 +199,9 @@ impl Node {
     /// Has a new episode of an alert notified although the log lists it as firing, if a resolution
     /// may have been sent without a record: by the last run, or by a peer that was unreachable.
     fn check_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp, refires: bool) {
-        let by_last_run = !refires && self.downtime.may_have_lost_resolution(starts_at);
+        // Peers have the entries that the disk lost.
+        let is_alone = self.cluster.as_ref().is_none_or(|cluster| cluster.member_count() <= 1);
+        let by_last_run = !refires && is_alone && self.downtime.may_have_lost_resolution(starts_at);
         let cluster = self.cluster.as_ref().filter(|cluster| refires && cluster.has_company());
         if by_last_run || cluster.is_some() {
             let may_have_gap = |since: Timestamp| {

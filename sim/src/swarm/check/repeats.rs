@@ -51,7 +51,8 @@ fn check_repeats(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
 fn has_fired_again(runner: &Runner, before: &Notice, notice: &Notice) -> bool {
     let sender = &runner.members[before.from.0 as usize];
     runner.truth.alerts.iter().enumerate().any(|(index, alert)| {
-        let fire = alert.firing_at(notice.at).filter(|_| notice.firing.contains(&alert.label()));
+        let fire = alert.fires.iter().rfind(|fire| fire.from <= notice.at);
+        let fire = fire.filter(|_| notice.firing.contains(&alert.label()));
         fire.is_some_and(|fire| sender.heard_from(index, fire.from).is_none_or(|at| at > before.at))
     })
 }
