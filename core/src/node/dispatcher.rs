@@ -226,11 +226,11 @@ impl Dispatcher {
             budget = budget.saturating_sub(expired.len());
             if expired.iter().any(|silence| silence.matches(&entry.alert.labels)) {
                 for &route in &*entry.routes {
-                    // The group keeps its ticks, or later alerts would wait longer for the next.
-                    let route = state.config.tree.route(route);
-                    if let Some(group) = state.groups.find(route, &entry.alert.labels) {
-                        state.groups.look_after(group, state.now.instant);
-                    }
+                    state.groups.hasten(
+                        state.now.instant,
+                        state.config.tree.route(route),
+                        &entry.alert.labels,
+                    );
                 }
             }
         }

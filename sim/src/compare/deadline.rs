@@ -106,6 +106,8 @@ impl Comparison<'_> {
         self.schedule.members > 1
             || self.schedule.outages.iter().any(|outage| outage.span.from < at)
             || self.schedule.reloads.iter().any(|reload| *reload < at)
+            // The end of a silence flushes the group and restarts its timer.
+            || self.schedule.silences.iter().any(|(of, span)| *of == group && span.until < at)
             || self
                 .prediction
                 .phase_shifts

@@ -153,17 +153,6 @@ fn removing_an_integration_abandons_its_alerts() {
 }
 
 #[test]
-fn the_flush_at_the_end_of_a_silence_does_not_postpone_the_next_tick() {
-    let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
-    test.fleet.silence(0, "A", 200.0).expect("it is valid");
-    test.post(0, "A/a", 0.0, HOUR);
-    test.until(250.0);
-    test.post(0, "A/b", 250.0, HOUR);
-    test.until(600.0);
-    test.assert_delivered("pager", &[(200, "+A/a"), (301, "+A/a +A/b")]);
-}
-
-#[test]
 fn a_new_alert_after_a_repeated_resolution_in_one_post_is_not_later_than_in_alertmanager() {
     let text = config("group_interval: 10s", "").replace("wait: 1s", "wait: 30s");
     let mut test = Test::new(1, &text, &[]);
