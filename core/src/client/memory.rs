@@ -1,6 +1,6 @@
 //! What an integration remembers from one attempt to the next, such as an access token.
 //!
-//! Entries named by an [`Account`] are shared by all integrations that use the account.
+//! Entries named by an `Account` are shared by all integrations that use the account.
 
 use alloc::{collections::BTreeMap, format, string::String};
 use core::{ops::Bound, time::Duration};
