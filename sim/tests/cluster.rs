@@ -154,7 +154,8 @@ fn an_end_that_is_muted_during_the_wait_is_not_logged_as_told() {
     // Just before its tick.
     fleet.run(14.0);
     fleet.world.kill(first);
-    fleet.run(8.0);
+    // After the tick, and before the second member notices that it has moved up.
+    fleet.run(2.0);
     fleet.silence(1, "Down", 100.0).expect("made");
     fleet.run(60.0);
     assert_eq!(told(&fleet), [(0, "firing")]);
