@@ -30,6 +30,22 @@ fn a_seed_gives_the_same_run_twice() {
 }
 
 #[test]
+fn runs_that_need_a_rare_coincidence_have_no_violation() {
+    for (seed, seconds, coincidence) in [
+        (358, 1800, "two members decide at once, with a short peer timeout"),
+        (934, 1800, "a silenced group ends while its resolution waits for peers"),
+        (3184, 300, "a lease begins just before the next member's turn"),
+        (7148, 300, "two members resolve an alert that a third sends as firing"),
+        (7997, 300, "a member resolves an alert whose only attempts were cut off"),
+        (8404, 300, "a member whose clock is behind delivers twice in a partition"),
+    ] {
+        let plan = Plan { nodes: None, duration: Duration::from_secs(seconds), ..plan(seed, true) };
+        let problems = run(plan).expect("it starts").findings.problems;
+        assert!(problems.is_empty(), "{coincidence}: {}", problems.join("\n"));
+    }
+}
+
+#[test]
 fn plain_settings_are_the_defaults() {
     let settings = run(plan(5, false)).expect("it starts").mix.settings;
     let options = campana_core::cli::Options::default();

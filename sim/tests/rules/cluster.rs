@@ -118,23 +118,6 @@ fn a_member_moves_up_as_soon_as_the_one_before_it_has_left() {
 }
 
 #[test]
-fn an_owed_alert_does_not_yield_to_a_resolution_that_no_delivery_preceded() {
-    let mut test =
-        Test::new(2, &config("group_interval: 10s", ""), &["--cluster.peer-timeout=30s"]);
-    // The first member's request is cut off, and it then loses the alert with its disk.
-    test.set("pager", campana_sim::Behaviour::Hangs);
-    (0..2).for_each(|member| test.post(member, "A/a", 0.0, HOUR));
-    test.until(12.0);
-    test.kill(0);
-    test.fleet.world.replace_disk(test.fleet.host(0));
-    test.start(0);
-    test.set("pager", responds(200, None, 0.0));
-    (0..2).for_each(|member| test.post(member, "A/a", 0.0, 12.0));
-    test.until(200.0);
-    assert!(test.alerts("pager").ends_with(&["+A/a".to_owned(), "-A/a".to_owned()]));
-}
-
-#[test]
 fn a_new_episode_is_notified_if_an_unreachable_peer_may_have_resolved_the_last_one() {
     let mut test = Test::new(2, &config("group_interval: 5m", ""), &["--cluster.peer-timeout=3s"]);
     test.post(0, "A/a", 0.0, 280.0);
@@ -147,14 +130,4 @@ fn a_new_episode_is_notified_if_an_unreachable_peer_may_have_resolved_the_last_o
     test.post(1, "A/a", 320.0, HOUR);
     test.until(600.0);
     assert_eq!(test.alerts("pager"), ["+A/a", "-A/a", "+A/a"]);
-}
-
-#[test]
-fn a_resolution_that_waits_for_peers_is_not_sent_once_it_is_silenced() {
-    let mut test = Test::new(2, &config("group_interval: 5s", ""), &["--cluster.peer-timeout=60s"]);
-    test.post(1, "A/a", 0.0, 70.0);
-    test.until(90.0);
-    test.fleet.silence(1, "A", HOUR).expect("it is valid");
-    test.until(300.0);
-    assert_eq!(test.alerts("pager"), ["+A/a"]);
 }
