@@ -37,8 +37,17 @@ fn check_false(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
             // Without such a peer, one that expired before the shutdown stays resolved (rule 5).
             let stopped = restored_from(&runner.members[host], place, said.at);
             let newer = stopped.map(|at| Span { from: fire.from.max(at), until: decided.from });
-            let is_remembered =
-                |word: &&Said| word.fires && !runner.is_forgotten(word, decided.until);
+            // A notification that was sent behind a partition is unknown until that has healed.
+            let is_cut_off = |word: &Said| {
+                runner.truth.troubles.iter().any(|(when, trouble)| {
+                    matches!(trouble, Trouble::Cut(inside)
+                        if inside.contains(&word.from) != inside.contains(&said.from))
+                        && when.holds(Span { from: word.at, until: decided.until })
+                })
+            };
+            let is_remembered = |word: &&Said| {
+                word.fires && !is_cut_off(word) && !runner.is_forgotten(word, decided.until)
+            };
             let mut remembered = words.iter().filter(is_remembered);
             let yields = newer.is_some_and(|newer| remembered.any(|word| newer.has(word.at)));
             let is_known = known.iter().any(|span| span.holds(decided));
