@@ -90,7 +90,7 @@ pub struct Course {
     pub outages: Vec<Outage>,
     /// The deliveries whose length matters.
     pub deliveries: Vec<Delivery>,
-    /// The flags that matter to who is told what, where they were not as usual. A local time zone
+    /// The flags that affect notifications, if they differ from the defaults. A local time zone
     /// other than UTC comes first, as `TZ=Asia/Tokyo`.
     pub flags: String,
     /// Whether the program had just begun, and so held back what it was to tell.

@@ -227,7 +227,7 @@ impl SnsConfig {
         let mut text = render.told("message", &self.message, &lines);
         let mut attributes = self.attributes(render);
         if key == "TopicArn" && target.ends_with(".fifo") {
-            // The same id within five minutes is taken and not told.
+            // SNS accepts the same id within five minutes, but does not deliver it.
             put("MessageDeduplicationId", hex(&talk.digest()));
             put("MessageGroupId", talk.key_hash());
         }

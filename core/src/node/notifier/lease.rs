@@ -12,7 +12,8 @@
 //! * Fewer failed leases go first, then the lower name.
 //!
 //! A lease only delays: by one peer timeout before the first attempt and one per member after that,
-//! counted from the holder's last success at the integration. Alertmanager ignores leases.
+//! counted from the holder's last success at the integration. The pause after the own claim comes
+//! on top. Alertmanager ignores leases.
 
 #[cfg(test)]
 mod tests;
