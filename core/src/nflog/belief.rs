@@ -33,7 +33,7 @@ const NOTHING: u64 = 0;
 const ANCESTORS_MAX: usize = 4;
 
 /// What moves a record's time by less is a doubt about it, and no other record.
-const SAME_WITHIN: Duration = Duration::from_micros(1);
+pub(crate) const SAME_WITHIN: Duration = Duration::from_micros(1);
 
 /// The name of the alerts among the data that belongs to a record which its writer did not speak
 /// of, but took over from records before: each with the time when it was told that it fires.

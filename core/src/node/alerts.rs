@@ -55,8 +55,10 @@ impl Node {
                     if change == Change::Life {
                         self.remember_alert(now, id);
                     }
-                    if let Some(starts_at) = posted.starts_at.filter(|_| is_first || refires) {
-                        self.check_episode(now, id, starts_at.at, refires);
+                    match posted.starts_at {
+                        Some(start) if refires => self.check_refired_episode(now, id, start.at),
+                        Some(start) if is_first => self.check_restored_episode(now, id, start.at),
+                        _ => {}
                     }
                     if self.regrouping.is_some() {
                         self.complete_later(id);
@@ -196,27 +198,25 @@ impl Node {
         self.place(now, id);
     }
 
-    /// Has a new episode of an alert notified although the log lists it as firing, if a resolution
-    /// may have been sent without a record: by the last run, or by a peer that was unreachable.
-    fn check_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp, refires: bool) {
-        // Peers have the entries that the disk lost.
+    /// Has a new episode of a restored alert notified although the log lists it as firing, if the
+    /// last run may have sent its resolution without a record. Peers would have that record.
+    fn check_restored_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
         let is_alone = self.cluster.as_ref().is_none_or(|cluster| cluster.member_count() <= 1);
-        let by_last_run = !refires && is_alone && self.downtime.may_have_lost_resolution(starts_at);
-        let cluster = self.cluster.as_ref().filter(|cluster| refires && cluster.has_company());
-        if by_last_run || cluster.is_some() {
-            let may_have_gap = |since: Timestamp| {
-                cluster.is_none_or(|it| !it.have_stayed(now.instant.before(now.wall.since(since))))
-            };
+        if is_alone && self.downtime.may_have_lost_resolution(starts_at) {
             let entry = self.alerts.get(id).expect("it was just posted");
-            self.nflog.doubt_earlier_episode(
-                now.wall,
-                &self.config,
-                entry,
-                starts_at,
-                may_have_gap,
-            );
+            self.nflog.doubt_earlier_episode(now.wall, &self.config, entry, starts_at, |_| true);
             self.publish_log(now);
         }
+    }
+
+    /// Has an alert that fires again notified although the log lists it as firing, if a peer that
+    /// was unreachable may have sent its resolution.
+    fn check_refired_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
+        let Some(cluster) = self.cluster.as_ref().filter(|it| it.has_company()) else { return };
+        let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
+        let entry = self.alerts.get(id).expect("it was just posted");
+        self.nflog.doubt_earlier_episode(now.wall, &self.config, entry, starts_at, has_gap);
+        self.publish_log(now);
     }
 
     fn reject(&mut self, now: Now, posted: &alert::PostedRef<'_>, max: usize) {

@@ -36,7 +36,7 @@ use crate::{
 
 /// The least time between the entries of two deliveries. Peers take a smaller step for the same
 /// entry with more unsure alerts.
-const ENTRY_STEP: Duration = Duration::from_micros(10);
+const ENTRY_STEP: Duration = belief::SAME_WITHIN.saturating_mul(10);
 
 /// See the module.
 #[derive(Clone, Debug)]

@@ -131,3 +131,48 @@ fn a_new_episode_is_notified_if_an_unreachable_peer_may_have_resolved_the_last_o
     test.until(600.0);
     assert_eq!(test.alerts("pager"), ["+A/a", "-A/a", "+A/a"]);
 }
+
+#[test]
+fn a_member_that_moves_up_claims_the_lease_before_it_sends() {
+    // The first member may have been declared dead by mistake, with its log entry on the way.
+    let mut test = Test::new(4, &config("group_interval: 5m", ""), &["--cluster.peer-timeout=60s"]);
+    test.post(1, "A/a", 0.0, HOUR);
+    test.until(4.7);
+    // The second departure wakes the notification during the pause after the claim.
+    test.fleet.world.ask_to_stop(test.fleet.host(0));
+    test.until(4.8);
+    test.fleet.world.ask_to_stop(test.fleet.host(3));
+    test.until(15.0);
+    test.assert_delivered("pager", &[(5, "+A/a")]);
+}
+
+#[test]
+fn a_restored_alert_is_not_repeated_over_a_resolution_that_a_peer_has_in_flight() {
+    let config = config("group_interval: 20s, repeat_interval: 30s", "");
+    let flags = ["--cluster.peer-timeout=3s", "--cluster.settle-timeout=0s"];
+    let mut test = Test::new(2, &config, &flags);
+    (0..2).for_each(|member| test.post(member, "A/a", 0.0, 200.0));
+    test.until(10.0);
+    test.kill(0);
+    test.until(35.0);
+    test.post(1, "A/a", 0.0, 35.0);
+    test.set("pager", responds(200, None, 15.0));
+    test.until(43.0);
+    test.start(0);
+    test.until(52.0);
+    test.kill(0);
+    test.until(300.0);
+    assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"]);
+}
+
+#[test]
+fn a_restored_alert_that_is_not_posted_again_still_repeats() {
+    let config = config("group_interval: 20s, repeat_interval: 30s", "");
+    let mut test = Test::new(2, &config, &["--cluster.peer-timeout=3s"]);
+    test.post(0, "A/a", 0.0, 3.0 * HOUR);
+    test.until(10.0);
+    test.kill(0);
+    test.start(0);
+    test.until(100.0);
+    assert_eq!(test.alerts("pager"), ["+A/a", "+A/a"]);
+}

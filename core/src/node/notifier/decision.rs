@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::{
     Abandoned, Context, Notifier, Open, Report,
-    draft::{Draft, OWED_GRACE, Rules, hashes},
+    draft::{Draft, OWED_GRACE, RESEND_DELAY, Rules, hashes},
     lease::Start,
     throttle::{Target, Urgency},
 };
@@ -109,6 +109,7 @@ impl Notifier {
             open.id,
             &plan.log_key,
             self.deliveries.has_slot(open.id),
+            open.wait == Some(Wait::PeerPosition),
             cluster,
         ) {
             Start::Now => Verdict::Send(reason),
@@ -307,6 +308,7 @@ impl Notifier {
             entry: cx.log.get(&plan.log_key),
             cluster: cx.cluster.filter(|_| cx.has_peers()),
             log_known_until: self.log_known_until,
+            awaits_posts: now.wall < self.started_at + RESEND_DELAY,
             warming_since: (now.instant < self.warm_up_ends).then_some(self.started_at),
             gives_up_after: plan
                 .deadline

@@ -24,6 +24,9 @@ use crate::{
 /// How long a resolved alert stays owed after Alertmanager would have given it up.
 pub(super) const OWED_GRACE: Duration = Duration::from_secs(15 * 60);
 
+/// How often Prometheus posts an alert by default.
+pub(super) const RESEND_DELAY: Duration = Duration::from_secs(60);
+
 /// What decides about the alerts of one notification.
 pub(super) struct Rules<'a> {
     /// The alerts that are owed so far, ascending.
@@ -35,6 +38,9 @@ pub(super) struct Rules<'a> {
     pub(super) cluster: Option<&'a Cluster>,
     /// Entries from after this time are newer than restored alerts.
     pub(super) log_known_until: Timestamp,
+    /// Whether the process started less than [`RESEND_DELAY`] ago. Peers repeat restored alerts
+    /// until then: they may be sending a resolution that this member has missed.
+    pub(super) awaits_posts: bool,
     /// During the warm-up, when the process started.
     pub(super) warming_since: Option<Timestamp>,
     /// How long after its end an alert stays owed.
@@ -104,8 +110,10 @@ impl Rules<'_> {
             } else {
                 let is_stale =
                     restored.has_expired || stored.is_some_and(|it| it.is_stale(now.wall));
-                let is_left_to_peer =
-                    facts.as_ref().is_some_and(|it| it.is_left_to_peer(copy, restored));
+                let is_left_to_peer = facts.as_ref().is_some_and(|it| {
+                    restored.is_unconfirmed && self.awaits_posts
+                        || it.is_left_to_peer(copy, restored)
+                });
                 draft.may_repeat |= !is_stale && !is_left_to_peer;
             }
             if is_due {

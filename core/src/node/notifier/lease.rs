@@ -4,8 +4,8 @@
 //! would send at once.
 //!
 //! * The first member sends at once, and claims the lease if that takes longer than
-//!   [`CLAIM_DELAY`]. Any other member claims first and sends after a pause, which is at least four
-//!   times as long.
+//!   [`CLAIM_DELAY`]. Any other member, and one that has just moved up, claims first and sends after
+//!   a pause, which is at least four times as long.
 //! * A lease lasts one peer timeout. It is extended while the notification is queued behind others
 //!   that succeed. A holder that has not succeeded by then lets the others try: the fault may be on
 //!   its own way to the receiver.
@@ -151,13 +151,15 @@ impl Leases {
     }
 
     /// Acquires or continues the lease for a delivery. One that `has_slot` acquired it before it
-    /// was queued, and gets a whole term for its attempt.
+    /// was queued, and gets a whole term for its attempt. One that `was_behind` has waited for the
+    /// members before this one.
     pub(super) fn acquire(
         &mut self,
         now: Instant,
         id: DeliveryId,
         key: &Key,
         has_slot: bool,
+        was_behind: bool,
         cluster: &Cluster,
     ) -> Start {
         if !has_slot && let Some(until) = self.yield_until(now, key, cluster) {
@@ -166,10 +168,12 @@ impl Leases {
         }
         let (term, pause) = (self.term, self.pause());
         // The notification that it waited for, or the log entry, may still be on its way.
-        let has_waited = self.waiting.remove(key).is_some();
+        let has_waited = self.waiting.remove(key).is_some() || was_behind;
         let own = self.own(key);
-        if own.ends.is_some() && !has_slot {
-            return Start::Now;
+        if let Some(ends) = own.ends.filter(|_| !has_slot) {
+            // The term begins after the pause, which an early wake-up does not shorten.
+            let begins = ends.before(term);
+            return if begins > now { Start::AfterClaim(begins) } else { Start::Now };
         }
         own.began = now;
         if !has_slot && (cluster.position() > 0 || own.failures > 0 || has_waited) {
