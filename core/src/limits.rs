@@ -903,14 +903,14 @@ pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 /// Differences that its answer lists.
 pub const WHAT_IF_ITEMS_MAX: usize = 1000;
 
-/// How far a forecast looks.
+/// How far the forecast of an alert looks ahead.
 pub const FORECAST_SPAN: Duration = Duration::from_secs(86_400);
-/// Notifications that it lists.
+/// The maximum number of notifications in each list of a forecast.
 pub const FORECAST_ITEMS_MAX: usize = 100;
-/// Stops that it makes on the way, so that an answer takes some milliseconds.
+/// The maximum number of timer events that a forecast simulates per group.
 pub const FORECAST_STOPS: usize = 2000;
-/// Alerts that it goes on with; of larger groups only the first ones.
-pub const FORECAST_ALERTS_MAX: usize = 2000;
+/// The maximum number of alerts in the groups of a forecast. Beyond it, nothing is predicted.
+pub const FORECAST_ALERTS_MAX: usize = 20_000;
 
 /// Times that differ by less count as the same when two runs are compared: a request takes a
 /// moment.

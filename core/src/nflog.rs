@@ -9,8 +9,10 @@ pub mod belief;
 pub mod dedup;
 pub mod intent;
 pub mod log;
+mod pending;
 pub mod wire;
 
+pub(crate) use self::pending::Pending;
 pub use self::{
     dedup::{Decision, Reason, SkipReason, decide},
     intent::Intent,

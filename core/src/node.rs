@@ -38,7 +38,6 @@ mod what_if;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 
-pub(crate) use self::resume::state as group_state;
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},
@@ -251,6 +250,9 @@ impl Node {
 
     /// Returns the state for readers. Cheap, and cheapest when no earlier view is alive.
     pub fn view(&self) -> Arc<View> {
+        let mut trail = self.watchers.trail.clone();
+        trail.outlook.pending = self.nflog.share_pending();
+        trail.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
         Arc::new(View {
             config: self.config.clone(),
             alerts: self.alerts.snapshot(),
@@ -261,7 +263,7 @@ impl Node {
             metrics: self.metrics_for_readers(),
             cluster: self.cluster.as_ref().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
-            trail: self.watchers.trail.clone(),
+            trail,
             health: self.watchers.health.table(),
             what_if: self.what_ifs.last(),
             disk: self.disk_for_readers(),

@@ -3,7 +3,12 @@
 use alloc::{collections::VecDeque, string::String, sync::Arc, vec::Vec};
 use core::fmt;
 
-use crate::{limits::TRAIL_RECORDS_MAX, nflog::SkipReason, time::Timestamp};
+use crate::{
+    cow::Sorted,
+    limits::TRAIL_RECORDS_MAX,
+    nflog::{Key, Pending, SkipReason},
+    time::Timestamp,
+};
 
 /// One decision about a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +48,7 @@ pub enum What {
         /// Those that nothing muted.
         left: u32,
     },
-    /// An integration is to be told, and why.
+    /// A notification is to be sent, and why. It has not been delivered yet.
     Told {
         /// Which one.
         integration: Who,
@@ -97,7 +102,7 @@ impl What {
     pub const fn word(&self) -> &'static str {
         match self {
             Self::Flushed { .. } => "flushed",
-            Self::Told { .. } => "told",
+            Self::Told { .. } => "decided",
             Self::Skipped { .. } => "skipped",
             Self::Retried { .. } => "retried",
             Self::Delivered { .. } => "delivered",
@@ -126,7 +131,19 @@ impl What {
 /// The latest decisions, oldest first, each with whether it is a wait. A clone shares them until
 /// either side writes.
 #[derive(Clone, Debug, Default)]
-pub struct Trail(Arc<VecDeque<(Record, bool)>>);
+pub struct Trail {
+    records: Arc<VecDeque<(Record, bool)>>,
+    /// Set in views only. It is here because `View`, which programs build, can gain no field.
+    pub(crate) outlook: Outlook,
+}
+
+/// The state that a forecast needs besides the public fields of a view.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Outlook {
+    pub(crate) pending: Sorted<Key, Pending>,
+    /// `--dispatch.flush-on-unmute`.
+    pub(crate) flushes_on_unmute: bool,
+}
 
 impl Trail {
     /// Adds a decision; the oldest one gives way.
@@ -137,7 +154,7 @@ impl Trail {
     /// Adds a decision. [`What`] has no variant for a wait, so that of a wait only carries the
     /// integration and the reason.
     pub(crate) fn push(&mut self, record: Record, is_wait: bool) {
-        let records = Arc::make_mut(&mut self.0);
+        let records = Arc::make_mut(&mut self.records);
         if records.len() >= TRAIL_RECORDS_MAX {
             records.pop_front();
         }
@@ -155,7 +172,8 @@ impl Trail {
         &self,
         is_asked: impl Fn(&str) -> bool,
     ) -> impl Iterator<Item = (&Record, &'static str)> {
-        let asked = self.0.iter().rev().filter(move |(record, _)| is_asked(&record.group_key));
+        let asked =
+            self.records.iter().rev().filter(move |(record, _)| is_asked(&record.group_key));
         asked.map(|(record, is_wait)| (record, if *is_wait { WAITING } else { record.what.word() }))
     }
 }

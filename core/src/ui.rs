@@ -291,7 +291,7 @@ impl Page {
 /// This is the response of `GET /api/v2/alerts/{fingerprint}/explain` without `forecast`.
 #[deprecated(since = "0.2.0", note = "use `View::why` or the API's `explain` endpoint")]
 pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String> {
-    crate::view::explain::explain(view, now, fingerprint, |_, _| {})
+    crate::view::explain::explain(view, now, fingerprint, None, |_, _| {})
 }
 
 /// Reads what happened to one alert.

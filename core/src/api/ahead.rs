@@ -1,46 +1,54 @@
-//! What comes next, as JSON.
+//! Forecasts as JSON.
 
 use crate::{
-    limits::FORECAST_ITEMS_MAX,
-    time::rfc3339::utc_millis,
-    view::ahead::{Forecast, Told},
+    limits::{FORECAST_ITEMS_MAX, FORECAST_SPAN},
+    silence::Draft,
+    time::{Timestamp, rfc3339::utc_millis},
+    view::{
+        View,
+        ahead::{Forecast, Told},
+    },
     wire::json::Json,
 };
 
-/// Writes what will be told of an alert.
-pub(super) fn of_alert(json: &mut Json, forecast: &Forecast) {
+/// Writes the notifications that will have an alert.
+pub(super) fn of_alert(json: &mut Json, view: &View, now: Timestamp, forecast: &Forecast) {
     json.object(|json| {
         json.text("until", &utc_millis(forecast.until));
-        json.key("ifNothingChanges");
-        list(json, &forecast.first);
-        json.key("ifItEndsNow");
-        list(json, &forecast.second);
+        json.truth("complete", forecast.until >= now + FORECAST_SPAN);
+        list(json, view, "ifNothingChanges", &forecast.first);
+        list(json, view, "ifItEndsNow", &forecast.second);
     });
 }
 
-/// Writes what a silence will hold back.
-pub(super) fn of_silence(json: &mut Json, forecast: &Forecast) {
+/// Writes the notifications that a silence will hold back, and those that follow its end.
+pub(super) fn of_silence(json: &mut Json, view: &View, draft: &Draft, forecast: &Forecast) {
     json.object(|json| {
         json.number("alerts", forecast.alerts);
         json.text("until", &utc_millis(forecast.until));
-        json.key("heldBack");
-        list(json, &forecast.first);
-        json.key("atItsEnd");
-        list(json, &forecast.second);
+        json.truth("complete", forecast.until > draft.ends_at);
+        list(json, view, "heldBack", &forecast.first);
+        list(json, view, "atItsEnd", &forecast.second);
     });
 }
 
-fn list(json: &mut Json, told: &[Told]) {
-    json.list(told.iter().take(FORECAST_ITEMS_MAX), |json, told| {
+/// Writes the first notifications of a list, and their total number.
+fn list(json: &mut Json, view: &View, name: &str, all: &[Told]) {
+    json.number(&alloc::format!("{name}Count"), all.len());
+    json.key(name);
+    json.list(all.iter().take(FORECAST_ITEMS_MAX), |json, item| {
         json.object(|json| {
-            json.text("at", &utc_millis(told.at));
-            json.text("receiver", &told.receiver);
-            json.text("integration", &told.integration);
-            json.text("groupKey", &told.group_key);
-            json.text("status", &told.status);
-            json.text("reason", &told.reason);
-            json.number("firing", told.firing);
-            json.number("resolved", told.resolved);
+            json.text("at", &utc_millis(item.at));
+            json.text("receiver", &item.receiver);
+            json.text("integration", &item.integration);
+            json.text("groupKey", &item.group_key);
+            json.text("status", &item.status);
+            json.text("reason", &item.reason);
+            json.number("firing", item.firing);
+            json.number("resolved", item.resolved);
+            if let Some(error) = item.failure(view) {
+                json.text("error", error);
+            }
         });
     });
 }

@@ -77,15 +77,21 @@ impl Query {
                 return (super::page::asset(*asset).handler(self.handler), None);
             }
             Ask::Explain(fingerprint) => {
-                let text = explain(view, now, fingerprint, |json, id| {
+                let alert = view.alert_by_print(fingerprint);
+                let forecast = alert.map(|(id, _)| (side.foresee)(view, now, Ahead::Alert(id)));
+                let text = explain(view, now, fingerprint, forecast.as_ref(), |json, forecast| {
                     json.key("forecast");
-                    ahead::of_alert(json, &(side.foresee)(view, now, Ahead::Alert(id)));
+                    ahead::of_alert(json, view, now, forecast);
                 });
                 text.map_or_else(|| Response::empty(404), |text| Response::json(200, text))
             }
             Ask::Forecast(draft) => {
+                if let Err(error) = draft.check(now, site.mode) {
+                    return (self.dressed(site, Response::message(400, &error.to_string())), None);
+                }
                 let mut json = Json::default();
-                ahead::of_silence(&mut json, &(side.foresee)(view, now, Ahead::Silence(draft)));
+                let forecast = (side.foresee)(view, now, Ahead::Silence(draft));
+                ahead::of_silence(&mut json, view, draft, &forecast);
                 Response::json(200, json.text)
             }
             Ask::Silence(id) => match view.silences.get(id) {

@@ -1,168 +1,237 @@
-//! What comes next, from what a server knows now: of an alert, and of a silence that is being
-//! written. The groups that it is about go on in a node of their own.
+//! Forecasts for an alert and for a silence that is being written: the groups concerned continue on
+//! virtual time in a fork of the node, with receivers that accept everything.
 
-use alloc::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{boxed::Box, collections::BTreeSet, string::ToString as _, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{Ears, Run, Told, printing, undisturbed};
+use super::{Ears, Run, Told, World, printing, undisturbed};
 use crate::{
     alert::{Alert, AlertBatch},
     api::{Ahead, Call},
     cli::Options,
+    cow::Slab,
+    event::Event,
     group::Group,
-    id::{AlertId, CallId},
+    id::{AlertId, CallId, GroupId},
     limits::{FORECAST_ALERTS_MAX, FORECAST_ITEMS_MAX, FORECAST_SPAN, FORECAST_STOPS},
-    nflog,
-    node::{Input, Start, group_state},
-    persist::Saved,
-    rng::Seed,
+    node::{Input, Node, Output},
     silence::Draft,
-    time::{Instant, Now, Stamp, Timestamp},
+    time::{Now, Stamp, Timestamp},
+    trail::Who,
     view::{Scratch, View, ahead::Forecast},
 };
 
-/// How long alerts go on that nobody ends.
-const LONG: Duration = Duration::from_secs(10 * 366 * 86_400);
+/// A time that no forecast reaches.
+const FOREVER: Duration = Duration::from_secs(10 * 366 * 86_400);
 
-/// What comes of a question.
-struct Seen {
-    told: Vec<Told>,
-    /// Until when it looked.
+/// The work of one run, in alerts flushed: about 0.2 s of CPU time.
+const WORK_MAX: u64 = 640_000;
+
+/// The work of a flush itself, in the same unit.
+const FLUSH_WORK: u64 = 16;
+
+/// The alerts that a forecast is about, and their groups.
+struct Subject<'a> {
+    view: &'a View,
+    /// Their hashes in the notification log.
+    hashes: BTreeSet<u64>,
+    groups: Vec<&'a Group>,
+}
+
+/// The result of one run.
+struct Outcome {
+    /// The notifications that have an alert of the subject.
+    sent: Vec<Told>,
+    /// The time up to which that list is complete.
     until: Timestamp,
 }
 
-/// Answers a question about what comes next.
+/// Receivers that accept everything, and the work done so far.
+#[derive(Default)]
+struct Metered {
+    receivers: Ears,
+    work: u64,
+}
+
+impl World for Metered {
+    fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
+        if let Output::Log(Event::GroupFlushing { alerts, .. }) = &output {
+            self.work += FLUSH_WORK + alerts;
+        }
+        self.receivers.carry_out(now, output)
+    }
+}
+
+/// Returns the forecast for an alert or a silence.
 pub fn look(view: &Arc<View>, now: Timestamp, ahead: Ahead<'_>) -> Forecast {
+    // The view shows the node's last turn, and nothing has happened since.
+    let idle = now.since(view.at.wall);
+    let at = Now { instant: view.at.instant + idle, wall: view.at.wall + idle };
+    let view = &View { at, ..(**view).clone() };
     match ahead {
         Ahead::Alert(id) => alert(view, id),
-        Ahead::Silence(draft) => silence(view, now, draft),
+        Ahead::Silence(draft) => silence(view, draft),
     }
 }
 
 fn alert(view: &View, id: AlertId) -> Forecast {
-    let about = |group: &&Group| group.members.binary_search(&id).is_ok();
-    let groups: Vec<&Group> = view.groups.iter().map(|(_, group)| group).filter(about).collect();
     let Some(entry) = view.alerts.get(id.0) else { return Forecast::default() };
-    let stays = run(view, &groups, FORECAST_SPAN, None);
-    let ended = Alert {
-        ends_at: Stamp::utc(view.at.wall),
-        updated_at: view.at.wall,
-        ..entry.alert.clone()
-    };
-    let ends = run(view, &groups, FORECAST_SPAN, Some(Input::Call(CallId(1), post(&ended))));
+    let (subject, now) = (Subject::new(view, &BTreeSet::from([id])), view.at.wall);
+    let end = now + FORECAST_SPAN;
+    let stays = subject.run(None, end, FORECAST_ITEMS_MAX);
+    let ends_at = Stamp::utc(now.min(entry.alert.ends_at.at));
+    // An alert that was posted with an end only also starts at that time.
+    let starts_at = Stamp::utc(ends_at.at.min(entry.alert.starts_at.at));
+    let resolve = post(&Alert { starts_at, ends_at, ..entry.alert.clone() });
+    let ends = subject.run(Some(resolve), end, FORECAST_ITEMS_MAX);
     let until = stays.until.min(ends.until);
-    Forecast { alerts: 1, until, first: stays.told, second: ends.told }
+    Forecast { alerts: 1, until, first: stays.before(until), second: ends.before(until) }
 }
 
-fn silence(view: &View, now: Timestamp, draft: &Draft) -> Forecast {
-    let matches = |alert: &Alert| {
-        !alert.is_resolved(now) && draft.matcher_sets.iter().any(|set| set.matches(&alert.labels))
+fn silence(view: &View, draft: &Draft) -> Forecast {
+    let matches = |alert: &Alert| draft.matcher_sets.iter().any(|set| set.matches(&alert.labels));
+    let matched = || view.alerts.iter().filter(|(_, entry)| matches(&entry.alert));
+    let alerts = matched().filter(|(_, entry)| !entry.alert.is_resolved(view.at.wall)).count();
+    // A resolved alert may have a notification to come, too.
+    let subject = Subject::new(view, &matched().map(|(id, _)| AlertId(id)).collect());
+    let intervals = subject.groups.iter().map(|it| view.config.tree.route(it.route).group_interval);
+    let end = draft.ends_at + intervals.max().unwrap_or_default() + Duration::from_secs(1);
+    let without = subject.run(None, draft.ends_at, usize::MAX);
+    let id = draft.id.clone().filter(|id| view.silences.get(id).is_some());
+    let put = Call::PutSilence(Box::new(Draft { id, ..draft.clone() }));
+    let with = subject.run(Some(put), end, usize::MAX);
+    let is_complete = without.until == draft.ends_at && with.until == end;
+    // Readers recognize a complete forecast by an `until` after the end of the silence.
+    let until = if is_complete { end } else { without.until.min(with.until) };
+    let identity = |it: &Told| {
+        let to = (it.receiver.clone(), it.integration.clone(), it.group_key.clone());
+        (it.at, to, it.firing, it.resolved)
     };
-    let meant: BTreeSet<AlertId> = view
-        .alerts
-        .iter()
-        .filter(|(_, entry)| matches(&entry.alert))
-        .map(|(id, _)| AlertId(id))
-        .collect();
-    let about = |group: &&Group| group.members.iter().any(|id| meant.contains(id));
-    let groups: Vec<&Group> = view.groups.iter().map(|(_, group)| group).filter(about).collect();
-    let intervals = groups.iter().map(|it| view.config.tree.route(it.route).group_interval);
-    let rest = intervals.max().unwrap_or_default() + Duration::from_secs(1);
-    let span = draft.ends_at.since(view.at.wall) + rest;
-    let without = run(view, &groups, span, None);
-    let put = Input::Call(CallId(1), Call::PutSilence(alloc::boxed::Box::new(draft.clone())));
-    let with = run(view, &groups, span, Some(put));
-    // How often each group would be told, one by one.
-    let mut left: BTreeMap<(&str, &str, &str, i64), u64> = BTreeMap::new();
-    let key = |told: &Told| -> i64 { told.at.parts().0 };
-    for told in with.told.iter().filter(|told| told.at < draft.ends_at) {
-        *left
-            .entry((&told.receiver, &told.integration, &told.group_key, key(told)))
-            .or_default() += told.firing + told.resolved;
-    }
-    let is_held = |told: &&Told| {
-        let place = (&*told.receiver, &*told.integration, &*told.group_key, key(told));
-        let whole = left.get(&place).is_some_and(|count| *count == told.firing + told.resolved);
-        told.at >= draft.starts_at && told.at < draft.ends_at && !whole
-    };
-    let held: Vec<Told> = without.told.iter().filter(is_held).cloned().collect();
-    let after: Vec<Told> =
-        with.told.iter().filter(|told| told.at >= draft.ends_at).cloned().collect();
-    let until = without.until.min(with.until);
-    Forecast { alerts: meant.len(), until, first: held, second: after }
+    let (unchanged, second): (Vec<Told>, Vec<Told>) =
+        with.before(until).into_iter().partition(|it| it.at < draft.ends_at);
+    let unchanged: BTreeSet<_> = unchanged.iter().map(identity).collect();
+    let mut first = without.before(until.min(draft.ends_at));
+    first.retain(|it| !unchanged.contains(&identity(it)));
+    Forecast { alerts, until, first, second }
 }
 
-/// Lets some groups go on, with their alerts and what inhibits these.
-fn run(view: &View, groups: &[&Group], span: Duration, happens: Option<Input>) -> Seen {
-    let now = view.at.wall;
-    let mut members: Vec<AlertId> =
-        groups.iter().flat_map(|group| group.members.iter().copied()).collect();
-    members.sort_unstable();
-    members.dedup();
-    members.truncate(FORECAST_ALERTS_MAX);
-    let mut scratch = Scratch::default();
-    let mut muting = view.mutings(now, &mut scratch);
-    let entries = members.iter().filter_map(|id| view.alerts.get(id.0));
-    let sources: Vec<AlertId> = entries.filter_map(|entry| muting(entry).inhibited_by).collect();
-    members.extend(sources);
-    members.sort_unstable();
-    members.dedup();
-    let alerts = members.iter().filter_map(|id| Some(&view.alerts.get(id.0)?.alert));
-    let alerts = alerts.map(|alert| match alert.is_resolved(now) {
-        true => alert.clone(),
-        false => Alert { ends_at: Stamp::utc(now + LONG), timeout: false, ..alert.clone() },
-    });
-    let log = groups.iter().flat_map(|group| {
-        let receiver = view.config.tree.route(group.route).receiver.clone();
-        view.told(group).into_iter().filter_map(move |(who, entry)| {
-            let key = nflog::Key {
-                group_key: group.key.clone(),
-                receiver: receiver.clone(),
-                integration: who.name.into(),
-                index: who.index,
-            };
-            Some((key, entry?.clone()))
-        })
-    });
-    let start = Start {
-        options: Arc::new(undisturbed(&Options::default())),
-        config: Arc::new(printing((*view.config).clone())),
-        external_url: Arc::default(),
-        hostname: Arc::default(),
-        gossip: None,
-        saved: Saved {
-            alerts: alerts.collect(),
-            silences: view.silences.iter().map(|it| (**it).clone()).collect(),
-            nflog: log.collect(),
-            groups: groups.iter().map(|it| group_state(view.at, it, &view.config.tree)).collect(),
-            ..Saved::default()
-        },
-        seed: Seed::from_number(0),
-    };
-    let first = Instant::from_nanos(0);
-    let mut run = Run::begin(Now { instant: first, wall: now }, start, Ears::default());
-    if let Some(input) = happens {
-        run.input(input);
+impl Outcome {
+    fn before(mut self, until: Timestamp) -> Vec<Told> {
+        self.sent.retain(|it| it.at < until);
+        self.sent
     }
-    let mut stops = FORECAST_STOPS;
-    while run.world.told.len() < FORECAST_ITEMS_MAX {
-        let next = run.next().filter(|next| *next <= first + span);
-        let Some(next) = next else {
-            run.set(first + span);
-            break;
+}
+
+impl<'a> Subject<'a> {
+    fn new(view: &'a View, ids: &BTreeSet<AlertId>) -> Self {
+        let has_one = |group: &&Group| match ids.first().filter(|_| ids.len() == 1) {
+            Some(id) => group.members.binary_search(id).is_ok(),
+            None => group.members.iter().any(|id| ids.contains(id)),
         };
-        let mut one = 1;
-        run.play_for(next, &mut one);
-        stops -= 1;
-        if stops == 0 {
-            break;
+        Self {
+            view,
+            hashes: ids.iter().filter_map(|id| Some(view.alerts.get(id.0)?.nflog_hash)).collect(),
+            groups: view.groups.iter().map(|(_, group)| group).filter(has_one).collect(),
         }
     }
-    Seen { told: run.world.told, until: run.now.wall }
+
+    /// Makes a call, and lets the groups continue until `end`, or until `count` notifications or a
+    /// limit of work are reached.
+    fn run(&self, call: Option<Call>, end: Timestamp, count: usize) -> Outcome {
+        let (start, mut sent) = (self.view.at, Vec::new());
+        if self.groups.is_empty() {
+            return Outcome { sent, until: end };
+        }
+        if self.groups.iter().map(|it| it.members.len()).sum::<usize>() > FORECAST_ALERTS_MAX {
+            return Outcome { sent, until: start.wall };
+        }
+        let mut run = Run::of(start, self.fork(), Metered::default());
+        if let Some(call) = call {
+            run.input(Input::Call(CallId(1), call));
+        }
+        for (id, group) in (0..).zip(&self.groups).filter(|(_, it)| it.flight.is_some()) {
+            let interval = self.view.config.tree.route(group.route).group_interval;
+            let tick = self.view.wall_at(group.next_flush) - interval;
+            run.node.resume_flush(start, GroupId(id), tick);
+        }
+        run.settle();
+        let mut stops = FORECAST_STOPS * self.groups.len();
+        loop {
+            let new = core::mem::take(&mut run.world.receivers.told);
+            sent.extend(new.into_iter().filter(|it| self.is_in(&run.node, it)));
+            let Some(next) = run.next() else { break };
+            let at = start.wall + next.since(start.instant);
+            if at >= end {
+                break;
+            }
+            if stops == 0 || run.world.work > WORK_MAX || sent.len() >= count {
+                return Outcome { sent, until: at };
+            }
+            stops -= 1;
+            run.play_until(next);
+        }
+        Outcome { sent, until: end }
+    }
+
+    /// Returns a node with the groups of the subject only. Their alerts, and those that inhibit
+    /// them, keep firing as if their senders renewed them.
+    fn fork(&self) -> Node {
+        let (view, now) = (self.view, self.view.at.wall);
+        let mut alerts = Slab::from(&view.alerts);
+        let mut renew = |id: AlertId| {
+            // A restored alert past its own end has no sender any more.
+            let entry = alerts.get_mut(id.0).filter(|it| !it.alert.is_resolved(now));
+            if let Some(entry) = entry.filter(|it| !it.is_stale(now)) {
+                (entry.alert.ends_at, entry.restored) =
+                    (Stamp::utc(now + FOREVER), Default::default());
+            }
+        };
+        let (mut first, mut second) = (Scratch::default(), Scratch::default());
+        let is_other = |id: AlertId| {
+            view.alerts.get(id.0).is_some_and(|it| !self.hashes.contains(&it.nflog_hash))
+        };
+        // The subject may resolve, so a source besides it is needed too.
+        let mut any_source = view.sources(now, |_| true, &mut first);
+        let mut other_source = view.sources(now, is_other, &mut second);
+        let mut groups = Slab::new();
+        for &group in &self.groups {
+            for (&id, entry) in
+                group.members.iter().filter_map(|id| Some((id, view.alerts.get(id.0)?)))
+            {
+                let labels = &entry.alert.labels;
+                [Some(id), any_source(labels), other_source(labels)]
+                    .into_iter()
+                    .flatten()
+                    .for_each(&mut renew);
+            }
+            let mut group = group.clone();
+            group.flight = None;
+            groups.insert(group);
+        }
+        let part = View { alerts: alerts.snapshot(), groups: groups.snapshot(), ..view.clone() };
+        let options = Options {
+            alerts_gc_interval: FOREVER,
+            dispatch_flush_on_unmute: view.trail.outlook.flushes_on_unmute,
+            ..undisturbed(&Options::default())
+        };
+        let config = printing((*view.config).clone());
+        let mut node = Node::fork(&part, Arc::new(options), Arc::new(config));
+        node.adopt_pending(view);
+        node
+    }
+
+    /// Returns whether a notification that the node has just sent has an alert of the subject.
+    fn is_in(&self, node: &Node, sent: &Told) -> bool {
+        let receiver = self.view.config.receiver(&sent.receiver);
+        let mut integrations = receiver.iter().flat_map(|it| &it.integrations);
+        let entry = integrations
+            .find(|it| *Who { name: it.name, index: it.index }.to_string() == *sent.integration)
+            .and_then(|it| node.nflog().get(&it.log_key(&sent.group_key, &sent.receiver)));
+        let has = |list: &[u64]| list.iter().any(|hash| self.hashes.contains(hash));
+        entry.is_some_and(|it| {
+            has(&it.firing) || has(&it.resolved) && (sent.resolved > 0 || it.firing.is_empty())
+        })
+    }
 }
 
 fn post(alert: &Alert) -> Call {

@@ -3,7 +3,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{Node, Start, notification_log::NotificationLog};
+use super::{Node, Start, dispatcher, flush::Parts, notification_log::NotificationLog};
 use crate::{
     alert::{RouteLists, Store},
     cli::Options,
@@ -11,9 +11,10 @@ use crate::{
     group::{Change, Groups, Routed},
     id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
+    nflog::Entry,
     persist::Saved,
     rng::Seed,
-    time::Now,
+    time::{Now, Timestamp},
     view::View,
 };
 
@@ -51,6 +52,35 @@ impl Node {
             node.route_anew(AlertId(id));
         }
         node
+    }
+
+    /// Makes a fork owe the alerts that the node of its view owes.
+    pub(crate) fn adopt_pending(&mut self, view: &View) {
+        self.nflog.adopt_pending(view.trail.outlook.pending.clone());
+    }
+
+    /// Sends at once, in a fork, the notifications that were in progress for a group: those with
+    /// owed alerts, and the repeats that were due at its last `tick`.
+    pub(crate) fn resume_flush(&mut self, now: Now, id: GroupId, tick: Timestamp) {
+        let config = self.config.clone();
+        let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
+        // A flush that was due has removed it.
+        if cx.state.groups.get(id).is_none() {
+            return;
+        }
+        let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
+        let submission = dispatcher.notification(&mut cx.state, id, &flush, &mut Vec::new());
+        let (route, group_key) = (flush.route, &submission.notification.group_key);
+        for integration in config.receiver(&route.receiver).iter().flat_map(|it| &it.integrations) {
+            let key = integration.log_key(group_key, &route.receiver);
+            let repeats =
+                |it: &Entry| !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick;
+            let was_due = cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats);
+            if was_due && !flush.alerts.is_empty() {
+                notifier.submit(&mut cx, &submission, integration);
+            }
+        }
+        self.pump(now);
     }
 
     /// Lets every group flush now.

@@ -27,7 +27,7 @@ use crate::{
     id::DeliveryId,
     limits::DOUBTS_GONE_MAX,
     nflog::{
-        self, Entry, Intent, Key, Value,
+        self, Entry, Intent, Key, Pending, Value,
         belief::{self, ToldAt},
     },
     notify::service::DEFERRED,
@@ -45,17 +45,6 @@ pub(super) struct NotificationLog {
     pending: Sorted<Key, Pending>,
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
-}
-
-/// A notification that has not been delivered yet. Hashes are ascending.
-#[derive(Clone, Debug)]
-pub(super) struct Pending {
-    /// Since when it is due.
-    pub(super) since: Timestamp,
-    /// The alerts that are owed as firing.
-    pub(super) owed: Arc<[u64]>,
-    /// The alerts whose state an attempt may have changed at the receiver.
-    sent: Arc<[u64]>,
 }
 
 /// What changed under a key, for the journal and for peers.
@@ -102,6 +91,16 @@ const fn next(at: Timestamp) -> Timestamp {
 impl NotificationLog {
     pub(super) fn new(entries: nflog::Log, retention: Duration) -> Self {
         Self { entries, pending: Sorted::default(), retention, changes: VecDeque::new() }
+    }
+
+    /// Returns the pending notifications, shared until either side changes.
+    pub(super) fn share_pending(&self) -> Sorted<Key, Pending> {
+        self.pending.clone()
+    }
+
+    /// Continues with the pending notifications of another node.
+    pub(super) fn adopt_pending(&mut self, pending: Sorted<Key, Pending>) {
+        self.pending = pending;
     }
 
     pub(super) const fn entries(&self) -> &nflog::Log {

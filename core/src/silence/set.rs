@@ -162,7 +162,7 @@ impl Silences {
         mut draft: Draft,
         new_id: impl FnOnce() -> Uuid,
     ) -> Result<Set, SetError> {
-        self.check(now, &draft)?;
+        draft.check(now, self.mode)?;
         let old = match draft.id.as_deref().filter(|id| !id.is_empty()) {
             None => None,
             Some(id) => Some(self.table.get(id).cloned().ok_or(SetError::NotFound)?),
@@ -302,16 +302,6 @@ impl Silences {
         true
     }
 
-    fn check(&self, now: Timestamp, draft: &Draft) -> Result<(), SetError> {
-        if draft.starts_at >= draft.ends_at {
-            return Err(SetError::StartNotBeforeEnd);
-        }
-        if draft.ends_at < now {
-            return Err(SetError::EndInPast);
-        }
-        check_sets(&draft.matcher_sets, self.mode).map_err(SetError::Invalid)
-    }
-
     fn check_size(&self, silence: &Silence) -> Result<(), SetError> {
         let limit = self.limits.bytes_max;
         if limit == 0 {
@@ -349,6 +339,19 @@ fn made(id: Id, draft: Draft, starts_at: Timestamp, updated_at: Timestamp) -> Si
         created_by: draft.created_by,
         comment: draft.comment,
         annotations: draft.annotations,
+    }
+}
+
+impl Draft {
+    /// Checks the times and the matchers.
+    pub(crate) fn check(&self, now: Timestamp, mode: label::Mode) -> Result<(), SetError> {
+        if self.starts_at >= self.ends_at {
+            return Err(SetError::StartNotBeforeEnd);
+        }
+        if self.ends_at < now {
+            return Err(SetError::EndInPast);
+        }
+        check_sets(&self.matcher_sets, mode).map_err(SetError::Invalid)
     }
 }
 

@@ -28,16 +28,21 @@ use crate::{
     history::{Asked, End, Past, What},
     id::AlertId,
     label::Labels,
-    limits::{ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX},
+    limits::{
+        ANNOTATION_TEXT_MAX, CHIP_LINK_MAX, CHIP_TEXT_MAX, FORECAST_ITEMS_MAX, FORECAST_SPAN,
+    },
     route::{GroupBy, Route},
     silence::Silence,
     time::{Stamp, Timestamp},
     trail::WAITING,
-    view::why::Why,
+    view::{ahead::Forecast, why::Why},
 };
 
 /// Steps of the timeline; what is older is left to the page of history.
 const STEPS_MAX: usize = 40;
+
+/// The maximum number of receivers whose next notification the timeline shows.
+const RECEIVERS_MAX: usize = 4;
 
 /// One step of the timeline.
 struct Step {
@@ -78,7 +83,8 @@ fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>)
     let marks = told::marks(cx.view, cx.now);
     let on_it = told::on_it(&marks, alert);
     let id = cx.view.alert_by_print(&print).map_or(AlertId(0), |found| found.0);
-    let steps = steps(cx, why, id, past);
+    let forecast = cx.foresee.filter(|_| !why.groups.is_empty()).map(|foresee| foresee(id));
+    let steps = steps(cx, why, id, past, forecast.as_ref());
     let main = html! {
         (crumbs(cx, &alert.labels))
         div.lead {
@@ -98,7 +104,7 @@ fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>)
             div {
                 section.card aria-labelledby="told" {
                     h2 #told { "Who was told" }
-                    (who_was_told(cx, why, id))
+                    (who_was_told(cx, why, id, forecast.as_ref()))
                 }
                 section.card aria-labelledby="what" {
                     h2 #what { "What happened, and what comes next" }
@@ -226,7 +232,12 @@ fn actions(
     }
 }
 
-fn who_was_told(cx: Context<'_>, why: &Why<'_>, id: AlertId) -> Markup {
+fn who_was_told(
+    cx: Context<'_>,
+    why: &Why<'_>,
+    id: AlertId,
+    forecast: Option<&Forecast>,
+) -> Markup {
     let mut lines = Vec::new();
     for (group, muted) in &why.groups {
         let route = cx.view.config.tree.route(group.route);
@@ -234,6 +245,7 @@ fn who_was_told(cx: Context<'_>, why: &Why<'_>, id: AlertId) -> Markup {
             lines.push((route.receiver.clone(), "to", "hush", html! { "notifies nobody" }));
             continue;
         };
+        let due = cx.view.next_notification(why, group, forecast);
         let (class, sign, text) = match &heard {
             Heard::Nothing(since) => {
                 let health = cx.view.health.iter().find(|(slot, health)| {
@@ -251,26 +263,29 @@ fn who_was_told(cx: Context<'_>, why: &Why<'_>, id: AlertId) -> Markup {
                 };
                 ("to bad", "bad", text)
             }
-            Heard::Soon(at) if !why.muting.is_muted() => {
-                ("to", "wait", html! { "will be told " (cx.wait(*at)) })
+            Heard::Soon(_) if why.muting.is_muted() => {
+                ("to", "hush", html! { "not told, as long as it is quiet" })
             }
-            Heard::Soon(_) => ("to", "hush", html! { "not told, as long as it is quiet" }),
+            Heard::Soon(_) => match due {
+                Some(at) if at <= cx.now.max(cx.view.at.wall) => {
+                    ("to", "wait", html! { "being notified" })
+                }
+                Some(at) => ("to", "wait", html! { "will be told " (cx.wait(at)) }),
+                None => ("to", "hush", html! { "not notified, and no notification is forecast" }),
+            },
             Heard::Muted(_) => {
                 ("to", "hush", html! { "not told now: muted by " (muted.join(", ")) })
             }
-            Heard::Told(at) => {
-                let due = cx.view.next_due(group).filter(|_| !why.muting.is_muted());
-                (
-                    "to",
-                    "ok",
-                    html! {
-                        "told at " (cx.time(*at))
-                        @if let Some(due) = due {
-                            span.soft { ", and again at " (cx.time(due)) " if nothing changes" }
-                        }
-                    },
-                )
-            }
+            Heard::Told(at) => (
+                "to",
+                "ok",
+                html! {
+                    "told at " (cx.time(*at))
+                    @if let Some(due) = due {
+                        span.soft { ", and again at " (cx.time(due)) " if nothing changes" }
+                    }
+                },
+            ),
         };
         lines.push((route.receiver.clone(), class, sign, text));
     }
@@ -291,27 +306,39 @@ fn who_was_told(cx: Context<'_>, why: &Why<'_>, id: AlertId) -> Markup {
     }
 }
 
-/// Puts together what happened and what comes next, the latest first.
-fn steps(cx: Context<'_>, why: &Why<'_>, id: AlertId, past: Option<&Past>) -> Vec<Step> {
-    let mut steps = Vec::new();
-    let mut seen = BTreeSet::new();
-    let foreseen = cx.foresee.filter(|_| !why.groups.is_empty()).map(|foresee| foresee(id));
-    for told in foreseen.iter().flat_map(|it| &it.first) {
-        if told.at <= cx.now || !seen.insert(told.receiver.clone()) || seen.len() > 4 {
-            continue;
-        }
-        let is_again = &*told.reason == "repeat interval elapsed";
-        let what = format!("{} is told{}", told.receiver, if is_again { " again" } else { "" });
-        let more = match (&*told.status, is_again) {
-            ("resolved", _) => " that it has ended".to_owned(),
-            (_, true) => ", if nothing changes".to_owned(),
-            _ => String::new(),
+/// Returns the next notification of each receiver, and where the forecast ends if that is early.
+fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
+    let next = |at, text| Step { class: "next", ..Step::new(at, "ring", String::new(), text) };
+    let (mut steps, mut seen) = (Vec::new(), BTreeSet::new());
+    for item in forecast.first.iter().filter(|it| seen.insert(&it.receiver)).take(RECEIVERS_MAX) {
+        let kind = match (&*item.status, &*item.reason) {
+            ("resolved", _) => "resolved notification",
+            (_, "repeat interval elapsed") => "repeat",
+            _ => "notification",
         };
-        steps.push(Step {
-            class: "next",
-            ..Step::new(told.at, "ring", String::new(), what + &more)
-        });
+        let text = match (item.failure(cx.view).is_some(), item.at <= cx.now.max(cx.view.at.wall)) {
+            (true, true) => format!("{}: the {kind} is being retried", item.receiver),
+            (true, false) => format!("{}: next attempt of the {kind}", item.receiver),
+            (false, true) => format!("{}: the {kind} is in progress", item.receiver),
+            (false, false) => format!("{}: {kind}, if nothing changes", item.receiver),
+        };
+        steps.push(next(item.at.max(cx.now), text));
     }
+    if forecast.first.len() < FORECAST_ITEMS_MAX && forecast.until < cx.now + FORECAST_SPAN {
+        steps.push(next(forecast.until.max(cx.now), "The forecast ends here".to_owned()));
+    }
+    steps
+}
+
+/// Puts together what happened and what comes next, the latest first.
+fn steps(
+    cx: Context<'_>,
+    why: &Why<'_>,
+    id: AlertId,
+    past: Option<&Past>,
+    forecast: Option<&Forecast>,
+) -> Vec<Step> {
+    let mut steps = forecast.map(|it| forecast_steps(cx, it)).unwrap_or_default();
     for (group, _) in &why.groups {
         let receiver = &cx.view.config.tree.route(group.route).receiver;
         for (integration, _) in cx.view.told(group) {

@@ -1,8 +1,9 @@
 //! What comes next, as the layers above find it by letting a node go on.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{string::ToString as _, sync::Arc, vec::Vec};
 
-use crate::time::Timestamp;
+use super::View;
+use crate::{health::State, time::Timestamp};
 
 /// A notification, as an integration was told it, or would be.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,12 +28,29 @@ pub struct Told {
     pub alerts: Vec<Arc<str>>,
 }
 
+impl Told {
+    /// Returns the last error of the integration if it is failing, which makes a predicted delivery
+    /// uncertain.
+    pub(crate) fn failure<'a>(&self, view: &'a View) -> Option<&'a str> {
+        view.health.iter().find_map(|(slot, health)| match &health.state {
+            State::Fails { error, .. }
+                if slot.receiver == self.receiver
+                    && *slot.integration.to_string() == *self.integration =>
+            {
+                Some(&**error)
+            }
+            _ => None,
+        })
+    }
+}
+
 /// What comes next, in two cases.
 #[derive(Clone, Debug, Default)]
 pub struct Forecast {
     /// How many alerts it is about.
     pub alerts: usize,
-    /// Until when it looks.
+    /// The time up to which the lists are complete. The forecast of a silence was cut short unless
+    /// this is after the end of the silence.
     pub until: Timestamp,
     /// Of an alert what will be told if nothing changes, of a silence what it holds back.
     pub first: Vec<Told>,

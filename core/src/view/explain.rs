@@ -5,15 +5,15 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{View, why::said};
+use super::{View, ahead::Forecast, why::said};
 use crate::{
-    id::AlertId,
+    nflog::belief,
     time::{Timestamp, rfc3339::utc_millis},
     wire::json::Json,
 };
 
-/// Returns the explanation of an alert; `None` if there is no such alert. `extend` may append
-/// members to the object.
+/// Returns the explanation of an alert; `None` if there is no such alert. With a `forecast`,
+/// `extend` appends it to the object.
 ///
 /// ```text
 /// {"fingerprint", "labels", "status": {"state", "silencedBy", "inhibitedBy"},
@@ -26,7 +26,8 @@ pub(crate) fn explain(
     view: &View,
     now: Timestamp,
     fingerprint: &str,
-    extend: impl FnOnce(&mut Json, AlertId),
+    forecast: Option<&Forecast>,
+    extend: impl FnOnce(&mut Json, &Forecast),
 ) -> Option<String> {
     let why = view.why(now, fingerprint)?;
     let labels = &why.entry.alert.labels;
@@ -69,7 +70,7 @@ pub(crate) fn explain(
             json.object(|json| {
                 json.text("key", &group.key);
                 json.text("nextFlush", &utc_millis(view.wall_at(group.next_flush)));
-                let due = view.next_due(group).map(utc_millis);
+                let due = view.next_notification(&why, group, forecast).map(utc_millis);
                 json.text("nextNotification", &due.unwrap_or_default());
                 json.number("flushes", group.flushes);
                 json.number("alerts", group.members.len());
@@ -77,7 +78,7 @@ pub(crate) fn explain(
                 json.list(view.told(group), |json, (who, entry)| {
                     json.object(|json| {
                         json.text("integration", &who.to_string());
-                        let at = entry.map(|entry| utc_millis(entry.timestamp));
+                        let at = entry.and_then(belief::last_told).map(utc_millis);
                         json.text("at", &at.unwrap_or_default());
                         json.text("what", said(entry, why.entry.nflog_hash));
                     });
@@ -97,8 +98,8 @@ pub(crate) fn explain(
                 json.text("detail", &record.what.detail());
             });
         });
-        if let Some((id, _)) = view.alert_by_print(fingerprint) {
-            extend(json, id);
+        if let Some(forecast) = forecast {
+            extend(json, forecast);
         }
     });
     Some(json.text)

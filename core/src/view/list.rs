@@ -260,9 +260,19 @@ impl View {
         now: Timestamp,
         scratch: &mut Scratch,
     ) -> Option<AlertId> {
-        let is_live = move |id| self.can_inhibit(id, now);
+        self.sources(now, |_| true, scratch)(labels)
+    }
+
+    /// Returns a lookup of an alert that inhibits given labels, among the `allowed` ones.
+    pub(crate) fn sources<'a>(
+        &'a self,
+        now: Timestamp,
+        allowed: impl Fn(AlertId) -> bool + 'a,
+        scratch: &'a mut Scratch,
+    ) -> impl FnMut(&Labels) -> Option<AlertId> + 'a {
+        let is_live = move |id| self.can_inhibit(id, now) && allowed(id);
         let mut query = self.inhibitor.query(is_live, &mut scratch.inhibition);
-        query.inhibited_by(labels).map(|found| found.source)
+        move |labels| query.inhibited_by(labels).map(|found| found.source)
     }
 
     /// Returns the alerts that have not ended and that the filter lets through, by fingerprint.

@@ -8,7 +8,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Muting, Scratch, View};
+use super::{Muting, Scratch, View, ahead::Forecast};
 use crate::{
     alert::Entry,
     group::Group,
@@ -82,6 +82,27 @@ impl View {
         told.collect()
     }
 
+    /// Returns when a group next sends a notification that has an alert, if nothing changes. Beyond
+    /// the forecast, the group's repeat counts, unless something can mute it.
+    pub(crate) fn next_notification(
+        &self,
+        why: &Why<'_>,
+        group: &Group,
+        forecast: Option<&Forecast>,
+    ) -> Option<Timestamp> {
+        let route = self.config.tree.route(group.route);
+        let mut predicted = forecast.iter().flat_map(|it| &it.first);
+        let first = predicted.find(|it| it.group_key == group.key && it.receiver == route.receiver);
+        let is_certain = !why.muting.is_muted()
+            && !why.entry.alert.is_resolved(self.at.wall)
+            && route.mute_time_intervals.is_empty()
+            && route.active_time_intervals.is_empty();
+        let is_beyond = |at: &Timestamp| forecast.is_none_or(|it| *at >= it.until);
+        first
+            .map(|it| it.at)
+            .or_else(|| self.next_due(group).filter(|at| is_certain && is_beyond(at)))
+    }
+
     /// Returns when an unchanged group is told again: at its first tick after `repeat_interval` has
     /// passed since an integration was told; at its next tick when there was no flush yet. `None`
     /// when nobody was told.
@@ -112,6 +133,7 @@ pub fn said(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
         None => "nothing yet",
         Some(entry) if entry.firing.binary_search(&hash).is_ok() => "that it fires",
         Some(entry) if entry.resolved.binary_search(&hash).is_ok() => "that it has ended",
+        Some(entry) if nflog::belief::unsure(entry).contains(&hash) => "unconfirmed",
         Some(_) => "nothing of this alert",
     }
 }

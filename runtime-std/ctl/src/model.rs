@@ -187,6 +187,9 @@ pub(crate) struct Foreseen {
     pub(crate) reason: String,
     pub(crate) firing: u64,
     pub(crate) resolved: u64,
+    /// The last error, if the integration is failing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) error: Option<String>,
 }
 
 /// What a silence would change.
@@ -195,6 +198,13 @@ pub(crate) struct Foreseen {
 pub(crate) struct SilenceForecast {
     pub(crate) alerts: u64,
     pub(crate) until: When,
+    /// Whether it covers the whole silence. Servers of version 0.2 do not say.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) complete: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) held_back_count: Option<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) at_its_end_count: Option<usize>,
     pub(crate) held_back: Vec<Foreseen>,
     pub(crate) at_its_end: Vec<Foreseen>,
 }

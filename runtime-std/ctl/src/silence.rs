@@ -108,9 +108,9 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
     print(&format!("{id}\n"))
 }
 
-/// Tells what a silence would change, and adds none.
+/// Prints what a silence would change, without adding it.
 fn foresee(session: &Session, client: &Client, body: SilenceBody) -> Result<(), Failure> {
-    let ends_at = body.ends_at.format(session.text("date.format"));
+    let (date_format, ends_at) = (session.text("date.format"), body.ends_at);
     let silence = to_json(&NewSilence { id: String::new(), body });
     let answer = client.post("/silences/forecast", &silence)?;
     let forecast: SilenceForecast = answer.json("POST /silences/forecast")?;
@@ -121,22 +121,38 @@ fn foresee(session: &Session, client: &Client, body: SilenceBody) -> Result<(), 
         1 => "1 alert would be silent".to_owned(),
         count => format!("{count} alerts would be silent"),
     };
-    out += &format!(" until {ends_at}.\n");
-    for (told, title, none) in [
-        (&forecast.held_back, "Nobody would hear of this:", "Nothing would be held back."),
-        (&forecast.at_its_end, "And at its end, if nothing changes:", "Nothing comes at its end."),
+    out += &format!(" until {}.\n", ends_at.format(date_format));
+    let is_complete = forecast.complete.unwrap_or(forecast.until.0.at > ends_at.0.at);
+    let (nothing_held, nothing_after) = if is_complete {
+        ("Nothing would be held back.", "Nothing comes at its end.")
+    } else {
+        let until = forecast.until.format(date_format);
+        out += &format!("The forecast is incomplete: it only reaches {until}.\n");
+        ("No notification is due before then.", "The notifications at its end are not known.")
+    };
+    for (items, count, title, none) in [
+        (&forecast.held_back, forecast.held_back_count, "Nobody would hear of this:", nothing_held),
+        (
+            &forecast.at_its_end,
+            forecast.at_its_end_count,
+            "And at its end, if nothing changes:",
+            nothing_after,
+        ),
     ] {
-        out += &format!("{}\n", if told.is_empty() { none } else { title });
+        out += &format!("{}\n", if items.is_empty() { none } else { title });
         let mut lines = String::new();
-        for it in told {
-            let at = it.at.format(session.text("date.format"));
-            let alerts = it.firing + it.resolved;
+        for it in items {
+            let (at, alerts) = (it.at.format(date_format), it.firing + it.resolved);
+            let failing = if it.error.is_some() { " (the integration is failing)" } else { "" };
             lines += &format!(
-                "  {at}\t{}\t{}\t{alerts} {}\t{}\n",
+                "  {at}\t{}\t{}\t{alerts} {}\t{}{failing}\n",
                 it.receiver, it.integration, it.status, it.reason
             );
         }
         out += &align(&lines);
+        if let Some(count) = count.filter(|count| *count > items.len()) {
+            out += &format!("  and {} more\n", count - items.len());
+        }
     }
     print(&out)
 }
