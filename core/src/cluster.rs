@@ -24,9 +24,12 @@
 //!   until it arrived (see `Cluster::broadcast`). Only records that were new are passed on.
 //! * A suspicion of a higher incarnation begins a new suspicion, since the member refuted the old
 //!   one.
+//! * A member that returns at a new address is accepted once its old address fails a probe, and
+//!   does not settle before that (see `address` and `rejoin`).
 //! * Peers are dialled side by side, not one after the other.
 //! * Strangers, relays, streams, queues and log lines are bounded (see [`crate::limits`]).
 
+mod address;
 mod advertise;
 mod bulk;
 mod exchange;
@@ -39,6 +42,7 @@ mod part;
 mod peers;
 mod probe;
 mod queue;
+mod rejoin;
 mod rest;
 mod settle;
 mod state;
@@ -57,16 +61,8 @@ use alloc::{
 };
 use core::net::SocketAddr;
 
-pub use self::{
-    advertise::{Advertised, advertised, local_addresses, own_addresses},
-    inbound::{Read, Unread},
-    state::{Given, Listed, Record, Wanted},
-    types::{
-        Effect, Oversized, Peer, Secured, Settings, Source, Stats, Status, StreamCommand,
-        StreamEvent, Traffic,
-    },
-};
 use self::{
+    address::AddressCheck,
     bulk::{Bulk, Written},
     exchange::{Dial, Exchange},
     formula::Health,
@@ -75,9 +71,19 @@ use self::{
     peers::Peers,
     probe::{Probe, Relay},
     queue::Queue,
+    rejoin::Rejoin,
     rest::Rest,
     settle::Settle,
     tls::Pipes,
+};
+pub use self::{
+    advertise::{Advertised, advertised, local_addresses, own_addresses},
+    inbound::{Read, Unread},
+    state::{Given, Listed, Record, Wanted},
+    types::{
+        Effect, Oversized, Peer, Secured, Settings, Source, Stats, Status, StreamCommand,
+        StreamEvent, Traffic,
+    },
 };
 use crate::{
     event::Event,
@@ -103,6 +109,8 @@ enum Timer {
     ProbeDirect,
     /// The probe is over.
     ProbeEnd,
+    /// The probes of two addresses with one name are over.
+    AddressCheck(MemberId),
     /// A suspected member has not spoken up.
     Suspicion(MemberId),
     /// A stream takes too long.
@@ -175,6 +183,7 @@ pub struct Cluster {
     probe: Option<Probe>,
     probe_missed: bool,
     relays: BTreeMap<u32, Relay>,
+    address_checks: BTreeMap<MemberId, AddressCheck>,
     exchanges: BTreeMap<StreamId, Exchange>,
     /// The most bytes of a message that are read as they come.
     inline_max: usize,
@@ -193,6 +202,7 @@ pub struct Cluster {
     peers: Peers,
     pipes: Pipes,
     settle: Settle,
+    rejoin: Rejoin,
     leaving: Leaving,
     stats: Stats,
     told: BTreeSet<String>,
@@ -235,6 +245,7 @@ impl Cluster {
             probe: None,
             probe_missed: false,
             relays: BTreeMap::new(),
+            address_checks: BTreeMap::new(),
             exchanges: BTreeMap::new(),
             inline_max: usize::MAX,
             unread: VecDeque::new(),
@@ -248,6 +259,7 @@ impl Cluster {
             peers: Peers::new(&settings.peers),
             pipes: Pipes::default(),
             settle: Settle::default(),
+            rejoin: Rejoin::default(),
             leaving: Leaving::No,
             stats: Stats { secured: settings.tls.then(Secured::default), ..Stats::default() },
             told: BTreeSet::new(),
@@ -336,6 +348,7 @@ impl Cluster {
             Timer::RelayEnd(seq) => drop(self.relays.remove(&seq)),
             Timer::ProbeDirect => self.probe_indirectly(now),
             Timer::ProbeEnd => self.end_probe(now),
+            Timer::AddressCheck(id) => self.end_address_check(now, id),
             Timer::Suspicion(id) => self.end_suspicion(now, id),
             Timer::Stream(id) => self.end_exchange(now, id, Err("timeout".into())),
             Timer::Probe => {
@@ -475,7 +488,7 @@ impl Cluster {
         if self.is_settled() {
             return false;
         }
-        !self.peers.were_tried() || !self.has_state()
+        !self.peers.were_tried() || !self.has_state() || self.rejoin.is_pending()
     }
 
     /// Returns how many members have, or had when they left, state that this node has not got yet.

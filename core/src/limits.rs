@@ -467,6 +467,10 @@ pub const GOSSIP_SUMS_MAX: usize = 1 << 16;
 /// before it notifies without. A gigabyte takes two minutes on a usual network.
 pub const GOSSIP_STATE_WAIT_MAX: Duration = Duration::from_secs(600);
 
+/// Names whose two addresses are probed at once. Further announcements are ignored; the member
+/// repeats its own with the next full exchange.
+pub(crate) const GOSSIP_ADDRESS_CHECKS_MAX: usize = 16;
+
 /// Members that are brought pieces of a state at once; others wait for their turn.
 pub const GOSSIP_FEEDS_MAX: usize = 4;
 

@@ -102,9 +102,17 @@ impl Fleet {
     /// # Errors
     /// What is wrong with it.
     pub fn join(&mut self, spec: HostSpec) -> Result<usize, String> {
+        self.join_as(self.hosts.len(), spec)
+    }
+
+    /// Starts one more host, with an empty disk, under the name of host `namesake`; returns its
+    /// number.
+    ///
+    /// # Errors
+    /// The host's flags or configuration are invalid.
+    pub fn join_as(&mut self, namesake: usize, spec: HostSpec) -> Result<usize, String> {
         let number = self.hosts.len();
-        let peers = 0..number as u32;
-        self.hosts.push(self.world.add_host(member(spec, number as u32, peers))?);
+        self.hosts.push(self.world.add_host(member(spec, namesake as u32, 0..number as u32))?);
         Ok(number)
     }
 

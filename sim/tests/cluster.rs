@@ -318,3 +318,25 @@ fn a_sender_killed_mid_wait_loses_nothing() {
         fleet.compare().expect("the same log everywhere");
     }
 }
+
+#[test]
+fn a_member_at_a_new_address_honours_a_silence_made_during_the_move() {
+    for downtime in [0.0, 2.0, 10.0, 60.0] {
+        let mut fleet = fleet(3);
+        let first = fleet.host(0);
+        fleet.world.kill(first);
+        fleet.run(downtime);
+        let moved = fleet.join_as(0, HostSpec::new(&config("5s", "30s", "4h"))).expect("it starts");
+        fleet.run(0.5);
+        fleet.silence(1, "Quiet", 3600.0).expect("made");
+        for name in ["Quiet", "Down"] {
+            fleet.post_all(name, "a", None).expect("posted");
+        }
+        fleet.run(120.0);
+        assert_eq!(told(&fleet).len(), 1, "{downtime}: {:?}", told(&fleet));
+        fleet.post_all("Later", "a", None).expect("posted");
+        fleet.run(60.0);
+        assert_eq!(told(&fleet)[1..], [(moved as u32, "firing")], "{downtime}");
+        fleet.compare().expect("the same state everywhere");
+    }
+}

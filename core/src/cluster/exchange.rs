@@ -9,7 +9,7 @@ use super::{
     bulk::{Batch, Written},
     formula::push_pull_interval,
     inbound::{Inbound, Message, Outcome, Parts, Read, Theirs, Unread},
-    member::{MemberId, below_span},
+    member::{MemberId, Name, below_span},
     part,
     rest::{Heard, Told},
     state::{Form, Given, Wanted},
@@ -55,7 +55,7 @@ pub(super) enum Why {
     Reconnect,
     /// A member that failed and came back by itself.
     Return,
-    /// Every so often, with a random member.
+    /// Every so often, with a random member or one that has yet to accept this node's address.
     Periodic,
     /// A member has more than it could give at once.
     Rest,
@@ -96,8 +96,8 @@ pub(super) enum Kind {
     Answering(Theirs),
     /// A full exchange of ours.
     Sync(Why),
-    /// A TCP ping of ours, with its number.
-    Ping(u32),
+    /// A TCP ping of ours, with its number and the name of its target.
+    Ping(u32, Name),
     /// Records of ours.
     Records(Batch),
     /// A piece of our state, for a member that does not ask for it.
@@ -249,9 +249,15 @@ impl Cluster {
     }
 
     /// Opens a TCP ping that ends with the probe it belongs to.
-    pub(super) fn open_ping(&mut self, to: SocketAddr, seq: u32, ends: Instant) -> StreamId {
+    pub(super) fn open_ping(
+        &mut self,
+        to: SocketAddr,
+        name: Name,
+        seq: u32,
+        ends: Instant,
+    ) -> StreamId {
         let now = self.now;
-        let id = self.open(now, to, Kind::Ping(seq));
+        let id = self.open(now, to, Kind::Ping(seq, name));
         self.timers.set(Timer::Stream(id), ends);
         id
     }
@@ -263,10 +269,7 @@ impl Cluster {
             Kind::Sync(_) | Kind::Feed(_) => {
                 return self.want_state(id);
             }
-            Kind::Ping(seq) => {
-                let name = self.members.iter().find(|(_, m)| m.addr == exchange.peer);
-                StreamMessage::Ping(self.ping(*seq, name.map_or("", |(_, m)| &m.name)))
-            }
+            Kind::Ping(seq, name) => StreamMessage::Ping(self.ping(*seq, name)),
             Kind::Records(batch) => {
                 let written = match self.written.take() {
                     Some(same) if same.key == batch.key && same.data == batch.data => same,
@@ -314,7 +317,7 @@ impl Cluster {
                 let next = exchange.next;
                 self.merge_answer(now, Told { peer, why, next }, theirs)
             }
-            (Kind::Ping(seq), Message::Other(StreamMessage::Ack(ack))) if *seq == ack.seq_no => {
+            (Kind::Ping(seq, _), Message::Other(StreamMessage::Ack(ack))) if *seq == ack.seq_no => {
                 self.on_tcp_ack(ack.seq_no);
                 Ok(())
             }
@@ -487,7 +490,7 @@ impl Cluster {
             self.hold_pipe(now, peer);
         }
         match (exchange.kind, result) {
-            (Kind::Pipe | Kind::Ping(_), _) => {}
+            (Kind::Pipe | Kind::Ping(..), _) => {}
             (Kind::Framed(_) | Kind::Served | Kind::Answering(_), Ok(())) => {}
             (Kind::Framed(_) | Kind::Served | Kind::Answering(_), Err(error)) => {
                 self.refuse(peer, &error);

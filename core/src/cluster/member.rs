@@ -33,6 +33,8 @@ pub(super) struct Member {
     pub(super) changed: Instant,
     /// Runs while the state is suspect.
     pub(super) suspicion: Option<Suspicion>,
+    /// The announcement of a second live member with the same name.
+    pub(super) rival: Option<Alive>,
 }
 
 impl Member {
@@ -118,6 +120,7 @@ impl Table {
             asks: false,
             changed: now,
             suspicion: None,
+            rival: None,
         };
         self.members.insert(id, member);
         let place = below(rng, self.order.len() + 1);

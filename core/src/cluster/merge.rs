@@ -3,8 +3,8 @@
 //! Of two messages about a member the higher incarnation counts. At the same incarnation suspect
 //! beats alive, and dead beats both; only the member itself raises its incarnation, by refuting.
 
-use alloc::{format, string::ToString as _, vec::Vec};
-use core::{net::SocketAddr, time::Duration};
+use alloc::{string::ToString as _, vec::Vec};
+use core::time::Duration;
 
 use super::{
     Cluster, Effect, Leaving, Peer, Timer,
@@ -60,12 +60,10 @@ impl Cluster {
         let member = self.members.get(id).expect("found or made above");
         let mut replaces = false;
         if member.addr != alive.addr {
-            // The address of a crashed member stays reserved until it is forgotten; only one that
-            // left may come back elsewhere at once (DeadNodeReclaimTime is 0).
+            // Only a member that left has released its address.
             if member.state != NodeState::Left {
-                let name = member.name.clone();
-                let addr = member.addr;
-                return self.tell_conflict(name, addr, alive.addr);
+                self.stats.name_conflicts.increase();
+                return self.check_address(now, id, alive);
             }
             replaces = true;
         }
@@ -91,6 +89,7 @@ impl Cluster {
         let is_new_state = member.state != NodeState::Alive;
         (member.incarnation, member.meta) = (alive.incarnation, alive.meta);
         (member.addr, member.vsn) = (alive.addr, alive.vsn);
+        member.rival.take_if(|rival| rival.addr == alive.addr);
         let peer = Peer { name: member.name.clone(), address: member.addr };
         self.news.push(peer.name.clone(), bytes.into(), Class::Own);
         if is_new_state {
@@ -99,7 +98,7 @@ impl Cluster {
         if !was_live {
             self.met_others |= id != self.me;
             self.stats.joined.increase();
-            self.peers.on_joined(peer.address);
+            self.peers.forget(peer.address);
             self.log(Event::PeerJoined {
                 peer: peer.name.clone(),
                 address: peer.address.to_string(),
@@ -144,6 +143,7 @@ impl Cluster {
                 self.stats.suspected.increase();
                 self.members.set_state(now, id, NodeState::Suspect);
                 self.tell(name, &Message::Suspect(suspect.clone()));
+                self.recheck_address(now, id);
             }
             (_, NodeState::Dead | NodeState::Left) => {}
         }
@@ -171,7 +171,6 @@ impl Cluster {
         }
         let is_live = member.is_live();
         let name = member.name.clone();
-        let address = member.addr;
         self.clear_suspicion(id);
         if !is_live {
             return;
@@ -179,9 +178,17 @@ impl Cluster {
         if id == self.me && self.leaving == Leaving::No {
             return self.refute(now, dead.incarnation);
         }
-        self.tell(name.clone(), &Message::Dead(dead.clone()));
+        self.tell(name, &Message::Dead(dead.clone()));
         self.members.get_mut(id).expect("seen above").incarnation = dead.incarnation;
         let state = if dead.from == dead.node { NodeState::Left } else { NodeState::Dead };
+        self.lose_member(now, id, state);
+    }
+
+    /// Marks a live member as dead or left, and drops what was queued for it.
+    pub(super) fn lose_member(&mut self, now: Instant, id: MemberId, state: NodeState) {
+        let member = self.members.get(id).expect("the caller saw it");
+        let name = member.name.clone();
+        let address = member.addr;
         self.members.set_state(now, id, state);
         self.stats.left.increase();
         if id != self.me {
@@ -204,7 +211,7 @@ impl Cluster {
     /// Contradicts what was said of this node, above the incarnation it was said of.
     ///
     /// At the greatest incarnation nothing can be contradicted any more; Alertmanager would wrap.
-    fn refute(&mut self, _now: Instant, accused: u32) {
+    pub(super) fn refute(&mut self, _now: Instant, accused: u32) {
         self.incarnation = self.incarnation.max(accused).saturating_add(1);
         self.health.apply(1);
         let member = self.members.get_mut(self.me).expect("this node is never forgotten");
@@ -290,15 +297,5 @@ impl Cluster {
         } else if counters.len() < METRIC_LABEL_VALUES_MAX {
             counters.insert(name.into(), Counter(1));
         }
-    }
-
-    /// Two members under one name: neither can be told apart in what is gossiped, so the known one
-    /// stays and the other is not believed. This also holds for one's own name.
-    fn tell_conflict(&mut self, peer: Name, known: SocketAddr, other: SocketAddr) {
-        self.stats.name_conflicts.increase();
-        let topic = format!("conflict {peer} {other}");
-        let address = known.to_string();
-        let other = other.to_string();
-        self.log_once(topic, Event::PeerNameConflict { peer, address, other });
     }
 }

@@ -104,7 +104,8 @@ impl Peers {
         self.failed.contains_key(&addr)
     }
 
-    pub(super) fn on_joined(&mut self, addr: SocketAddr) {
+    /// Stops counting an address as a missing peer.
+    pub(super) fn forget(&mut self, addr: SocketAddr) {
         self.failed.remove(&addr);
     }
 
@@ -233,6 +234,7 @@ impl Cluster {
             Why::Return | Why::Periodic | Why::Rest => {}
         }
         if let Err(err) = result {
+            self.on_rejoin_failure(dial.to);
             self.peers.last_error = alloc::format!("{}: {err}", dial.to);
             self.log(Event::PeerUnreachable { address: dial.to.to_string(), err });
         }

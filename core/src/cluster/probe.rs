@@ -108,6 +108,24 @@ impl Cluster {
         let addr = probe.addr;
         let name = probe.name.clone();
         let ends = probe.ends;
+        let expected = self.ask_relays(target, &name, addr, seq);
+        let speaks_tcp =
+            self.members.get(target).is_some_and(|m| m.protocol() >= TCP_PING_PROTOCOL);
+        let tcp = speaks_tcp.then(|| self.open_ping(addr, name, seq, ends));
+        if let Some(probe) = &mut self.probe {
+            probe.nacks_expected = expected;
+            probe.tcp = tcp;
+        }
+    }
+
+    /// Asks up to three other members to ping `target`; returns how many of them send nacks.
+    pub(super) fn ask_relays(
+        &mut self,
+        target: MemberId,
+        name: &str,
+        addr: SocketAddr,
+        seq: u32,
+    ) -> i32 {
         let me = self.me;
         let relays = self.members.random(&mut self.rng, INDIRECT_CHECKS, |id, member| {
             id != me && id != target && member.state == NodeState::Alive
@@ -127,17 +145,12 @@ impl Cluster {
             });
             self.send_message(relay.addr, &ping);
         }
-        let speaks_tcp =
-            self.members.get(target).is_some_and(|m| m.protocol() >= TCP_PING_PROTOCOL);
-        let tcp = speaks_tcp.then(|| self.open_ping(addr, seq, ends));
-        if let Some(probe) = &mut self.probe {
-            probe.nacks_expected = expected;
-            probe.tcp = tcp;
-        }
+        expected
     }
 
     /// Judges the probe that was not answered: the target is suspected, unless it answered by TCP.
-    /// Relays that did not even say "no answer" show that the fault may be here.
+    /// Relays that did not even say "no answer" show that the fault may be here. The probe of an
+    /// address that its member has moved from says nothing.
     pub(super) fn end_probe(&mut self, now: Instant) {
         let Some(probe) = self.probe.take() else { return };
         self.timers.clear(Timer::ProbeDirect);
@@ -150,7 +163,7 @@ impl Cluster {
             let address = probe.addr.to_string();
             let topic = alloc::format!("no udp {peer}");
             self.log_once(topic, Event::PeerWithoutUdp { peer, address });
-        } else {
+        } else if self.members.get(probe.target).is_none_or(|member| member.addr == probe.addr) {
             let missing = probe.nacks_expected - probe.nacks;
             self.health.apply(if probe.nacks_expected > 0 { missing.max(0) } else { 1 });
             let suspect = Suspect {
@@ -177,6 +190,7 @@ impl Cluster {
             let ack = Ack { seq_no: relay.seq, payload: Vec::new() };
             return self.send_message(relay.to, &Message::Ack(ack));
         }
+        self.on_address_ack(seq);
         let Some(probe) = self.probe.take_if(|probe| probe.seq == seq) else { return };
         self.timers.clear(Timer::ProbeDirect);
         self.timers.clear(Timer::ProbeEnd);
@@ -204,6 +218,7 @@ impl Cluster {
     /// Takes the answer to a TCP ping. It counts when the probe ends, since an answer by UDP is
     /// worth more.
     pub(super) fn on_tcp_ack(&mut self, seq: u32) {
+        self.on_address_ack(seq);
         if let Some(probe) = &mut self.probe
             && probe.seq == seq
         {
@@ -260,7 +275,7 @@ impl Cluster {
         }
     }
 
-    fn take_seq(&mut self) -> u32 {
+    pub(super) fn take_seq(&mut self) -> u32 {
         self.next_seq = self.next_seq.wrapping_add(1);
         self.next_seq
     }

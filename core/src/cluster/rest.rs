@@ -19,6 +19,7 @@ use super::{
     exchange::{Kind, Why},
     inbound::Theirs,
     member::{Member, MemberId},
+    rejoin::Listing,
 };
 use crate::{
     event::Event,
@@ -161,7 +162,9 @@ impl Cluster {
         Theirs { whole: theirs, parts }: Theirs,
     ) -> Result<(), String> {
         let Told { peer, why, next } = told;
+        let listing = self.listing(&theirs.nodes);
         self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
+        self.note_listing(peer, listing);
         let outline = Outline::find(&theirs.user_state).map_err(|error| error.to_string())?;
         let member = self.learn_asks(peer, outline.is_some());
         // Who answers a question with the place it was asked for would be asked without end.
@@ -187,18 +190,26 @@ impl Cluster {
     ) -> Result<(), String> {
         let Heard { peer, next, differs } = heard;
         let names: Vec<String> = theirs.nodes.iter().map(|node| node.name.clone()).collect();
+        let listing = self.listing(&theirs.nodes);
         self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
         let outline = Outline::find(&theirs.user_state).map_err(|error| error.to_string())?;
         if let Some(outline) = outline {
             let member = self.members.id(outline.from).and_then(|id| self.members.get(id));
             if let Some(addr) = member.map(|member| member.addr) {
                 self.learn_asks(addr, true);
+                self.note_listing(addr, listing);
                 if outline.next.is_some() && differs {
                     self.owe(now, addr, Place::default(), false);
                 }
             }
-        } else if let Some(place) = next.filter(|_| theirs.join) {
-            for member in self.callers(peer, &names) {
+            return Ok(());
+        }
+        for member in self.callers(peer, &names) {
+            // The caller is a guess, so it can only add to the peers that are waited for.
+            if let (Listing::Elsewhere(_), Some(caller)) = (listing, self.members.get(member)) {
+                self.note_listing(caller.addr, listing);
+            }
+            if let Some(place) = next.filter(|_| theirs.join) {
                 self.feed(now, member, place);
             }
         }

@@ -33,6 +33,7 @@ impl Cluster {
     /// Begins to poll every ten gossip intervals. Settling takes 10 s at the default, at least.
     pub(super) fn start_settling(&mut self, now: Instant) {
         if self.settings.settle_timeout.is_zero() {
+            self.time_out_rejoin();
             return self.end_settling();
         }
         self.settle.began = now;
@@ -44,16 +45,18 @@ impl Cluster {
 
     pub(super) fn settle_poll(&mut self, now: Instant) {
         self.settle.polls += 1;
-        if self.settle.polls >= POLLS_MIN && self.has_state() {
+        if self.settle.polls >= POLLS_MIN && self.has_state() && !self.rejoin.is_pending() {
             let polls = self.settle.polls;
             let elapsed = now.since(self.settle.began);
             self.log(Event::GossipSettled { polls, elapsed });
             return self.end_settling();
         }
+        self.retry_rejoin(now);
         self.timers.set(Timer::SettlePoll, now + self.poll_interval());
     }
 
     pub(super) fn settle_end(&mut self, now: Instant) {
+        self.time_out_rejoin();
         let polls = self.settle.polls;
         let elapsed = now.since(self.settle.began);
         let members = self.states_missing() as u64;

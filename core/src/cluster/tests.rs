@@ -1,5 +1,6 @@
 //! Clusters on a virtual network: what each node believes, and when.
 
+mod address;
 mod alone;
 mod net;
 mod state;
@@ -502,7 +503,7 @@ fn who_came_back_meanwhile_is_not_called_again() {
             cluster.dial(now, away(i), Why::Reconnect);
         }
         if is_back {
-            cluster.peers.on_joined(away(GOSSIP_DIALS_MAX));
+            cluster.peers.forget(away(GOSSIP_DIALS_MAX));
         }
         net.drain(0);
         assert_eq!(net.streams, GOSSIP_DIALS_MAX as u64);

@@ -292,9 +292,20 @@ events! {
     PeerJoined { peer: Arc<str>, address: String } => Debug, "cluster", "peer joined";
     /// A member has failed or left.
     PeerLeft { peer: Arc<str>, address: String } => Debug, "cluster", "peer left";
-    /// Two members use the same name.
+    /// Two live members use the same name; the one at `address` is kept.
     PeerNameConflict { peer: Arc<str>, address: String, other: String }
-        => Warn, "cluster", "Two peers use the same name";
+        => Warn, "cluster", "Two peers use the same name: both addresses respond to probes, and \
+            the other one is ignored. Give each member its own --cluster.peer-name";
+    /// A member responds at a new address, and no longer at its previous one.
+    PeerMoved { peer: Arc<str>, address: String, previous: String }
+        => Info, "cluster", "Peer moved to a new address";
+    /// Peers know this member's name at another address; notifications wait.
+    RejoinWaiting { address: String, previous: String }
+        => Info, "cluster", "Waiting for peers to accept this member's new address";
+    /// The settle timeout passed while peers knew this member's name at another address.
+    RejoinTimedOut { peers: String }
+        => Warn, "cluster", "Peers still know this member's name at another address, so their new \
+            silences may arrive late; no longer waiting. Check that --cluster.peer-name is unique";
     /// No known peer could be reached at start; they are tried again.
     JoinFailed { err: String } => Warn, "cluster", "unable to join gossip mesh";
     /// A peer's name could not be resolved; it is tried again.

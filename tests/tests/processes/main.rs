@@ -18,6 +18,7 @@ mod local_zone;
 mod mail;
 mod manual;
 mod migration;
+mod moved;
 mod network;
 mod packaging;
 mod parity;

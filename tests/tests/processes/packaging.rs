@@ -139,7 +139,7 @@ fn flags_of(example: &str) -> Vec<String> {
 }
 
 /// The flags that the Prometheus operator gives to an Alertmanager of version 0.35.
-const OPERATORS: [&str; 10] = [
+const OPERATORS: [&str; 11] = [
     "--config.file=/etc/alertmanager/config_out/alertmanager.env.yaml",
     "--storage.path=/alertmanager",
     "--data.retention=120h",
@@ -148,6 +148,7 @@ const OPERATORS: [&str; 10] = [
     "--web.route-prefix=/",
     "--cluster.label=monitoring/main",
     "--cluster.peer=alertmanager-main-0.alertmanager-operated:9094",
+    "--cluster.peer-name=alertmanager-main-0",
     "--cluster.reconnect-timeout=5m",
     "--web.config.file=/etc/alertmanager/web_config/web-config.yaml",
 ];

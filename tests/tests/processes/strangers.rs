@@ -210,7 +210,8 @@ fn strangers_are_survived(executable: &Path) {
     let log = a.program.log();
     let told = |text: &str| log.iter().filter(|line| line.contains(text)).count();
     assert_eq!(told("Refused gossip"), 1);
-    assert_eq!(told("Two peers use the same name"), 1);
+    // Nothing responds at the address that was announced under this member's name.
+    assert_eq!(told("Two peers use the same name"), 0);
     // Who is really there finds its way in.
     let b = Member::start(executable, "b", &[&a], &[]);
     wait_ready(&[&a, &b]);
