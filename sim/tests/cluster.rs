@@ -326,7 +326,7 @@ fn a_member_at_a_new_address_honours_a_silence_made_during_the_move() {
         let first = fleet.host(0);
         fleet.world.kill(first);
         fleet.run(downtime);
-        let moved = fleet.join_as(0, HostSpec::new(&config("5s", "30s", "4h"))).expect("it starts");
+        let moved = fleet.join_as(0, HostSpec::new(config("5s", "30s", "4h"))).expect("it starts");
         fleet.run(0.5);
         fleet.silence(1, "Quiet", 3600.0).expect("made");
         for name in ["Quiet", "Down"] {
