@@ -30,6 +30,7 @@ use self::{
     state::{Decided, Delivery, State},
 };
 pub(crate) use self::{
+    accounts::TokenFileError,
     backoff::{RATE_LIMIT_WAIT_MAX, RETRY_WAIT_MAX},
     state::IntentWrite,
 };

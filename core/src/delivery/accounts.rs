@@ -5,20 +5,21 @@
 
 #[cfg(test)]
 mod tests;
+mod token_file;
 
 use alloc::{
     boxed::Box,
     collections::{BTreeMap, BTreeSet},
-    format,
     string::String,
     sync::Arc,
     vec::Vec,
 };
 
+pub(crate) use self::token_file::TokenFileError;
 use super::{Deliveries, Ids, StepDone, queue::lane_of, state::State};
 use crate::{
     client::{
-        Fed, Secret,
+        Fed,
         http::Auth,
         memory::{Account, Entry, Exclusive, Memory},
         oauth2::is_refresh_token,
@@ -43,20 +44,15 @@ pub(crate) struct Accounts {
     woken: Vec<DeliveryId>,
 }
 
-/// The stored form of the refresh tokens, as JSON: entry name, token, expiry in Unix nanoseconds.
-type Stored = Vec<(String, String, i64)>;
-
 impl Accounts {
     /// Adds the refresh tokens of an earlier process.
     ///
     /// # Errors
-    /// Where the file is invalid, without any of its content.
-    pub(crate) fn restore(&mut self, bytes: &[u8]) -> Result<(), String> {
-        let stored: Stored = serde_json::from_slice(bytes).map_err(|error| {
-            format!("invalid at line {}, column {}", error.line(), error.column())
-        })?;
-        for (name, token, until) in stored.into_iter().filter(|it| is_refresh_token(&it.0)) {
-            self.memory.insert(name, (Secret::new(token), Timestamp::from_nanos(until)));
+    /// The file is damaged or has an unknown format. No token is added then.
+    pub(crate) fn restore(&mut self, bytes: &[u8]) -> Result<(), TokenFileError> {
+        let tokens = token_file::decode(bytes)?;
+        for (name, entry) in tokens.filter(|(name, _)| is_refresh_token(name)) {
+            self.memory.insert(name, entry);
         }
         Ok(())
     }
@@ -64,13 +60,7 @@ impl Accounts {
     /// Encodes the refresh tokens if they have changed since the last call.
     pub(crate) fn take_unsaved(&mut self) -> Option<Vec<u8>> {
         core::mem::take(&mut self.has_unsaved_tokens).then(|| {
-            let tokens = self.memory.shared().filter(|(name, _)| is_refresh_token(name));
-            let stored: Stored = tokens
-                .map(|(name, (token, until))| {
-                    (name.clone(), token.expose().into(), until.as_nanos())
-                })
-                .collect();
-            serde_json::to_vec(&stored).expect("strings and integers are valid JSON")
+            token_file::encode(self.memory.shared().filter(|(name, _)| is_refresh_token(name)))
         })
     }
 

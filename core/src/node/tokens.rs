@@ -1,10 +1,10 @@
 //! The file of rotated OAuth2 refresh tokens. It is separate from the checkpoint because it is
 //! secret, and because it is written as soon as a token changes.
 
-use alloc::string::String;
+use alloc::string::{String, ToString as _};
 
 use super::{Node, Output};
-use crate::{event::Event, id::SaveId, persist::TOKENS_FILE};
+use crate::{delivery::TokenFileError, event::Event, id::SaveId, persist::TOKENS_FILE};
 
 /// The state of the file.
 #[derive(Debug, Default)]
@@ -14,6 +14,8 @@ pub(super) struct TokenFile {
     saving: Option<SaveId>,
     /// Whether the last write failed. The next checkpoint retries it.
     has_failed: bool,
+    /// Why the file must not be overwritten: it belongs to another version.
+    foreign: Option<TokenFileError>,
 }
 
 impl TokenFile {
@@ -31,9 +33,16 @@ impl Node {
     pub fn persist_refresh_tokens(&mut self, stored: Result<Option<&[u8]>, String>) {
         self.tokens.is_enabled = true;
         let accounts = self.notifier.deliveries_mut().accounts_mut();
-        if let Err(err) = stored.and_then(|bytes| bytes.map_or(Ok(()), |it| accounts.restore(it))) {
-            self.log(Event::RefreshTokensNotRead { file: TOKENS_FILE.into(), err });
-        }
+        let err = match stored.map(|bytes| bytes.map_or(Ok(()), |it| accounts.restore(it))) {
+            Ok(Ok(())) => return,
+            Ok(Err(error)) => {
+                self.tokens.foreign =
+                    matches!(error, TokenFileError::UnknownFormat(_)).then_some(error);
+                error.to_string()
+            }
+            Err(err) => err,
+        };
+        self.log(Event::RefreshTokensNotRead { file: TOKENS_FILE.into(), err });
     }
 
     /// Writes the tokens if they have changed.
@@ -42,6 +51,10 @@ impl Node {
             && !self.tokens.is_saving()
             && let Some(bytes) = self.notifier.deliveries_mut().accounts_mut().take_unsaved()
         {
+            if let Some(error) = self.tokens.foreign {
+                let err = alloc::format!("{TOKENS_FILE}: {error}");
+                return self.log(Event::RefreshTokensNotSaved { err });
+            }
             let id = self.disk.next_save_id();
             self.tokens.saving = Some(id);
             self.outputs.push_back(Output::Save(id, TOKENS_FILE, bytes));

@@ -1,9 +1,9 @@
-use alloc::string::ToString as _;
+use alloc::{format, string::ToString as _};
 use core::time::Duration;
 
 use super::*;
 use crate::{
-    client::{Answer, HttpConfig, SecretSource, SendError, SendErrorKind, http::OAuth2},
+    client::{Answer, HttpConfig, Secret, SecretSource, SendError, SendErrorKind, http::OAuth2},
     delivery::{Basis, Effect, End, Errand, Hashes, Plan},
     id::{FlightId, SendId},
     limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
@@ -17,6 +17,9 @@ use crate::{
     schema::Smarthost,
     template::Set,
 };
+
+/// A stored token file. Every later version must read it.
+const FORMAT_1: &str = include_str!("../../../testdata/tokens/format-1.json");
 
 /// Deliveries on virtual time, with the requests that are in flight.
 struct Bench {
@@ -291,10 +294,10 @@ fn a_stored_refresh_token_is_used_until_another_one_is_configured() {
     bench.issue_token(1);
     let stored = bench.all.accounts.take_unsaved().expect("it was rotated");
     assert_eq!(bench.all.accounts.take_unsaved(), None);
-    assert_eq!(serde_json::from_slice::<Stored>(&stored).expect("JSON").len(), 1);
+    assert_eq!(core::str::from_utf8(&stored), Ok(FORMAT_1.trim_end()));
     for (secret, configured, sent) in [("s", "r0", "r1"), ("new", "r0", "r1"), ("s", "q0", "q0")] {
         let mut bench = Bench::new();
-        bench.all.accounts.restore(&stored).expect("valid");
+        bench.all.accounts.restore(FORMAT_1.as_bytes()).expect("valid");
         bench.open("b", &mail("", Some(oauth2(secret, configured))));
         assert_eq!(bench.in_flight(), [refresh(sent)]);
     }
@@ -303,5 +306,19 @@ fn a_stored_refresh_token_is_used_until_another_one_is_configured() {
 #[test]
 fn the_error_for_a_damaged_file_does_not_quote_it() {
     let error = Accounts::default().restore(br#"["s3cret"]"#).expect_err("invalid");
-    assert_eq!(error, "invalid at line 1, column 9");
+    assert_eq!(error.to_string(), "invalid at line 1, column 9");
+}
+
+#[test]
+fn a_truncated_file_or_an_unknown_format_restores_nothing() {
+    let mut accounts = Accounts::default();
+    for end in 0..FORMAT_1.trim_end().len() {
+        let result = accounts.restore(&FORMAT_1.as_bytes()[..end]);
+        assert!(matches!(result, Err(TokenFileError::Damaged { .. })), "{end}: {result:?}");
+    }
+    let same_fields = FORMAT_1.replace(r#""format":1"#, r#""format":2"#);
+    for newer in [&*same_fields, r#"{"tokens":"other","format":2}"#] {
+        assert_eq!(accounts.restore(newer.as_bytes()), Err(TokenFileError::UnknownFormat(2)));
+    }
+    assert_eq!(accounts.memory.shared().count(), 0);
 }

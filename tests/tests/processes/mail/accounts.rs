@@ -22,6 +22,7 @@ campana_tests::on_both! {
     a_rotated_refresh_token_survives_reloads_and_kills,
     a_refused_access_token_is_replaced_at_once,
     a_damaged_token_file_does_not_stop_mail,
+    a_token_file_of_another_format_is_logged_and_kept,
 }
 
 const RECEIVERS: usize = 8;
@@ -207,4 +208,21 @@ fn a_damaged_token_file_does_not_stop_mail(executable: &Path) {
     assert!(program.wait_log("Reading rotated OAuth2 refresh tokens failed", SOON));
     fire(&program, "First");
     site.expect_mails(&program, "First");
+}
+
+fn a_token_file_of_another_format_is_logged_and_kept(executable: &Path) {
+    let tokens = TokenServer::start(0);
+    let Some(site) = Site::new("XOAUTH2", tokens.settings("one")) else { return };
+    let file = site.path("data/campana.tokens");
+    let newer = r#"{"format":2,"accounts":["r3fresh-9"]}"#;
+    fs::create_dir(site.path("data")).expect("the directory is ours");
+    fs::write(&file, newer).expect("the directory is ours");
+    let mut program = site.start(executable);
+    assert!(program.wait_log("the file has format 2", SOON), "{:#?}", program.log());
+    fire(&program, "First");
+    site.expect_mails(&program, "First");
+    assert!(program.wait_log("Saving a rotated OAuth2 refresh token failed", SOON));
+    assert_eq!(program.stop(), Ok(0));
+    assert_eq!(fs::read_to_string(&file).expect("it exists"), newer);
+    assert!(!program.log().concat().contains("r3fresh"));
 }
