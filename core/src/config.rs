@@ -202,12 +202,7 @@ receivers:
 }
 
 fn read(bytes: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
-    let text = decode(bytes).map_err(|problem| Vec::from([problem]))?;
-    let mut config = parse(&text, origin, rules).map_err(|mut problems| {
-        let check = |text: &str| parse(text, origin, rules).err().unwrap_or_default();
-        invisible::explain(&text, &mut problems, check);
-        problems
-    })?;
+    let mut config = invisible::read(bytes, |text| parse(text, origin, rules))?;
     config.hash = config_hash(bytes);
     Ok(config)
 }

@@ -234,7 +234,13 @@ pub(super) const FLAGS: &[Flag] = &[
     flag("cluster.tcp-timeout", Duration, "10s", "Deadline of stream connections to peers."),
     flag("cluster.probe-timeout", Duration, "500ms", "Deadline of one probe of a peer."),
     flag("cluster.probe-interval", Duration, "1s", "Time between two probes of peers. 0: none."),
-    flag("cluster.settle-timeout", Duration, "1m0s", "Longest wait for gossip to settle at start."),
+    flag(
+        "cluster.settle-timeout",
+        Duration,
+        "1m0s",
+        "Maximum wait for gossip to settle at start. Extended, up to 10m in all, while the state of \
+         peers is still arriving.",
+    ),
     flag(
         "cluster.reconnect-interval",
         Duration,

@@ -261,6 +261,7 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
     let web_external_url = v.optional("web.external-url");
     web_external_url.as_deref().map(url::check).transpose()?;
     let features = features(v.text("enable-feature"))?;
+    let auto_gomemlimit = features.auto_gomemlimit || v.switch("auto-gomemlimit");
     Ok(Options {
         program: program.to_owned(),
         config_file: config_file(&v)?,
@@ -307,12 +308,9 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
         },
         web_timeout: Some(v.duration("web.timeout")?).filter(|span| !span.is_zero()),
         egress: egress(&v)?,
-        auto_gomemlimit_ratio: ratio(&v)?,
+        auto_gomemlimit_ratio: ratio(&v, auto_gomemlimit)?,
         cluster: cluster(&v)?,
-        features: Features {
-            auto_gomemlimit: features.auto_gomemlimit || v.switch("auto-gomemlimit"),
-            ..features
-        },
+        features: Features { auto_gomemlimit, ..features },
         log_level: level(v.choice("log.level")?),
         log_format: if v.choice("log.format")? == "json" { Format::Json } else { Format::Logfmt },
         environment: BTreeMap::new(),
@@ -352,11 +350,13 @@ fn egress(v: &Values<'_>) -> Result<Egress, String> {
     Egress::parse(&denied, &allowed).map_err(|err| invalid(allow, &allowed.join(","), &err))
 }
 
-fn ratio(v: &Values<'_>) -> Result<f64, String> {
+/// Reads the ratio. As in Alertmanager, its range is checked only if the memory limit is enabled.
+fn ratio(v: &Values<'_>, is_enabled: bool) -> Result<f64, String> {
     let name = "auto-gomemlimit.ratio";
     let text = v.text(name);
-    let ratio: f64 = text.parse().map_err(|_| invalid(name, text, "not a number"))?;
-    if ratio > 0.0 && ratio <= 1.0 {
+    let ratio = text.parse().ok().filter(|ratio: &f64| ratio.is_finite());
+    let ratio = ratio.ok_or_else(|| invalid(name, text, "not a number"))?;
+    if !is_enabled || (ratio > 0.0 && ratio <= 1.0) {
         Ok(ratio)
     } else {
         Err(format!("--{name} must be greater than 0 and less than or equal to 1"))

@@ -215,7 +215,7 @@ fn mistakes_get_the_dialects_texts() {
             "cannot have both classic and UTF-8 modes enabled",
         ),
         (
-            &["--auto-gomemlimit.ratio=0"],
+            &["--auto-gomemlimit", "--auto-gomemlimit.ratio=0"],
             "--auto-gomemlimit.ratio must be greater than 0 and less than or equal to 1",
         ),
         (

@@ -2,7 +2,7 @@
 
 use alloc::{borrow::ToOwned as _, vec::Vec};
 
-use super::{ConfigError, Origin, decode};
+use super::{ConfigError, Origin, invisible};
 use crate::{
     client::{HttpConfig, http::read as http},
     label::Mode,
@@ -15,12 +15,13 @@ use crate::{
 /// # Errors
 /// What is wrong with the file, as of [`load`](super::load).
 pub fn http_client(text: &[u8], origin: &Origin<'_>) -> Result<HttpConfig, ConfigError> {
-    read(text, origin).map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
+    invisible::read(text, |text| read(text, origin))
+        .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
 }
 
-fn read(bytes: &[u8], origin: &Origin<'_>) -> Result<HttpConfig, Vec<Problem>> {
+fn read(text: &str, origin: &Origin<'_>) -> Result<HttpConfig, Vec<Problem>> {
     let one = |problem| Vec::from([problem]);
-    let root = yaml::load(&decode(bytes).map_err(one)?).map_err(one)?;
+    let root = yaml::load(text).map_err(one)?;
     let Some(root) = root.filter(|root| !root.is_null()) else { return Ok(HttpConfig::default()) };
     let context = Context::new(Mode::Utf8, origin.directory);
     let log = Log::default();

@@ -2,18 +2,27 @@
 
 use alloc::{format, string::String, vec::Vec};
 
+use super::decode;
 use crate::{
     wire::text::invisible::{as_seen, describe},
     yaml::Problem,
 };
 
+/// Decodes a file and parses it. A problem that an invisible character causes names the character.
+pub(super) fn read<T>(
+    bytes: &[u8],
+    parse: impl Fn(&str) -> Result<T, Vec<Problem>>,
+) -> Result<T, Vec<Problem>> {
+    let text = decode(bytes).map_err(|problem| Vec::from([problem]))?;
+    parse(&text).map_err(|mut problems| {
+        explain(&text, &mut problems, |text| parse(text).err().unwrap_or_default());
+        problems
+    })
+}
+
 /// Names the character in each of `problems` that disappears when `check` reads the text as it
 /// looks. An invisible character in a comment or a message causes none, and is not mentioned.
-pub(super) fn explain(
-    text: &str,
-    problems: &mut [Problem],
-    check: impl FnOnce(&str) -> Vec<Problem>,
-) {
+fn explain(text: &str, problems: &mut [Problem], check: impl FnOnce(&str) -> Vec<Problem>) {
     let found: Vec<(u32, usize, String)> = (1..)
         .zip(text.lines())
         .filter_map(|(number, line)| {

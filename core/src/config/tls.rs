@@ -4,7 +4,7 @@ mod names;
 
 use alloc::{borrow::ToOwned as _, format, string::String, sync::Arc, vec::Vec};
 
-use super::{ConfigError, Origin, decode, whole};
+use super::{ConfigError, Origin, invisible, whole};
 use crate::{
     client::{
         Secret, SecretSource,
@@ -123,12 +123,13 @@ impl ServerTls {
 /// What is wrong with the file, as of [`load`](super::load); also when a section is missing, and
 /// where it asks for what this version does not have.
 pub fn gossip_tls(text: &[u8], origin: &Origin<'_>) -> Result<GossipTls, ConfigError> {
-    read(text, origin).map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
+    invisible::read(text, |text| read(text, origin))
+        .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
 }
 
-fn read(bytes: &[u8], origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
+fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     let one = |problem| Vec::from([problem]);
-    let root = yaml::load(&decode(bytes).map_err(one)?).map_err(one)?;
+    let root = yaml::load(text).map_err(one)?;
     let context = Context::new(Mode::Utf8, origin.directory);
     let log = Log::default();
     let mut server = None;

@@ -10,7 +10,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{ConfigError, Origin, ServerTls, decode, tls};
+use super::{ConfigError, Origin, ServerTls, invisible, tls};
 use crate::{
     client::Secret,
     label::Mode,
@@ -63,12 +63,13 @@ const HEADERS: [(&str, &[&str]); 5] = [
 /// # Errors
 /// What is wrong with it, as of [`load`](super::load).
 pub fn web(text: &[u8], origin: &Origin<'_>) -> Result<Web, ConfigError> {
-    read(text, origin).map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
+    invisible::read(text, |text| read(text, origin))
+        .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
 }
 
-fn read(bytes: &[u8], origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
+fn read(text: &str, origin: &Origin<'_>) -> Result<Web, Vec<Problem>> {
     let one = |problem| Vec::from([problem]);
-    let root = yaml::load(&decode(bytes).map_err(one)?).map_err(one)?;
+    let root = yaml::load(text).map_err(one)?;
     let context = Context::new(Mode::Utf8, origin.directory);
     let log = Log::default();
     let mut web = Web::default();

@@ -216,6 +216,14 @@ fn mistakes_are_reported_in_upstreams_words() {
     assert_eq!(error(parse_year_range("2022:2020")), "end year 2020 is before start year 2022");
     assert_eq!(error(parse_location("Foo/Bar")), "unknown time zone Foo/Bar");
     assert_eq!(error(parse_location("europe/berlin")), "unknown time zone europe/berlin");
+    for name in ["right/Europe/Berlin", "Europe//Berlin", "./posix/Europe/./Berlin"] {
+        assert!(parse_location(name).is_ok(), "{name}");
+        let zone = crate::time::zone::bundled(name).expect(name);
+        assert_eq!(zone.iana_name(), Some("Europe/Berlin"));
+    }
+    for name in ["Europe/Berlin/", "Europe/Berlin/.", "right/", "right/posix/UTC"] {
+        assert!(parse_location(name).is_err(), "{name}");
+    }
     assert_eq!(error(parse_location("../UTC")), "time: invalid location name");
     assert_eq!(error(parse_location("/UTC")), "time: invalid location name");
 }

@@ -41,9 +41,16 @@ impl LocalZone {
 }
 
 /// Finds a zone of the bundled database by its exact name, or by the aliases that a system's
-/// zoneinfo directory has.
+/// zoneinfo directory has. Go opens the name as a path there, so `//` and `./` are allowed.
+///
+/// A `right/` zone is the plain one. Go ignores its leap seconds, and so changes its offset 27 s
+/// late.
 pub(crate) fn bundled(name: &str) -> Option<TimeZone> {
-    let name = match name.strip_prefix("posix/").unwrap_or(name) {
+    let (directories, file) = name.rsplit_once('/').unwrap_or(("", name));
+    let directories = directories.split('/').filter(|part| !matches!(*part, "" | "."));
+    let path = directories.chain([file]).collect::<alloc::vec::Vec<_>>().join("/");
+    let plain = ["posix/", "right/"].iter().find_map(|prefix| path.strip_prefix(prefix));
+    let name = match plain.unwrap_or(&path) {
         "posixrules" => "America/New_York",
         name => name,
     };

@@ -66,7 +66,10 @@ pub(crate) fn import(session: &Session) -> Result<(), Failure> {
         read
     });
     let tally = progress.finish();
-    read.map_err(|e| format!("couldn't unmarshal input data, is it JSON?: {e}"))?;
+    let ignored = read.map_err(|e| format!("couldn't unmarshal input data, is it JSON?: {e}"))?;
+    if let Some(e) = ignored {
+        writeln!(io::stderr(), "Warning: ignored the text after the silences: {e}").ok();
+    }
     match tally {
         Tally { failed: 0, .. } => Ok(()),
         Tally { failed, done } => Err(format!("couldn't import {failed} out of {done} silences")),
@@ -120,9 +123,11 @@ impl Batches {
     }
 }
 
-/// Reads one or more arrays and hands their elements on as they come.
-fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<()> {
-    struct Elements<'a>(&'a mut Batches);
+/// Reads one or more arrays and hands their elements on as they come. Trailing text without a
+/// silence is ignored, as amtool ignores it; the result then has the reason why it is not an array.
+fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<Option<serde_json::Error>> {
+    /// Holds the batches, and whether the array had a silence.
+    struct Elements<'a>(&'a mut Batches, &'a mut bool);
     impl<'de> Visitor<'de> for Elements<'_> {
         type Value = ();
 
@@ -133,6 +138,7 @@ fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<()> {
         fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<(), A::Error> {
             while let Some(value) = seq.next_element()? {
                 self.0.add(SILENCE_FIELDS.decode(value).map_err(Error::custom)?);
+                *self.1 = true;
             }
             Ok(())
         }
@@ -154,12 +160,18 @@ fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<()> {
         return read(text.as_bytes(), batches);
     }
     let mut deserializer = serde_json::Deserializer::from_reader(input);
+    let mut is_first = true;
     loop {
-        deserializer.deserialize_any(Elements(batches))?;
+        let mut has_silence = false;
+        match deserializer.deserialize_any(Elements(batches, &mut has_silence)) {
+            Err(error) if !is_first && !has_silence && !error.is_io() => return Ok(Some(error)),
+            result => result?,
+        }
+        is_first = false;
         match deserializer.end() {
             // More input follows, as in concatenated exports.
             Err(error) if error.is_syntax() => {}
-            result => return result,
+            result => return result.map(|()| None),
         }
     }
 }
@@ -280,10 +292,13 @@ mod tests {
         assert_eq!(count("[]"), Some(0));
         assert_eq!(count("null"), Some(0));
         assert_eq!(count(&format!("[{ONE},{ONE}]")), Some(2));
-        for bad in ["", "{}", "[", "garbage", "[] x", "[{}]", "[null]"] {
+        for bad in ["", "{}", "[", "garbage", "[{}]", "[null]"] {
             assert_eq!(count(bad), None, "{bad}");
         }
-        assert_eq!(count(&format!("[{ONE}] garbage")), None);
+        for trailing in ["garbage", "[INFO] done", "{}", "\u{1a}"] {
+            assert_eq!(count(&format!("[{ONE}]\n{trailing}")), Some(1), "{trailing}");
+        }
+        assert_eq!(count(&format!("[{ONE}][{ONE},")), None);
         assert_eq!(count(&format!("\u{feff}[{ONE}]")), Some(1));
         let text = format!("\u{feff}[{ONE}]");
         let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();

@@ -16,6 +16,7 @@ use campana_core::{
         parse::{self, Warning},
     },
     time::{Timestamp, duration, zone::LocalZone},
+    wire::text::invisible,
     yaml::{self, Value},
 };
 use campana_host::{files, zone};
@@ -277,8 +278,10 @@ pub(crate) fn read_defaults() -> Result<BTreeMap<String, String>, Failure> {
         }
         let text = files::read_text(&path)
             .map_err(|e| format!("could not load config file: {path}: {e}"))?;
-        let read =
-            parse_defaults(&text).map_err(|e| format!("could not load config file: {path}:{e}"))?;
+        let read = parse_defaults(&text).map_err(|e| {
+            let cause = invisible_cause(&text).unwrap_or_default();
+            format!("could not load config file: {path}:{e}{cause}")
+        })?;
         for (name, value) in read {
             all.entry(name).or_insert(value);
         }
@@ -309,6 +312,15 @@ fn parse_defaults(text: &str) -> Result<BTreeMap<String, String>, Failure> {
     Ok(all)
 }
 
+/// Names the first invisible character of a refused configuration file that is valid without them.
+fn invisible_cause(text: &str) -> Option<String> {
+    parse_defaults(&invisible::as_seen(text)).ok()?;
+    (1..).zip(text.lines()).find_map(|(number, line)| {
+        let character = line.chars().find_map(invisible::describe)?;
+        Some(format!("; line {number} has the invisible character {character}"))
+    })
+}
+
 /// Reads a switch in any of the forms that amtool takes, since a configuration file may have them.
 fn read_switch(value: &str) -> Option<bool> {
     match value {
@@ -323,6 +335,15 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn an_invisible_character_is_named_only_if_it_is_the_cause() {
+        let cause = "; line 2 has the invisible character U+00A0 (no-break space)";
+        let text = "# Defaults\nauthor:\u{a0}me\n";
+        assert!(parse_defaults(text).is_err());
+        assert_eq!(invisible_cause(text).as_deref(), Some(cause));
+        assert_eq!(invisible_cause("# A\u{a0}note\nauthor: [me]\n"), None);
+    }
 
     #[test]
     fn files_are_flat_maps() {

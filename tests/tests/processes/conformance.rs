@@ -432,8 +432,8 @@ None of these is among the questions above; each was seen in some of about 36,00
   facts stand for what people read (`docs/TEMPLATES.md`). Alertmanager sends nothing, or a part.
 - A time has no `UnmarshalJSON`, `UnmarshalText`, `UnmarshalBinary` and `GobDecode`: they would
   change the data of the notification.
-- `now` and `since` show no monotonic clock; `Local` is UTC; `tz` knows no `right/` zones (leap
-  seconds).
+- `now` and `since` show no monotonic clock; `tz` reads a `right/` zone as the plain
+  one.
 - `.Names` and `.Values` are `template.Strings` (0.34), the root has `RouteLabels` (0.34), as its
   prints show.
 - A list, such as the `fields` of Slack, with an element that is null prints `{}` for it;

@@ -15,6 +15,8 @@ campana_tests::on_both! {
     refused_alerts_are_logged_once_with_their_reason,
     addresses_that_alertmanager_starts_with_are_accepted,
     a_cluster_error_names_its_flag,
+    an_invisible_character_in_a_web_or_gossip_file_is_named,
+    text_after_imported_silences_is_ignored_with_a_warning,
 }
 
 const CONFIG: &str = "route: {receiver: a}\nreceivers: [{name: a}]\n";
@@ -153,6 +155,7 @@ fn addresses_that_alertmanager_starts_with_are_accepted(executable: &Path) {
         &[WEB, "--cluster.listen-address=127.0.0.1:0", "--cluster.peer=127.0.0.1:"],
         &[WEB, "--cluster.listen-address=127.0.0.1:0", "--cluster.tcp-timeout=0s"],
         &[WEB, ALONE, "--web.external-url=http://:9093"],
+        &[WEB, ALONE, "--auto-gomemlimit.ratio=0"],
     ] {
         let (program, _directory) = start(executable, flags).expect("it starts");
         let response = program.request("GET", "/-/healthy", b"").expect("a response");
@@ -171,6 +174,46 @@ fn a_cluster_error_names_its_flag(executable: &Path) {
             assert_eq!(error.contains(&format!("--cluster.{other}")), other == name, "{error}");
         }
     }
+}
+
+fn an_invisible_character_in_a_web_or_gossip_file_is_named(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("tls.yml");
+    let client = "tls_client_config: {server_name: a}\n";
+    for (flag, rest) in [("--web.config.file", ""), ("--cluster.tls-config", client)] {
+        let flag = format!("{flag}={}", file.display());
+        for (line, character) in [
+            ("\u{a0}\u{a0}cert_file: a.pem", "U+00A0 (no-break space) in column 1"),
+            ("  cert_file:\u{a0}a.pem", "U+00A0 (no-break space) in column 13"),
+            ("  cert_file\u{200b}: a.pem", "U+200B (zero-width space) in column 12"),
+        ] {
+            let text = format!("tls_server_config:\n{line}\n  key_file: a.key\n{rest}");
+            fs::write(&file, text).expect("a file");
+            let result = start(executable, &[WEB, "--cluster.listen-address=127.0.0.1:0", &flag]);
+            let error = result.expect_err("it is refused");
+            let hint = format!("line 2 has the invisible character {character}");
+            assert!(error.contains(&hint), "{flag}: {error}");
+        }
+    }
+}
+
+fn text_after_imported_silences_is_ignored_with_a_warning(executable: &Path) {
+    let (program, directory) = start(executable, &[WEB, ALONE]).expect("it starts");
+    let silences = json!([{
+        "matchers": [{"name": "a", "value": "b", "isRegex": false}], "createdBy": "me",
+        "comment": "c", "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2200-01-01T00:00:00Z",
+    }]);
+    let file = directory.path().join("silences.json");
+    fs::write(&file, format!("{silences}\npod \"export\" deleted\n")).expect("a file");
+    let url = format!("--alertmanager.url=http://{}", program.address());
+    let mut command = Command::new(built_program("campanactl"));
+    let output = command.args([&url, "silence", "import"]).arg(file).output().expect("it runs");
+    let warning = "Warning: ignored the text after the silences: expected value at line 2 column 1";
+    assert_eq!(String::from_utf8_lossy(&output.stderr).trim_end(), warning);
+    assert!(output.status.success());
+    let id = String::from_utf8(output.stdout).expect("UTF-8");
+    let response = program.request("GET", &format!("/api/v2/silence/{}", id.trim_end()), b"");
+    assert_eq!(response.expect("a response").status, 200);
 }
 
 /// Returns the output of `check-config` for a configuration and its template file, `a.tmpl`.
