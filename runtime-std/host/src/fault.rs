@@ -58,9 +58,13 @@ fn endpoint(host: &str, port: u16) -> String {
 
 /// Describes a failed TLS handshake. Peers report a missing protocol version or cipher suite only
 /// as an alert code or by closing the connection, so the text adds the probable cause.
+#[allow(deprecated, reason = "the verifier can only build the deprecated variant")]
 pub fn handshake(e: &io::Error) -> String {
     use io::ErrorKind::{ConnectionReset, UnexpectedEof};
-    use rustls::{AlertDescription as Alert, CertificateError, Error, PeerIncompatible as Peer};
+    use rustls::{
+        AlertDescription as Alert, CertificateError, Error, InvalidMessage,
+        PeerIncompatible as Peer,
+    };
     const VERSIONS: &str = "campana supports TLS 1.2 and 1.3, not TLS 1.0 or 1.1";
     const SUITES: &str = "campana supports ECDHE with AES-GCM or ChaCha20, not CBC cipher suites \
                           or RSA key exchange";
@@ -86,6 +90,27 @@ pub fn handshake(e: &io::Error) -> String {
         }
         Some(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
             format!("{text} (the certificate is not signed by a trusted CA)")
+        }
+        Some(Error::InvalidCertificate(CertificateError::BadSignature)) => {
+            format!("{text} (the signature is wrong, or by an RSA key below 2048 bits)")
+        }
+        Some(Error::InvalidCertificate(CertificateError::UnsupportedSignatureAlgorithm)) => {
+            format!("{text} (campana does not support signatures with SHA-1 or MD5)")
+        }
+        Some(Error::InvalidCertificate(CertificateError::Other(other))) => {
+            let cause = match other.0.downcast_ref::<webpki::Error>() {
+                Some(webpki::Error::EndEntityUsedAsCa) => {
+                    "an issuer lacks CA:TRUE or the key usage keyCertSign"
+                }
+                Some(webpki::Error::PathLenConstraintViolated) => {
+                    "the chain is longer than a CA's pathlen allows"
+                }
+                _ => return text,
+            };
+            format!("invalid peer certificate: {cause}")
+        }
+        Some(Error::InvalidMessage(InvalidMessage::InvalidContentType)) => {
+            format!("{text} (the peer does not use TLS on this port)")
         }
         None if matches!(e.kind(), UnexpectedEof | ConnectionReset) => format!(
             "the peer closed the connection during the handshake (if it is old: {VERSIONS}; \

@@ -105,7 +105,7 @@ fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
     let log = *log;
     let load = move || -> Result<Configs, String> {
         let report = |event: &Event| log.write(event);
-        Ok((trust::peer_server(&server, &report)?, trust::client(&client, &[], &report)?))
+        Ok((trust::server(&server, &[], &report)?, trust::client(&client, &[], &report)?))
     };
     let current = Arc::new(Mutex::new(load()?));
     let shared = Arc::downgrade(&current);

@@ -44,7 +44,7 @@ pub type Report<'a> = &'a dyn Fn(&Event);
 static CAS: Cache<TextSource, Pem, Roots> = Cache::new();
 static KEY_PAIRS: Cache<(TextSource, SecretSource), KeyPair, CertifiedKey> = Cache::new();
 static CLIENTS: Cache<(TlsConfig, Vec<Vec<u8>>), Parts, ClientConfig> = Cache::new();
-static PEER_SERVERS: Cache<ServerTls, Parts, ServerConfig> = Cache::new();
+static SERVERS: Cache<(ServerTls, Vec<Vec<u8>>), Parts, ServerConfig> = Cache::new();
 
 /// Returns client settings that offer the ALPN protocols, best first. Reads the configured files
 /// each time and may block. The `Arc` stays the same until one of them changes; a file that has
@@ -81,33 +81,24 @@ pub fn client(
     CLIENTS.current(key, Ok(parts), build, report)
 }
 
-/// Returns the server settings of gossip. Reads and keeps files as [`client`] does.
-pub fn peer_server(tls: &ServerTls, report: Report<'_>) -> Result<Arc<ServerConfig>, String> {
-    let parts = Parts::current(tls.client_ca.as_ref(), Some((&tls.cert, &tls.key)), report)?;
-    PEER_SERVERS.current(tls.clone(), Ok(parts), |parts| build_server(tls, parts), report)
-}
-
-/// The content of the certificate, key and client CA of a server.
-#[derive(PartialEq, Eq)]
-pub struct Material {
-    ca: Option<Pem>,
-    pair: KeyPair,
-}
-
-impl Material {
-    /// Reads the files that a server's settings name.
-    pub fn of_server(tls: &ServerTls) -> Result<Self, String> {
-        let ca = tls.client_ca.as_ref().map(|ca| Pem::read("CA", ca)).transpose()?;
-        Ok(Self { ca, pair: KeyPair::read(&tls.cert, &tls.key)? })
-    }
-}
-
-/// Builds the settings of a server from material that the caller watches for changes.
-pub fn server(tls: &ServerTls, material: &Material) -> Result<ServerConfig, String> {
-    let roots = material.ca.as_ref().map(Roots::parse).transpose()?.map(Arc::new);
-    let pair =
-        material.pair.parse().map_err(|e| format!("unable to use the server certificate: {e}"))?;
-    build_server(tls, &Parts { roots, pair: Some(Arc::new(pair)) })
+/// Returns server settings that offer the ALPN protocols, best first. Reads and keeps files as
+/// [`client`] does.
+pub fn server(
+    tls: &ServerTls,
+    protocols: &[&[u8]],
+    report: Report<'_>,
+) -> Result<Arc<ServerConfig>, String> {
+    let roots = Parts::current(tls.client_ca.as_ref(), None, report)?.roots;
+    let own = Parts::current(None, Some((&tls.cert, &tls.key)), report)
+        .map_err(|e| format!("unable to use the server certificate: {e}"))?;
+    let protocols: Vec<_> = protocols.iter().map(|name| name.to_vec()).collect();
+    let key = (tls.clone(), protocols.clone());
+    let build = |parts: &Parts| {
+        let mut config = build_server(tls, parts)?;
+        config.alpn_protocols = protocols;
+        Ok(config)
+    };
+    SERVERS.current(key, Ok(Parts { roots, ..own }), build, report)
 }
 
 /// Checks that the files that a configuration needs are usable, and reads its templates. Reports

@@ -19,7 +19,7 @@ use crate::{
     clock::{self, Clock},
     files,
     log::Log,
-    trust::{self, Material},
+    trust,
 };
 
 /// The settings in force.
@@ -39,7 +39,6 @@ pub struct WebConfig {
 struct Looked {
     at: Instant,
     web: Arc<Web>,
-    material: Option<Material>,
     /// What was wrong then and was told.
     failed: Option<String>,
 }
@@ -47,12 +46,12 @@ struct Looked {
 impl WebConfig {
     /// Reads the file and all that it names.
     pub fn open(file: &str, has_http2: bool, clock: Clock, log: Log) -> Result<Self, String> {
-        let (web, material) = read(file)?;
-        let tls = make(&web, material.as_ref(), has_http2)?;
+        let web = read(file)?;
+        let tls = make(&web, has_http2, log)?;
         web.tls.iter().filter_map(ServerTls::event).for_each(|event| log.write(&event));
         let web = Arc::new(web);
         let key = clock::seed().map_err(|e| format!("/dev/urandom: {e}"))?;
-        let looked = Looked { at: Instant::now(), web: web.clone(), material, failed: None };
+        let looked = Looked { at: Instant::now(), web: web.clone(), failed: None };
         Ok(Self {
             file: file.into(),
             has_http2,
@@ -71,22 +70,26 @@ impl WebConfig {
         self.looked.try_lock().is_ok_and(|looked| looked.at.elapsed() >= WEB_LOOK_INTERVAL)
     }
 
-    /// Reads the files again; may block. What cannot be used changes nothing.
+    /// Reads the files again; may block. A file that cannot be used keeps its previous content,
+    /// and does not hold back changes of the others.
     pub fn look(&self) {
         let mut looked = locked(&self.looked);
         if looked.at.elapsed() < WEB_LOOK_INTERVAL {
             return;
         }
         looked.at = Instant::now();
-        match self.changed(&looked) {
-            Ok(None) => looked.failed = None,
-            Ok(Some((web, material, tls))) => {
+        match self.load(&looked.web) {
+            Ok((web, tls)) => {
                 *locked(&self.tls) = tls;
+                looked.failed = None;
+                if web == *looked.web {
+                    return;
+                }
                 if web.tls != looked.web.tls {
                     web.tls.iter().filter_map(ServerTls::event).for_each(|it| self.log.write(&it));
                 }
-                locked(&self.guard).replace(web.clone());
-                *looked = Looked { at: looked.at, web, material, failed: None };
+                looked.web = Arc::new(web);
+                locked(&self.guard).replace(looked.web.clone());
                 self.log.write(&Event::WebConfigLoaded { file: self.file.clone() });
             }
             Err(err) => {
@@ -95,20 +98,20 @@ impl WebConfig {
                     self.log.write(&Event::WebConfigFailed { file, err: err.clone() });
                 }
                 looked.failed = Some(err);
+                if let Ok(tls) = make(&looked.web, self.has_http2, self.log) {
+                    *locked(&self.tls) = tls;
+                }
             }
         }
     }
 
-    fn changed(&self, looked: &Looked) -> Result<Option<Fresh>, String> {
-        let (web, material) = read(&self.file)?;
-        if web == *looked.web && material == looked.material {
-            return Ok(None);
-        }
-        if web.tls.is_some() != looked.web.tls.is_some() {
+    fn load(&self, active: &Web) -> Result<(Web, Option<Arc<ServerConfig>>), String> {
+        let web = read(&self.file)?;
+        if web.tls.is_some() != active.tls.is_some() {
             return Err("TLS cannot be switched on or off without a restart".into());
         }
-        let tls = make(&web, material.as_ref(), self.has_http2)?;
-        Ok(Some((Arc::new(web), material, tls)))
+        let tls = make(&web, self.has_http2, self.log)?;
+        Ok((web, tls))
     }
 
     /// Returns how TLS is spoken; `None` means plain HTTP, for as long as the process lives.
@@ -146,27 +149,15 @@ impl WebConfig {
     }
 }
 
-type Fresh = (Arc<Web>, Option<Material>, Option<Arc<ServerConfig>>);
-
-fn read(file: &str) -> Result<(Web, Option<Material>), String> {
+fn read(file: &str) -> Result<Web, String> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
-    let web = web(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())?;
-    let material = web.tls.as_ref().map(Material::of_server).transpose()?;
-    Ok((web, material))
+    web(&files::read(file)?, &Origin { file, directory }).map_err(|e| e.to_string())
 }
 
-fn make(
-    web: &Web,
-    material: Option<&Material>,
-    has_http2: bool,
-) -> Result<Option<Arc<ServerConfig>>, String> {
-    let (Some(tls), Some(material)) = (&web.tls, material) else { return Ok(None) };
-    let mut made = trust::server(tls, material)?;
-    if has_http2 && web.http2 {
-        made.alpn_protocols.push(b"h2".to_vec());
-    }
-    made.alpn_protocols.push(b"http/1.1".to_vec());
-    Ok(Some(Arc::new(made)))
+fn make(web: &Web, has_http2: bool, log: Log) -> Result<Option<Arc<ServerConfig>>, String> {
+    let protocols: &[&[u8]] =
+        if has_http2 && web.http2 { &[b"h2", trust::HTTP1] } else { &[trust::HTTP1] };
+    web.tls.as_ref().map(|tls| trust::server(tls, protocols, &|event| log.write(event))).transpose()
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -180,7 +180,7 @@ mod tls {
         fs::write(pki.path("server.pem"), "nonsense").expect("the folder is ours");
         wait("the broken file is seen", || {
             assert_eq!(shown(), second, "what works stays");
-            program.wait_log("keeping the one in force", Duration::from_millis(10))
+            program.wait_log("server.pem is not PEM", Duration::from_millis(10))
         });
         test.write("web.yml", "basic_auth_users: {}\n");
         wait("that TLS cannot end is told", || {

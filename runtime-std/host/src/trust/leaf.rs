@@ -1,5 +1,5 @@
 //! Peer certificates that Go accepts and webpki refuses for their form alone: X.509 version 1, and
-//! end-entity certificates with `CA:TRUE`.
+//! end-entity certificates with `CA:TRUE` or with critical certificate policies.
 //!
 //! Such a certificate is re-encoded as a plain version 3 certificate, so that webpki still makes
 //! every check. The issuer's signature is verified over the original bytes.
@@ -19,6 +19,15 @@ const EXTENSIONS: Tag = Tag::ContextSpecific { constructed: true, number: TagNum
 
 /// The object identifier 2.5.29.19.
 const BASIC_CONSTRAINTS: &[u8] = &[0x55, 0x1d, 0x13];
+
+/// The object identifier 2.5.29.15.
+const KEY_USAGE: &[u8] = &[0x55, 0x1d, 0x0f];
+
+/// The object identifier 2.5.29.32.
+const CERTIFICATE_POLICIES: &[u8] = &[0x55, 0x1d, 0x20];
+
+/// The bit `keyCertSign` in the first byte of a key usage.
+const KEY_CERT_SIGN: u8 = 0x04;
 
 /// A peer's certificate in a form that webpki accepts as an end entity.
 pub(super) struct Leaf<'a> {
@@ -41,10 +50,10 @@ impl<'a> Leaf<'a> {
             fields.insert(0, AnyRef::from_der(VERSION_3).ok()?);
         } else {
             let mut list = extensions(&fields)?;
-            if !list.iter().any(|extension| marks_ca(extension)) {
+            if !list.iter().any(|it| marks_ca(it) || is_critical_policy(it)) {
                 return None;
             }
-            list.retain(|extension| !is_basic_constraints(extension));
+            list.retain(|it| !has_id(it, BASIC_CONSTRAINTS) && !is_critical_policy(it));
             remaining = list.to_der().ok()?;
             *fields.last_mut()? = AnyRef::new(EXTENSIONS, &remaining).ok()?;
         }
@@ -69,6 +78,26 @@ pub(super) fn can_issue(certificate: &[u8]) -> bool {
     })
 }
 
+/// Returns whether a certificate has no key usage, or one that allows signing certificates.
+pub(super) fn may_sign(certificate: &[u8]) -> bool {
+    // The content of a bit string begins with the number of unused bits.
+    let allows = |usage: AnyRef<'_>| usage.value().get(1).is_some_and(|it| it & KEY_CERT_SIGN != 0);
+    extension(certificate, KEY_USAGE).is_none_or(allows)
+}
+
+/// Returns how many intermediate CAs a certificate allows below it, if it sets a limit.
+pub(super) fn path_length(certificate: &[u8]) -> Option<usize> {
+    let constraints: Vec<AnyRef<'_>> =
+        extension(certificate, BASIC_CONSTRAINTS)?.decode_as().ok()?;
+    usize::try_from(constraints.get(1)?.decode_as::<u32>().ok()?).ok()
+}
+
+/// Returns the value of an extension.
+fn extension<'a>(certificate: &'a [u8], id: &[u8]) -> Option<AnyRef<'a>> {
+    let found = extensions(&parse(certificate)?.1)?.into_iter().find(|it| has_id(it, id))?;
+    AnyRef::from_der(found.last()?.value()).ok()
+}
+
 /// Returns the parts of a certificate, and the fields of the first, its `TBSCertificate`.
 fn parse(certificate: &[u8]) -> Option<(Vec<AnyRef<'_>>, Vec<AnyRef<'_>>)> {
     let parts = Vec::<AnyRef<'_>>::from_der(certificate).ok()?;
@@ -86,8 +115,13 @@ fn extensions<'a>(fields: &[AnyRef<'a>]) -> Option<Vec<Vec<AnyRef<'a>>>> {
     Vec::from_der(field.value()).ok()
 }
 
-fn is_basic_constraints(extension: &[AnyRef<'_>]) -> bool {
-    extension.first().is_some_and(|id| id.value() == BASIC_CONSTRAINTS)
+fn has_id(extension: &[AnyRef<'_>], id: &[u8]) -> bool {
+    extension.first().is_some_and(|it| it.value() == id)
+}
+
+/// No policy is ever required, so any is acceptable.
+fn is_critical_policy(extension: &[AnyRef<'_>]) -> bool {
+    has_id(extension, CERTIFICATE_POLICIES) && extension.len() == 3
 }
 
 fn marks_ca(extension: &[AnyRef<'_>]) -> bool {
@@ -95,7 +129,7 @@ fn marks_ca(extension: &[AnyRef<'_>]) -> bool {
         let constraints = Vec::<AnyRef<'_>>::from_der(extension.last()?.value()).ok()?;
         constraints.first()?.decode_as::<bool>().ok()
     };
-    is_basic_constraints(extension) && flag() == Some(true)
+    has_id(extension, BASIC_CONSTRAINTS) && flag() == Some(true)
 }
 
 /// A signature algorithm that verifies the original bytes in place of the re-encoded ones.

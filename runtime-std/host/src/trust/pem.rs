@@ -13,6 +13,9 @@ use rustls::{
 
 use crate::files;
 
+/// The start of a PEM block.
+const BEGIN: &str = "-----BEGIN ";
+
 /// The content of a file or an inline setting.
 #[derive(PartialEq, Eq)]
 pub(super) struct Pem {
@@ -51,15 +54,21 @@ impl Pem {
             Ok(_) if self.has("CERTIFICATE REQUEST-----") => {
                 "holds a certificate signing request, not a certificate"
             }
-            Ok(_) if self.has("-----BEGIN ") => "has no PEM block of type CERTIFICATE",
+            Ok(_) if self.has(BEGIN) => "has no PEM block of type CERTIFICATE",
             _ => self.format_mistake(),
         };
         Err(format!("{} {mistake}", self.origin))
     }
 
-    /// Parses the certificates that are well-formed, and skips the rest.
-    pub(super) fn readable_certificates(&self) -> Vec<CertificateDer<'static>> {
-        CertificateDer::pem_reader_iter(&self.bytes[..]).flatten().collect()
+    /// Parses a bundle of trusted certificates. As in Go, damaged blocks are skipped if another one
+    /// is well-formed.
+    pub(super) fn bundle(&self) -> Result<Vec<CertificateDer<'static>>, String> {
+        let text = String::from_utf8_lossy(&self.bytes);
+        // Each block on its own: a truncated one would take the next one with it.
+        let blocks = text.split(BEGIN).skip(1).map(|block| format!("{BEGIN}{block}"));
+        let list: Vec<_> =
+            blocks.flat_map(|block| CertificateDer::from_pem_slice(block.as_bytes())).collect();
+        if list.is_empty() { self.certificates() } else { Ok(list) }
     }
 
     /// Parses the first private key.
@@ -80,7 +89,7 @@ impl Pem {
             Err(_) if self.has("BEGIN CERTIFICATE-----") => {
                 "holds a certificate and no private key; are certificate and key swapped?"
             }
-            Err(_) if self.has("-----BEGIN ") => "has no PEM block of type PRIVATE KEY",
+            Err(_) if self.has(BEGIN) => "has no PEM block of type PRIVATE KEY",
             Err(_) => self.format_mistake(),
         };
         Err(format!("{} {mistake}", self.origin))
@@ -89,7 +98,7 @@ impl Pem {
     fn format_mistake(&self) -> &'static str {
         if self.bytes.trim_ascii().is_empty() {
             "is empty"
-        } else if self.has("-----BEGIN ") {
+        } else if self.has(BEGIN) {
             "is not valid PEM: a block is truncated, or has lost its line breaks"
         } else {
             "is not PEM: it has no -----BEGIN line; convert DER or PKCS #12 with openssl"

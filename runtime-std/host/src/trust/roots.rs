@@ -1,6 +1,6 @@
 //! A set of trusted certificates, and the verification of a chain against it.
 
-use std::sync::Arc;
+use std::{ptr, sync::Arc};
 
 use rustls::{
     CertificateError, DistinguishedName, Error, OtherError,
@@ -8,7 +8,7 @@ use rustls::{
     pki_types::{CertificateDer, SignatureVerificationAlgorithm, TrustAnchor, UnixTime},
 };
 use webpki::{
-    EndEntityCert, ExtendedKeyUsageValidator, KeyPurposeId, KeyPurposeIdIter,
+    EndEntityCert, ExtendedKeyUsageValidator, KeyPurposeId, KeyPurposeIdIter, VerifiedPath,
     anchor_from_trusted_cert,
 };
 
@@ -22,6 +22,8 @@ use super::{
 pub(super) struct Roots {
     certificates: Vec<CertificateDer<'static>>,
     issuers: Vec<TrustAnchor<'static>>,
+    /// For each issuer, the index of its certificate.
+    issuer_indexes: Vec<usize>,
 }
 
 impl Roots {
@@ -31,7 +33,10 @@ impl Roots {
         for certificate in given {
             let Ok(anchor) = anchor_from_trusted_cert(certificate) else { continue };
             if !roots.certificates.contains(certificate) {
-                roots.issuers.extend(leaf::can_issue(certificate).then(|| anchor.to_owned()));
+                if leaf::can_issue(certificate) {
+                    roots.issuers.push(anchor.to_owned());
+                    roots.issuer_indexes.push(roots.certificates.len());
+                }
                 roots.certificates.push(certificate.clone());
             }
         }
@@ -40,7 +45,7 @@ impl Roots {
 
     /// Parses a configured CA.
     pub(super) fn parse(pem: &Pem) -> Result<Self, String> {
-        let roots = Self::new(&pem.certificates()?);
+        let roots = Self::new(&pem.bundle()?);
         if roots.certificates.is_empty() {
             return Err(format!("{} does not hold a valid X.509 certificate", pem.origin));
         }
@@ -67,8 +72,11 @@ impl Roots {
         let adapted: Vec<_> = algorithms.all.iter().map(|inner| leaf.adapt(*inner)).collect();
         let adapted: Vec<&dyn SignatureVerificationAlgorithm> =
             adapted.iter().map(|algorithm| algorithm as _).collect();
+        let check_path = |path: &VerifiedPath<'_>| self.check_issuers(path, purpose, now);
         let check = |issuers, chain| {
-            parsed.verify_for_usage(&adapted, issuers, chain, now, purpose, None, None).map(drop)
+            parsed
+                .verify_for_usage(&adapted, issuers, chain, now, purpose, None, Some(&check_path))
+                .map(drop)
         };
         if !self.certificates.iter().any(|trusted| trusted == certificate) {
             return check(&self.issuers, intermediates).map_err(convert);
@@ -78,6 +86,40 @@ impl Roots {
         match check(&[], &[]) {
             Err(webpki::Error::UnknownIssuer) => Ok(()),
             result => result.map_err(convert),
+        }
+    }
+
+    /// Makes the checks of Go that webpki leaves out: the key usage of all issuers, and the dates,
+    /// the purpose and the path length of the trusted one.
+    #[allow(deprecated, reason = "see `Purpose::validate`")]
+    fn check_issuers(
+        &self,
+        path: &VerifiedPath<'_>,
+        purpose: Purpose,
+        now: UnixTime,
+    ) -> Result<(), webpki::Error> {
+        use webpki::Error as Pki;
+        let index = self.issuers.iter().position(|issuer| ptr::eq(issuer, path.anchor()));
+        let root = &self.certificates[self.issuer_indexes[index.ok_or(Pki::UnknownIssuer)?]];
+        if !leaf::may_sign(root)
+            || path.intermediate_certificates().any(|it| !leaf::may_sign(&it.der()))
+        {
+            return Err(Pki::EndEntityUsedAsCa);
+        }
+        if leaf::path_length(root).is_some_and(|max| path.intermediate_certificates().count() > max)
+        {
+            return Err(Pki::PathLenConstraintViolated);
+        }
+        // As for a trusted peer, these checks come before the search for an issuer.
+        let root = Leaf::new(root);
+        let Ok(root) = EndEntityCert::try_from(&root.der) else { return Ok(()) };
+        match root.verify_for_usage(&[], &[], &[], now, purpose, None, None) {
+            Err(
+                error @ (Pki::CertExpired { .. }
+                | Pki::CertNotValidYet { .. }
+                | Pki::RequiredEkuNotFound),
+            ) => Err(error),
+            _ => Ok(()),
         }
     }
 }

@@ -77,10 +77,7 @@ fn read(
     previous: &[CertificateDer<'static>],
     report: Report<'_>,
 ) -> Vec<CertificateDer<'static>> {
-    let read = Pem::file("CA", &path.to_string_lossy()).and_then(|pem| {
-        let readable = pem.readable_certificates();
-        if readable.is_empty() { pem.certificates() } else { Ok(readable) }
-    });
+    let read = Pem::file("CA", &path.to_string_lossy()).and_then(|pem| pem.bundle());
     read.unwrap_or_else(|err| {
         if !previous.is_empty() {
             report(&Event::TlsReloadFailed { err });

@@ -26,13 +26,14 @@ enum Trust {
 }
 
 /// Certificates that Go accepts.
-const FORMS: [(Trust, Spec<'_>); 10] = [
+const FORMS: [(Trust, Spec<'_>); 11] = [
     (Trust::IssuerInCaFile, LEAF),
     (Trust::IssuerInCaFile, Spec { issuer: Some("ca521"), curve: "P-521", ..LEAF }),
     (Trust::IssuerInCaFile, Spec { issuer: Some("ca384"), digest: "sha512", ..LEAF }),
     (Trust::IssuerInCaFile, Spec { digest: "sha512", ..LEAF }),
     (Trust::IssuerInCaFile, Spec { issuer: Some("ca"), ..CA }),
     (Trust::IssuerInCaFile, Spec { extensions: "extendedKeyUsage=anyExtendedKeyUsage", ..LEAF }),
+    (Trust::IssuerInCaFile, Spec { extensions: "certificatePolicies=critical,1.2.3.4", ..LEAF }),
     (Trust::ItselfInCaFile, LEAF),
     (Trust::ItselfInCaFile, CA),
     (Trust::ItselfInStore, CA),
@@ -93,6 +94,7 @@ fn check_forms(executable: &Path, checks_messages: bool) {
     site.issue("subordinate", Spec { issuer: Some("good0"), ..LEAF });
     let tls = json!({"ca_file": "good0.pem"});
     cases.push((json!({"cert": "subordinate"}), tls, Some("not signed by a trusted CA")));
+    cases.extend(issuer_cases(&site));
     site.write("store.pem", &store);
 
     let servers = site.serve(&cases.iter().map(|case| case.0.clone()).collect::<Vec<_>>());
@@ -116,6 +118,41 @@ fn check_forms(executable: &Path, checks_messages: bool) {
             assert!(line.as_ref().is_some_and(|it| it.contains(error)), "{case}: {:?}", failure());
         }
     }
+}
+
+/// Returns cases in which only an issuer, or the file of the trusted ones, has a defect.
+fn issuer_cases(site: &Site) -> Vec<(Value, Value, Option<&'static str>)> {
+    let no_signing = "basicConstraints=critical,CA:TRUE\nkeyUsage=digitalSignature";
+    let signing = "basicConstraints=critical,CA:TRUE,pathlen:1\nkeyUsage=keyCertSign";
+    let for_clients = "basicConstraints=critical,CA:TRUE\nextendedKeyUsage=clientAuth";
+    let with = |extensions| Spec { extensions, ..CA };
+    let chains = [
+        (with(signing), with(signing), None),
+        (Spec { is_expired: true, ..CA }, CA, Some("certificate expired")),
+        (with(no_signing), CA, Some("keyCertSign")),
+        (CA, with(no_signing), Some("keyCertSign")),
+        (with("basicConstraints=critical,CA:TRUE,pathlen:0"), CA, Some("pathlen")),
+        (with(for_clients), CA, Some("InvalidPurpose")),
+    ];
+    let mut cases = Vec::new();
+    for (index, (root_spec, middle_spec, error)) in chains.into_iter().enumerate() {
+        let [root, middle, leaf] = ["root", "middle", "leaf"].map(|it| format!("{it}{index}"));
+        site.issue(&root, root_spec);
+        site.issue(&middle, Spec { issuer: Some(&root), ..middle_spec });
+        site.issue(&leaf, Spec { issuer: Some(&middle), ..LEAF });
+        let chain = [&leaf, &middle].map(|name| site.read(&format!("{name}.pem"))).concat();
+        site.write(&format!("{leaf}.pem"), &chain);
+        cases.push((json!({"cert": leaf}), json!({"ca_file": format!("{root}.pem")}), error));
+    }
+    let ca = site.read("ca.pem");
+    site.write("damaged.pem", &format!("{}\n{ca}", &site.read("root0.pem")[..200]));
+    // A CA that was renewed with the same key, after its expired certificate.
+    site.openssl("x509 -in root1.pem -signkey root1.key -days 9 -out again.pem");
+    site.write("renewed.pem", &(site.read("root1.pem") + &site.read("again.pem")));
+    for (cert, file) in [("good0", "damaged.pem"), ("leaf1", "renewed.pem")] {
+        cases.push((json!({"cert": cert}), json!({"ca_file": file}), None));
+    }
+    cases
 }
 
 fn a_version_1_client_certificate_is_presented(executable: &Path) {

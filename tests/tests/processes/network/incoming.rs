@@ -5,12 +5,13 @@ use std::{path::Path, process::Command};
 use campana_tests::drivers::{Program, built_program};
 use serde_json::{Value, json};
 
-use super::{CA, LEAF, SELF_SIGNED, Site, Spec, wait_log};
+use super::{CA, LEAF, SELF_SIGNED, Site, Spec, wait, wait_log};
 use crate::http_client::servers::pem;
 
 campana_tests::on_both! {
     every_form_of_client_certificate_is_accepted_and_still_verified,
     lists_are_never_widened,
+    a_broken_file_does_not_keep_a_withdrawn_ca_in_use,
 }
 
 const VERSIONS: [&str; 2] = ["--tls-max 1.2", "--tlsv1.3"];
@@ -68,7 +69,10 @@ fn every_form_of_client_certificate_is_accepted_and_still_verified(executable: &
             cases.push((name, matches!(variant, "good" | "misnamed"), variant == "good"));
         }
     }
-    site.write("clients.pem", &trusted);
+    site.issue("old", Spec { is_expired: true, ..CA });
+    site.issue("by-old", Spec { issuer: Some("old"), ..LEAF });
+    cases.push(("by-old".to_owned(), false, false));
+    site.write("clients.pem", &(trusted + &site.read("old.pem")));
     for names in [vec![], vec!["127.0.0.1"]] {
         let tls = json!({
             "client_ca_file": "clients.pem", "client_auth_type": "RequireAndVerifyClientCert",
@@ -83,6 +87,25 @@ fn every_form_of_client_certificate_is_accepted_and_still_verified(executable: &
                 assert_eq!(is_admitted(&site, &program, &options), expected, "{options} {}", log());
             }
         }
+    }
+}
+
+fn a_broken_file_does_not_keep_a_withdrawn_ca_in_use(executable: &Path) {
+    for broken in ["server.key", "web.yml"] {
+        let site = Site::new();
+        site.issue("server", LEAF);
+        site.issue("first", LEAF);
+        site.issue("second", CA);
+        site.write("clients.pem", &site.read("ca.pem"));
+        let tls = json!({"client_ca_file": "clients.pem", "client_auth_type": "RequireAndVerifyClientCert"});
+        let program = start(&site, executable, tls).expect("it runs");
+        let admits =
+            |name| is_admitted(&site, &program, &format!("--cert {name}.pem --key {name}.key"));
+        assert!(admits("first") && !admits("second"));
+        site.write(broken, "nonsense");
+        site.write("clients.pem", &site.read("second.pem"));
+        wait(broken, &program, || admits("second"));
+        assert!(!admits("first"));
     }
 }
 
