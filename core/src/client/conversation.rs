@@ -227,7 +227,7 @@ impl Conversation {
                 }
                 Told::Again(asking) => self.ask(sender, asking),
                 Told::Refused(why) => {
-                    let message = shorten(why, ERROR_DETAIL_BYTES_MAX);
+                    let message = shorten(self.hidden.hide(&why), ERROR_DETAIL_BYTES_MAX);
                     let kind = SendErrorKind::Connection;
                     Next::Done(self.unsent(sender, &SendError { kind, message }))
                 }

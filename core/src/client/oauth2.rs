@@ -178,6 +178,7 @@ impl<'a> Client<'a> {
             let rotated = of.memory.recall(&self.account().entry(REFRESH), of.now);
             let current = rotated.map_or(self.refresh, Secret::expose);
             hidden.add(current);
+            hidden.add(&escape_query(current));
             form.push(("refresh_token", current.to_string()));
         }
         let mut signing = None;

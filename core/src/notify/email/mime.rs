@@ -108,7 +108,7 @@ pub(super) fn addresses(text: &str) -> String {
             _ if name.is_empty() => address.clone(),
             true if is_atoms => format!("{name} <{address}>"),
             true => format!("{} <{address}>", quote(name)),
-            false => format!("{} <{address}>", header_value(name)),
+            false => format!("{} <{address}>", encoded_words(name, is_plain_in_name)),
         }
     });
     written.collect::<Vec<String>>().join(", ")
@@ -121,10 +121,19 @@ pub(super) fn header_value(text: &str) -> String {
     if can_fold && text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\t')) {
         return text.to_string();
     }
+    encoded_words(text, |c| matches!(c, ' '..='~') && !matches!(c, '=' | '?' | '_'))
+}
+
+/// Returns whether a character needs no escape in an encoded display name (RFC 2047, section 5).
+fn is_plain_in_name(c: char) -> bool {
+    c.is_ascii_alphanumeric() || matches!(c, ' ' | '!' | '*' | '+' | '-' | '/')
+}
+
+fn encoded_words(text: &str, needs_no_escape: fn(char) -> bool) -> String {
     let mut out = String::from("=?utf-8?q?");
     let mut used = 0;
     for c in text.chars() {
-        let is_plain = matches!(c, ' '..='~') && !matches!(c, '=' | '?' | '_');
+        let is_plain = needs_no_escape(c);
         let width = if is_plain { 1 } else { 3 * c.len_utf8() };
         if used + width > WORD_MAX {
             out.push_str("?= =?utf-8?q?");
@@ -228,6 +237,7 @@ mod tests {
             addresses("Jürgen Groß <x@y>, \"Ops, Night\" <a@b>, Team <t@b>, c@d"),
             "=?utf-8?q?J=C3=BCrgen_Gro=C3=9F?= <x@y>, \"Ops, Night\" <a@b>, Team <t@b>, c@d"
         );
+        assert_eq!(addresses("\"Doe, Jö\" <j@b>"), "=?utf-8?q?Doe=2C_J=C3=B6?= <j@b>");
         // An address outside of ASCII is as it is: only servers that take it are given the mail.
         assert_eq!(addresses("Bär <bär@b>"), "=?utf-8?q?B=C3=A4r?= <bär@b>");
         assert_eq!(addresses("not ä list"), "=?utf-8?q?not_=C3=A4_list?=");

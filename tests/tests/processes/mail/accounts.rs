@@ -21,6 +21,7 @@ campana_tests::on_both! {
     a_wrong_password_is_tried_once_for_all_receivers,
     a_rotated_refresh_token_survives_reloads_and_kills,
     a_refused_access_token_is_replaced_at_once,
+    an_echoed_refresh_token_is_not_logged,
     a_damaged_token_file_does_not_stop_mail,
     a_token_file_of_another_format_is_logged_and_kept,
 }
@@ -61,7 +62,10 @@ impl TokenServer {
                         json!({"access_token": access, "expires_in": 3600, "refresh_token": format!("r3fresh-{current}")}),
                     )
                 } else {
-                    (400, json!({"error": "invalid_grant"}))
+                    (
+                        400,
+                        json!({"error": "invalid_grant", "error_description": format!("bad token {token}")}),
+                    )
                 };
                 log.lock().expect("no panics").push(token);
                 let head = "Content-Type: application/json\r\nConnection: close";
@@ -187,6 +191,17 @@ fn a_rotated_refresh_token_survives_reloads_and_kills(executable: &Path) {
         let has_token = String::from_utf8_lossy(&content).contains("r3fresh-3");
         assert_eq!(has_token, entry.path() == file, "{entry:?}");
     }
+}
+
+fn an_echoed_refresh_token_is_not_logged(executable: &Path) {
+    let mut settings = TokenServer::start(0).settings("one");
+    settings["smtp_auth_oauth2"]["refresh_token"] = "1//r3fresh-old".into();
+    let Some(site) = Site::new("XOAUTH2", settings) else { return };
+    let program = site.start(executable);
+    fire(&program, "First");
+    assert!(program.wait_log("bad token", SOON));
+    let log = program.log().join("\n");
+    assert!(log.contains("bad token <redacted>") && !log.contains("r3fresh"), "{log}");
 }
 
 fn a_refused_access_token_is_replaced_at_once(executable: &Path) {
