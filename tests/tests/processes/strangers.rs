@@ -183,9 +183,8 @@ fn strangers_are_survived(executable: &Path) {
     wait_ready(&[&a]);
     let receipt = (0..10).map(|_| receipt(a.gossip)).min().expect("some");
     assert!(receipt < GOSSIP_LINGER / 2, "{receipt:?}");
-    // An address for documentation, where no way leads.
-    let far: Vec<_> =
-        packets(b"", &[alive("far", "192.0.2.1:9".parse().expect("one"), VSN)], true).collect();
+    // A member that never responds.
+    let far: Vec<_> = packets(b"", &[alive("far", nobody(STRANGERS), VSN)], true).collect();
     send(&far, a.gossip);
     wait("far is seen", &[&a], SPREADING, || a.peers() == ["a", "far"]);
     wait("far is found out", &[&a], SETTLING, || a.peers() == ["a"]);
