@@ -232,7 +232,7 @@ export const flows = {
       "Critical",
       "Nobody is on it yet.",
       "not told",
-      "database is told again",
+      "database: repeat, if nothing changes",
       "It fired",
       "is not reached",
       "because",

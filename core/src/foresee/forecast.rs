@@ -158,7 +158,12 @@ impl<'a> Subject<'a> {
         let mut stops = FORECAST_STOPS * self.groups.len();
         loop {
             let new = core::mem::take(&mut run.world.receivers.told);
-            sent.extend(new.into_iter().filter(|it| self.is_in(&run.node, it)));
+            let mut later = BTreeSet::new();
+            let own = new.iter().rev().filter(|it| {
+                let is_last = later.insert((&it.receiver, &it.integration, &it.group_key));
+                self.is_in(&run.node, it, is_last)
+            });
+            sent.extend(own.collect::<Vec<_>>().into_iter().rev().cloned());
             let Some(next) = run.next() else { break };
             let at = start.wall + next.since(start.instant);
             if at >= end {
@@ -221,7 +226,8 @@ impl<'a> Subject<'a> {
     }
 
     /// Returns whether a notification that the node has just sent has an alert of the subject.
-    fn is_in(&self, node: &Node, sent: &Told) -> bool {
+    /// Unless it `is_last` under its key, the log shows the resolution that followed it.
+    fn is_in(&self, node: &Node, sent: &Told, is_last: bool) -> bool {
         let receiver = self.view.config.receiver(&sent.receiver);
         let mut integrations = receiver.iter().flat_map(|it| &it.integrations);
         let entry = integrations
@@ -229,7 +235,8 @@ impl<'a> Subject<'a> {
             .and_then(|it| node.nflog().get(&it.log_key(&sent.group_key, &sent.receiver)));
         let has = |list: &[u64]| list.iter().any(|hash| self.hashes.contains(hash));
         entry.is_some_and(|it| {
-            has(&it.firing) || has(&it.resolved) && (sent.resolved > 0 || it.firing.is_empty())
+            has(&it.firing)
+                || has(&it.resolved) && (sent.resolved > 0 || it.firing.is_empty() || !is_last)
         })
     }
 }

@@ -8,10 +8,11 @@ use crate::{
     alert::{RouteLists, Store},
     cli::Options,
     config::Config,
-    group::{Change, Groups, Routed},
+    group::{Change, Flight, Groups, Routed},
     id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
     nflog::Entry,
+    notify::Integration,
     persist::Saved,
     rng::Seed,
     time::{Now, Timestamp},
@@ -64,21 +65,39 @@ impl Node {
     pub(crate) fn resume_flush(&mut self, now: Now, id: GroupId, tick: Timestamp) {
         let config = self.config.clone();
         let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
-        // A flush that was due has removed it.
-        if cx.state.groups.get(id).is_none() {
+        // A flush that was due may have removed the group, or still be in progress.
+        if cx.state.groups.get(id).is_none_or(|group| group.flight.is_some()) {
             return;
         }
         let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
-        let submission = dispatcher.notification(&mut cx.state, id, &flush, &mut Vec::new());
+        let mut submission = dispatcher.notification(&mut cx.state, id, &flush, &mut Vec::new());
         let (route, group_key) = (flush.route, &submission.notification.group_key);
-        for integration in config.receiver(&route.receiver).iter().flat_map(|it| &it.integrations) {
+        let was_due = |integration: &&Arc<Integration>| {
             let key = integration.log_key(group_key, &route.receiver);
             let repeats =
                 |it: &Entry| !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick;
-            let was_due = cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats);
-            if was_due && !flush.alerts.is_empty() {
-                notifier.submit(&mut cx, &submission, integration);
-            }
+            cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats)
+        };
+        let integrations = config.receiver(&route.receiver).map_or(&[][..], |it| &it.integrations);
+        let due: Vec<_> = integrations.iter().filter(was_due).collect();
+        if due.is_empty() || flush.alerts.is_empty() {
+            return;
+        }
+        // The alerts that had resolved by the tick leave the group when the flush succeeds.
+        let members = cx.state.members(id).iter().map(|&id| (id, &cx.state.alert(id).alert));
+        let resolved = members.filter(|(_, it)| it.is_resolved(tick) && it.updated_at <= tick);
+        let flight = Flight {
+            group: id,
+            pending: due.len() as u32,
+            errors: Vec::new(),
+            alerts: flush.alerts.len(),
+            resolved: resolved.map(|(id, it)| (id, it.updated_at)).collect(),
+            held: false,
+            overdue: false,
+        };
+        submission.flight = cx.state.groups.take_off(flight);
+        for integration in due {
+            notifier.resubmit(&mut cx, &submission, integration);
         }
         self.pump(now);
     }

@@ -260,6 +260,20 @@ impl Notifier {
         true
     }
 
+    /// As [`submit`](Self::submit), for a fork that continues the retries of an earlier flush.
+    pub(super) fn resubmit(
+        &mut self,
+        cx: &mut Context<'_>,
+        flush: &Submission,
+        integration: &Arc<Integration>,
+    ) {
+        self.submit(cx, flush, integration);
+        let key = integration.log_key(&flush.notification.group_key, &flush.notification.receiver);
+        if let Some(open) = self.open.get_mut(&key) {
+            open.is_fresh = false;
+        }
+    }
+
     /// Records that a flush has nothing to send under a key: all alerts are muted or gone.
     pub(super) fn withdraw(&mut self, cx: &mut Context<'_>, group: Option<GroupId>, key: Key) {
         let open = self.open.get(&key).copied();

@@ -4,8 +4,8 @@
 //! would send at once.
 //!
 //! * The first member sends at once, and claims the lease if that takes longer than
-//!   [`CLAIM_DELAY`]. Any other member, and one that has just moved up, claims first and sends after
-//!   a pause, which is at least four times as long.
+//!   [`CLAIM_DELAY`]. Any other member, and one that has just moved up, claims first and sends
+//!   after a pause, which is at least four times as long.
 //! * A lease lasts one peer timeout. It is extended while the notification is queued behind others
 //!   that succeed. A holder that has not succeeded by then lets the others try: the fault may be on
 //!   its own way to the receiver.
