@@ -19,7 +19,7 @@ use campana_core::{
     persist::{self, Saved, Step},
     rng::Seed,
     silence::Id,
-    time::{Instant, Now, Reason, Timestamp},
+    time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
 };
 
 use crate::{clock::Clock, disk::Disk, streams::address};
@@ -43,6 +43,8 @@ pub struct HostSpec {
     pub flags: Vec<String>,
     /// The host's wall clock.
     pub clock: Clock,
+    /// The time zone that `Local` stands for.
+    pub local_zone: LocalZone,
     /// What is made of every configuration before it comes into force.
     pub adapt: fn(Config) -> Config,
     /// Whether it takes part in a cluster. Hosts find each other by `--cluster.peer=host0:9094`,
@@ -59,7 +61,8 @@ impl HostSpec {
         let config = config.into();
         let adapt = |config| config;
         let (flags, clock) = (Vec::new(), Clock::default());
-        Self { config, flags, clock, adapt, gossips: false, helping: None }
+        let local_zone = LocalZone::default();
+        Self { config, flags, clock, local_zone, adapt, gossips: false, helping: None }
     }
 
     /// Makes a host that takes part in a cluster, with the hosts of these numbers as its peers.
@@ -186,9 +189,10 @@ impl Host {
         let mut argv = vec!["campana".to_owned(), format!("--config.file={CONFIG_FILE}")];
         argv.extend(spec.flags);
         let invocation = cli::parse(&argv, &mut |path| Err(format!("{path}: no such file")))?;
-        let Invocation::Run(options) = invocation else {
+        let Invocation::Run(mut options) = invocation else {
             return Err("the flags ask for a text and not for a run".into());
         };
+        options.set_local_zone(&spec.local_zone);
         let external = resolve_external_url(&options, "host", PORT)?;
         let site = Site::new(&options, &external, 2);
         let mut disk = Disk::default();

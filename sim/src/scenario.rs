@@ -29,7 +29,7 @@ pub mod simulated;
 mod step;
 pub mod subset;
 
-use campana_core::time::Timestamp;
+use campana_core::time::{Timestamp, zone::LocalZone};
 use serde_json::Value;
 
 pub use self::{
@@ -80,6 +80,8 @@ pub struct Scenario {
     pub may_tell_others: bool,
     /// What the wall clock shows at the beginning, where the clock is the play's.
     pub begins: Option<Timestamp>,
+    /// The time zone that `Local` stands for; only the simulator applies it.
+    pub local_zone: LocalZone,
     /// How many members the cluster has; only the simulator has more than one.
     pub members: u32,
     /// Whether the sinks are the receivers of the configuration, by their names, whatever their
@@ -116,6 +118,7 @@ impl Scenario {
             expected: Vec::new(),
             may_tell_others: false,
             begins: None,
+            local_zone: LocalZone::default(),
             members: 1,
             hears_receivers: false,
             may_log_errors: false,

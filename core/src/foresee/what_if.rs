@@ -44,6 +44,7 @@ impl Comparing {
         let past = Past::read(files);
         let course = course(&past, asked.since, asked.until)
             .ok_or_else(|| String::from("there is no history of this time yet"))?;
+        let new = new.in_zone(&course.local_zone());
         let since = asked.since.max(course.begins);
         let replay = Replay::begin(course.clone(), None, &asked.options)
             .map_err(|error| format!("a configuration of then cannot be read: {error}"))?;

@@ -252,6 +252,7 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
     let past = past(session, since)?;
     let course = course_of(&past, since, now())?;
+    let new = new.in_zone(&course.local_zone());
     let before = run(session, &course, None)?;
     let after = run(session, &course, Some(new.clone()))?;
     let mut comparison = compare(&before, &after, &new, since.max(course.begins));

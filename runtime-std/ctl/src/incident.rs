@@ -10,7 +10,7 @@ use campana_core::{
     label::{Labels, Matcher},
     route::GroupBy,
     silence::Silence,
-    time::{Stamp, Timestamp},
+    time::{Stamp, Timestamp, zone::LocalZone},
     yaml::{Out, emit::Key},
 };
 use campana_sim::scenario::{judge::Notice, notation, play::span_text, simulated};
@@ -71,6 +71,8 @@ enum Happening {
 struct Incident {
     begins: Timestamp,
     ends: Timestamp,
+    /// The time zone of the server.
+    local_zone: LocalZone,
     happenings: Vec<(Timestamp, Happening)>,
     /// What cannot be said of it as it was.
     notes: Vec<String>,
@@ -82,11 +84,6 @@ impl Incident {
         let mut firing: BTreeSet<Vec<u8>> = BTreeSet::new();
         let mut happenings = Vec::new();
         let mut notes = Vec::new();
-        if let Some(zone) = course.local_zone().text()
-            && course.config.contains("location: Local")
-        {
-            notes.push(format!("Local was {zone} on the server and is UTC in tests"));
-        }
         let since = asked.since.max(course.begins);
         let mut alert = |at: Timestamp, alert: &Alert, ends: bool| {
             let labels = &alert.labels;
@@ -165,7 +162,7 @@ impl Incident {
         }
         let first = (*first).max(since);
         let begins = Timestamp::from_parts(first.parts().0, 0);
-        Ok(Self { begins, ends: course.ends, happenings, notes })
+        Ok(Self { begins, ends: course.ends, local_zone: course.local_zone(), happenings, notes })
     }
 
     fn labels(&mut self) -> impl Iterator<Item = &mut Labels> {
@@ -287,7 +284,9 @@ impl Incident {
             ])
         };
         let file = |config: Out, expect: Out| {
-            map(vec![("config", config), ("tests", Out::List(vec![test(expect)]))]).emit()
+            let zone = Out::text(self.local_zone.text().unwrap_or("UTC"));
+            let tests = Out::List(vec![test(expect)]);
+            map(vec![("config", config), ("timezone", zone), ("tests", tests)]).emit()
         };
         let draft = file(Out::text(config), Out::List(Vec::new()));
         let mut none = |path: &str| Err(format!("{path}: it is not needed"));

@@ -114,7 +114,8 @@ fn load(
     };
     let folder = Path::new(file).parent().unwrap_or_else(|| Path::new("")).to_owned();
     let mut read_file = |path: &str| read(&folder.join(path).to_string_lossy(), files);
-    notation::read(&text, config.as_deref(), &mut read_file).map_err(|problems| {
+    let zone = session.local_zone();
+    notation::read_in(&text, config.as_deref(), &zone, &mut read_file).map_err(|problems| {
         let lines = problems.iter().take(CONFIG_PROBLEMS_MAX);
         lines.map(|problem| format!("{file}:{problem}\n")).collect()
     })

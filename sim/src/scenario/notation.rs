@@ -7,7 +7,7 @@ use campana_core::{
     cli::Options,
     foresee::past::read_config,
     label::{Mode, Op, parse},
-    time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339},
+    time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
     yaml::{self, At, Node, Out, Problem, Value, emit::Key},
 };
 
@@ -69,6 +69,19 @@ pub fn read(
     config: Option<&str>,
     read_file: &mut ReadFile<'_>,
 ) -> Result<Vec<Scenario>, Vec<Problem>> {
+    read_in(text, config, &LocalZone::default(), read_file)
+}
+
+/// As [`read`], on a host whose time zone is `local_zone`.
+///
+/// # Errors
+/// Everything that is wrong, with its place.
+pub fn read_in(
+    text: &str,
+    config: Option<&str>,
+    local_zone: &LocalZone,
+    read_file: &mut ReadFile<'_>,
+) -> Result<Vec<Scenario>, Vec<Problem>> {
     let root = yaml::load(text).map_err(|problem| vec![problem])?;
     let log = RefCell::new(Vec::new());
     let problem =
@@ -76,7 +89,8 @@ pub fn read(
     let Some(root) = root else {
         return Err(vec![problem("there are no tests in it; they stand below `tests:`")]);
     };
-    let mut reader = Reader { read_file, config: None, is_fixed: false };
+    let local_zone = local_zone.clone();
+    let mut reader = Reader { read_file, config: None, is_fixed: false, local_zone };
     if let Some(text) = config {
         reader.config = Some(setup(text).map_err(|error| vec![problem(&error)])?);
         reader.is_fixed = true;
@@ -176,6 +190,15 @@ fn span(value: &At<'_>) -> Option<f64> {
     }
 }
 
+fn time_zone(value: &At<'_>) -> Option<LocalZone> {
+    let text = value.text()?;
+    let zone = LocalZone::parse(text);
+    if zone.is_none() {
+        value.note(format!("unknown time zone {text:?}; write a name such as Europe/Berlin"));
+    }
+    zone
+}
+
 /// Reads a moment: a span after the beginning, or a time.
 fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
     let text = value.text()?;
@@ -236,11 +259,16 @@ struct Reader<'r, 'f> {
     config: Option<Setup>,
     /// Whether it takes the place of their own.
     is_fixed: bool,
+    /// The time zone of tests that name none.
+    local_zone: LocalZone,
 }
 
 impl Reader<'_, '_> {
     fn file(&mut self, root: &At<'_>) -> Vec<Scenario> {
-        let fields = fields(root, &["config", "flags", "routes", "tests"]);
+        let fields = fields(root, &["config", "flags", "timezone", "routes", "tests"]);
+        if let Some(zone) = fields.get("timezone").and_then(time_zone) {
+            self.local_zone = zone;
+        }
         if let Some(value) = fields.get("config")
             && !self.is_fixed
         {
@@ -291,6 +319,7 @@ impl Reader<'_, '_> {
         let mut scenario = Scenario::new(name).config(setup.text.clone()).may_log_errors();
         scenario.hears_receivers = true;
         scenario.begins = Some(BEGINS);
+        scenario.local_zone = self.local_zone.clone();
         scenario.flags = vec![FLAG.to_owned()];
         scenario.flags.extend_from_slice(flags);
         Some((scenario, setup))
@@ -311,7 +340,7 @@ impl Reader<'_, '_> {
     fn test(&mut self, value: &At<'_>, flags: &[String]) -> Option<Scenario> {
         let keys = [
             "name", "config", "flags", "begins", "members", "events", "alerts", "expect", "others",
-            "until",
+            "until", "timezone",
         ];
         let fields = fields(value, &keys);
         let complaints = value.complaints();
@@ -335,6 +364,9 @@ impl Reader<'_, '_> {
         });
         let begins = begins.unwrap_or(BEGINS);
         scenario.begins = Some(begins);
+        if let Some(zone) = fields.get("timezone").and_then(time_zone) {
+            scenario.local_zone = zone;
+        }
         if let Some(members) = fields.get("members") {
             match members.unsigned().and_then(|count| u32::try_from(count).ok()) {
                 Some(count @ 1..=9) => scenario.members = count,

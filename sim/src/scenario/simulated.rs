@@ -190,6 +190,7 @@ impl Simulated {
                 ),
             };
             spec.flags.extend_from_slice(&scenario.flags);
+            spec.local_zone = scenario.local_zone.clone();
             if let Some(begins) = scenario.begins {
                 spec.clock = Clock::showing(begins, begun);
             }

@@ -77,6 +77,50 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
     assert_eq!(server.stop(), Ok(0));
     let replayed = campanactl(directory.path(), "UTC", &["replay", "--history=data"]);
     assert!(replayed.starts_with("2 notifications, 2 of them the same"), "{replayed}");
+
+    // Another host reads the history in the zone of the server.
+    let mut wider = config;
+    wider["route"]["routes"]
+        .as_array_mut()
+        .expect("a list")
+        .insert(0, json!({"receiver": "b", "active_time_intervals": ["shift"], "continue": true}));
+    let other = json!({"name": "b", "log_configs": [{}]});
+    wider["receivers"].as_array_mut().expect("a list").push(other);
+    fs::write(directory.path().join("new.yml"), wider.to_string()).expect("a file");
+    let compared = campanactl(directory.path(), "UTC", &["what-if", "new.yml", "--history=data"]);
+    assert!(compared.contains("tells b after 1s") && !compared.contains("mutes"), "{compared}");
+    let test = campanactl(directory.path(), "UTC", &["history", "test", "--history=data"]);
+    assert!(test.contains("timezone: Asia/Tokyo") && test.contains("receiver: a"), "{test}");
+    fs::write(directory.path().join("test.yml"), test).expect("a file");
+    campanactl(directory.path(), "UTC", &["test", "test.yml"]);
+}
+
+#[test]
+fn tests_use_the_zone_of_the_host_unless_they_name_one() {
+    let directory = tempfile::tempdir().expect("a directory");
+    // A test begins at 00:00 UTC, which is 09:00 in Tokyo.
+    let times = json!([{"start_time": "10:00", "end_time": "11:00"}]);
+    let config = json!({
+        "route": {"receiver": "a", "routes": [{"active_time_intervals": ["shift"]}]},
+        "time_intervals": [
+            {"name": "shift", "time_intervals": [{"location": "Local", "times": times}]},
+        ],
+        "receivers": [{"name": "a", "log_configs": [{}]}],
+    });
+    let test = |hours: u32| {
+        let between = [format!("{hours}h"), format!("{hours}h5m")];
+        let expect = json!([{"between": between, "receiver": "a", "firing": "A"}]);
+        json!({"events": [{"post": "A"}], "expect": expect})
+    };
+    let mut in_berlin = test(9);
+    in_berlin["timezone"] = "Europe/Berlin".into();
+    for file in [
+        json!({"config": config, "tests": [test(1), in_berlin]}),
+        json!({"config": config, "timezone": "UTC", "tests": [test(10), in_berlin]}),
+    ] {
+        fs::write(directory.path().join("test.yml"), file.to_string()).expect("a file");
+        campanactl(directory.path(), "Asia/Tokyo", &["test", "test.yml"]);
+    }
 }
 
 fn an_unknown_zone_is_logged(executable: &Path) {
