@@ -31,7 +31,7 @@ pub use self::{
     advice::{advise, real_repeat_interval},
     client::http_client,
     error::ConfigError,
-    templates::{Needs, TemplateFile},
+    templates::{Needs, TemplateFile, is_undefined_template},
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
     web::{Rate, Web, web},
 };

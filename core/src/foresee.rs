@@ -43,7 +43,9 @@
 pub mod compare;
 pub mod forecast;
 pub mod past;
+pub mod pending;
 pub mod reload;
+pub mod unsendable;
 pub mod what_if;
 
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};

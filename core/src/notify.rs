@@ -7,6 +7,7 @@ mod constraint;
 pub mod data;
 mod destination;
 pub mod discord;
+pub(crate) mod dry_run;
 pub mod email;
 pub mod facts;
 #[cfg(test)]

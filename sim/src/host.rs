@@ -1,6 +1,7 @@
 //! A machine: its clocks, its disk, and the program on it.
 
 use std::{
+    cell::Cell,
     collections::{BTreeMap, BTreeSet, VecDeque},
     sync::Arc,
     time::Duration,
@@ -12,6 +13,7 @@ use campana_core::{
     config::Config,
     drive,
     event::Event,
+    foresee::unsendable,
     id::{AppendId, CallId, SendId},
     metrics::Traffic,
     nflog,
@@ -47,6 +49,9 @@ pub struct HostSpec {
     pub local_zone: LocalZone,
     /// What is made of every configuration before it comes into force.
     pub adapt: fn(Config) -> Config,
+    /// Configurations as they are before `adapt`, with their template files. While one of them is
+    /// active, a notification fails if its real integration could not render or address it.
+    pub originals: Vec<Arc<Config>>,
     /// Whether it takes part in a cluster. Hosts find each other by `--cluster.peer=host0:9094`,
     /// where the number is that of the [`HostId`].
     pub gossips: bool,
@@ -62,7 +67,16 @@ impl HostSpec {
         let adapt = |config| config;
         let (flags, clock) = (Vec::new(), Clock::default());
         let local_zone = LocalZone::default();
-        Self { config, flags, clock, local_zone, adapt, gossips: false, helping: None }
+        Self {
+            config,
+            flags,
+            clock,
+            local_zone,
+            adapt,
+            originals: Vec::new(),
+            gossips: false,
+            helping: None,
+        }
     }
 
     /// Makes a host that takes part in a cluster, with the hosts of these numbers as its peers.
@@ -179,7 +193,7 @@ pub(crate) struct Host {
     id: HostId,
     gossips: bool,
     helping: Option<usize>,
-    adapt: fn(Config) -> Config,
+    adapter: Adapter,
     options: Arc<Options>,
     external: ExternalUrl,
 }
@@ -197,6 +211,8 @@ impl Host {
         let site = Site::new(&options, &external, 2);
         let mut disk = Disk::default();
         disk.write(CONFIG_FILE, spec.config.as_bytes());
+        let in_zone = |config: &Arc<Config>| (**config).clone().in_zone(&spec.local_zone);
+        let originals = spec.originals.iter().map(in_zone).collect();
         Ok(Self {
             disk,
             traffic: Traffic::new(u32::try_from(site.get_max()).unwrap_or(u32::MAX)),
@@ -220,7 +236,7 @@ impl Host {
             id,
             gossips: spec.gossips,
             helping: spec.helping,
-            adapt: spec.adapt,
+            adapter: Adapter { adapt: spec.adapt, originals, active: Cell::new(None) },
         })
     }
 
@@ -228,7 +244,7 @@ impl Host {
     pub(crate) fn start(&mut self, at: Instant, seed: u64) -> Result<(), String> {
         let text = self.disk.read(CONFIG_FILE)?;
         let config = load_config(&text, &self.options).map_err(|e| e.to_string())?;
-        let mut config = (self.adapt)(config);
+        let mut config = self.adapter.config(config);
         if config.templates.is_none() {
             let files = self.disk.glob(&config.template_globs)?;
             config = config.complete(&files).map_err(|e| e.to_string())?;
@@ -317,7 +333,7 @@ impl Host {
     pub(crate) fn turn(&mut self, at: Instant) -> Vec<Asked> {
         let now = self.now(at);
         let Some(node) = &mut self.node else { return Vec::new() };
-        let mut asked = Collect { outputs: Vec::new(), run: self.run, adapt: self.adapt };
+        let mut asked = Collect { outputs: Vec::new(), run: self.run, adapter: &self.adapter };
         let inbox = &mut self.inbox;
         let deadline = drive::turn(node, now, || inbox.pop_front(), &mut asked);
         // Inputs that the turn left want another one at once.
@@ -331,7 +347,7 @@ impl Host {
 
     /// Does what a node leaves to others.
     pub(crate) fn work(&self, work: Work) -> Done {
-        adapted(work, self.adapt)
+        self.adapter.work(work)
     }
 
     /// Replaces the configuration file; a reload reads it.
@@ -345,26 +361,51 @@ impl Host {
     }
 }
 
-/// Does some work; of configurations comes what the host makes of them.
-fn adapted(work: Work, adapt: fn(Config) -> Config) -> Done {
-    match work.run() {
-        Done::Config(loaded) => Done::Config(Box::new((*loaded).map(adapt))),
-        done => done,
+/// Applies [`HostSpec::adapt`] and [`HostSpec::originals`].
+#[derive(Debug)]
+struct Adapter {
+    adapt: fn(Config) -> Config,
+    originals: Vec<Config>,
+    /// The index of the original that was loaded last.
+    active: Cell<Option<usize>>,
+}
+
+impl Adapter {
+    fn config(&self, mut config: Config) -> Config {
+        self.active.set(self.originals.iter().position(|it| it.hash == config.hash));
+        if let Some(index) = self.active.get() {
+            config.templates.clone_from(&self.originals[index].templates);
+        }
+        (self.adapt)(config)
+    }
+
+    fn work(&self, work: Work) -> Done {
+        let error = match (&work, self.active.get()) {
+            (Work::Step(step), Some(index)) => unsendable::error(&self.originals[index], step),
+            _ => None,
+        };
+        match (work, error) {
+            (Work::Step(step), Some(error)) => unsendable::refuse(*step, error),
+            (work, _) => match work.run() {
+                Done::Config(loaded) => Done::Config(Box::new((*loaded).map(|it| self.config(it)))),
+                done => done,
+            },
+        }
     }
 }
 
-struct Collect {
+struct Collect<'a> {
     outputs: Vec<Asked>,
     run: u32,
-    adapt: fn(Config) -> Config,
+    adapter: &'a Adapter,
 }
 
-impl drive::Execute for Collect {
+impl drive::Execute for Collect<'_> {
     fn execute(&mut self, output: Output) {
         self.outputs.push(Asked { output, run: self.run });
     }
 
     fn run(&mut self, work: Work) -> Done {
-        adapted(work, self.adapt)
+        self.adapter.work(work)
     }
 }

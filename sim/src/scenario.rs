@@ -25,11 +25,17 @@ mod expect;
 pub mod judge;
 pub mod notation;
 pub mod play;
+mod run_on;
 pub mod simulated;
 mod step;
 pub mod subset;
 
-use campana_core::time::{Timestamp, zone::LocalZone};
+use std::sync::Arc;
+
+use campana_core::{
+    config::Config,
+    time::{Timestamp, zone::LocalZone},
+};
 use serde_json::Value;
 
 pub use self::{
@@ -63,6 +69,19 @@ impl Audience {
     }
 }
 
+/// A configuration that a test file uses.
+#[derive(Clone, Debug)]
+pub struct Setup {
+    /// Its path, or its place in the test file.
+    pub name: String,
+    /// Its YAML.
+    pub text: String,
+    /// The configuration with its real integrations and template files.
+    pub config: Arc<Config>,
+    /// Its template patterns that match no file.
+    pub unmatched_globs: Vec<String>,
+}
+
 /// A test: a configuration, what happens to the program, and what it must tell.
 #[derive(Clone, Debug)]
 pub struct Scenario {
@@ -70,6 +89,8 @@ pub struct Scenario {
     pub name: String,
     /// YAML; `{{sink}}` and `{{sink:name}}` stand for the URLs of webhook receivers.
     pub config: String,
+    /// The configuration and those of reloads, if the scenario comes from a test file.
+    pub setups: Vec<Setup>,
     /// Flags besides those that every driver sets.
     pub flags: Vec<String>,
     /// What happens, in order of time.
@@ -78,6 +99,9 @@ pub struct Scenario {
     pub expected: Vec<Expected>,
     /// Whether notifications that nobody expects are fine.
     pub may_tell_others: bool,
+    /// Whether the play continues after its [end](Self::end) until only repeats can follow, which
+    /// are ignored then. Only the simulator can do it.
+    pub runs_on: bool,
     /// What the wall clock shows at the beginning, where the clock is the play's.
     pub begins: Option<Timestamp>,
     /// The time zone that `Local` stands for; only the simulator applies it.
@@ -113,10 +137,12 @@ impl Scenario {
         Self {
             name: name.to_owned(),
             config: String::new(),
+            setups: Vec::new(),
             flags: Vec::new(),
             steps: Vec::new(),
             expected: Vec::new(),
             may_tell_others: false,
+            runs_on: false,
             begins: None,
             local_zone: LocalZone::default(),
             members: 1,

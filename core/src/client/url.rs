@@ -6,7 +6,7 @@ use core::fmt::Write as _;
 use crate::wire::punycode;
 
 /// A URL taken apart as far as a request needs it. Holds secrets, so it is not printable.
-pub(super) struct Target {
+pub(crate) struct Target {
     /// The URL without user and fragment, percent-encoded where it must be.
     pub(super) url: String,
     /// User and password, decoded.
@@ -15,7 +15,7 @@ pub(super) struct Target {
 
 impl Target {
     /// Takes a URL apart. The error never quotes it.
-    pub(super) fn parse(url: &str) -> Result<Self, &'static str> {
+    pub(crate) fn parse(url: &str) -> Result<Self, &'static str> {
         if url.contains("{{") {
             return Err("the URL holds a template, and templates in URLs are not supported");
         }

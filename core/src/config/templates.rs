@@ -117,13 +117,16 @@ impl Config {
         self.broken_templates = broken.len();
     }
 
-    /// Says which patterns matched no file, for whoever misses what these define.
-    fn elsewhere(&self, files: &[TemplateFile]) -> String {
+    /// Returns the [patterns](Self::template_globs) that match none of the files.
+    pub fn unmatched_globs(&self, files: &[TemplateFile]) -> Vec<String> {
         let has_none =
             |pattern: &&String| !files.iter().any(|file| glob::matches_path(pattern, &file.path));
-        let patterns: Vec<&str> =
-            self.template_globs.iter().filter(has_none).map(|pattern| &**pattern).collect();
-        match &*patterns {
+        self.template_globs.iter().filter(has_none).cloned().collect()
+    }
+
+    /// Says which patterns matched no file, for whoever misses what these define.
+    fn elsewhere(&self, files: &[TemplateFile]) -> String {
+        match &*self.unmatched_globs(files) {
             [] => String::new(),
             patterns => format!("; templates: no file here matches {}", patterns.join(" and ")),
         }
@@ -179,6 +182,12 @@ impl Config {
     }
 }
 
+/// Returns whether an error is about a template that is not defined, which a missing file explains.
+pub fn is_undefined_template(error: &str) -> bool {
+    // Go's text and HTML engines word it differently.
+    error.contains("\" not defined") || error.contains("no such template")
+}
+
 /// Says what is wrong with a text, and what comes of it.
 fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: &str) -> String {
     let Broken { field, error } = &flaw.broken;
@@ -195,9 +204,7 @@ fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: 
         Role::Beside => "the notification is sent without it",
         Role::Needed => "no notification can be sent",
     };
-    // Go's two engines have a word of their own each for a template that nobody defined.
-    let is_undefined = error.ends_with("not defined") || error.contains("no such template");
-    let elsewhere = if is_undefined { elsewhere } else { "" };
+    let elsewhere = if is_undefined_template(error) { elsewhere } else { "" };
     format!("receiver {receiver:?}: this template is certain to fail, {end}: {error}{elsewhere}")
 }
 

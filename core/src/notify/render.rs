@@ -65,6 +65,8 @@ pub(super) struct Notes {
     pub(super) rendered: Option<RefCell<Vec<Rendered>>>,
     /// What the operator should know of the notification.
     pub(super) remarks: RefCell<Vec<String>>,
+    /// Whether only templates that can fail the notification are rendered, to save time.
+    pub(super) skips_optional: bool,
 }
 
 impl Notes {
@@ -301,6 +303,9 @@ impl<'a> Render<'a> {
         self.keep_rendered(role, template, is_html);
         if template.is_empty() || self.error.is_some() {
             return Ok(String::new());
+        }
+        if role != Role::Needed && self.notes.is_some_and(|notes| notes.skips_optional) {
+            return Ok("-".into());
         }
         let text = if is_html {
             self.set.render_html(template, self.value(), &self.env)

@@ -13,6 +13,7 @@ use campana_core::{
     time::{Stamp, Timestamp, zone::LocalZone},
     yaml::{Out, emit::Key},
 };
+use campana_host::files::glob;
 use campana_sim::scenario::{judge::Notice, notation, play::span_text, simulated};
 use serde_json::Value;
 
@@ -289,8 +290,15 @@ impl Incident {
             map(vec![("config", config), ("timezone", zone), ("tests", tests)]).emit()
         };
         let draft = file(Out::text(config), Out::List(Vec::new()));
-        let mut none = |path: &str| Err(format!("{path}: it is not needed"));
-        let scenarios = notation::read(&draft, None, &mut none).map_err(|problems| {
+        let context = notation::Context {
+            path: "",
+            config: path.map(|path| (path, config)),
+            local_zone: self.local_zone.clone(),
+            read_file: &mut |path| Err(format!("{path}: it is not needed")),
+            // The recorded configuration names files of the server's host.
+            glob: &mut |patterns| if path.is_some() { glob(patterns) } else { Ok(Vec::new()) },
+        };
+        let scenarios = notation::read_in(&draft, context).map_err(|problems| {
             let problems: Vec<String> = problems.iter().map(ToString::to_string).collect();
             format!("this incident cannot be written as a test: {}", problems.join("; "))
         })?;

@@ -54,13 +54,23 @@ pub struct Expected {
     pub least: usize,
     /// At most so often in the window.
     pub most: usize,
+    /// Whether `most` also holds if other notifications are allowed.
+    pub is_capped: bool,
     /// On which drivers.
     pub audience: Audience,
 }
 
 impl Expected {
     pub(super) fn new(sink: &str, window: Window, told: Told) -> Self {
-        Self { sink: sink.to_owned(), window, told, least: 1, most: 1, audience: Audience::All }
+        Self {
+            sink: sink.to_owned(),
+            window,
+            told,
+            least: 1,
+            most: 1,
+            is_capped: false,
+            audience: Audience::All,
+        }
     }
 
     /// Returns how the timeline shows it.

@@ -63,12 +63,8 @@ pub fn judge(
     let mut counts = vec![0; expected.len()];
     let mut taken_by: Vec<Option<usize>> = Vec::with_capacity(notices.len());
     for notice in notices {
-        let fits = |(i, e): &(usize, &&Expected)| {
-            counts[*i] < e.most
-                && e.sink == notice.sink
-                && tolerance.admits(e, notice)
-                && e.told.difference(&notice.body).is_none()
-        };
+        let fits =
+            |(i, e): &(usize, &&Expected)| counts[*i] < e.most && describes(e, notice, tolerance);
         let candidates = expected.iter().enumerate().filter(fits);
         let first = candidates.min_by(|(_, a), (_, b)| a.window.to.total_cmp(&b.window.to));
         let taken = first.map(|(i, _)| i);
@@ -79,7 +75,11 @@ pub fn judge(
     }
     let missing = expected.iter().zip(&counts).any(|(e, count)| *count < e.least);
     let failed = done.iter().any(|done| done.failure.is_some());
-    if !missing && !failed && (others_are_fine || taken_by.iter().all(Option::is_some)) {
+    let is_fine = |(notice, taken): (&Notice, &Option<usize>)| {
+        let exceeds = |e: &&Expected| e.is_capped && describes(e, notice, tolerance);
+        taken.is_some() || others_are_fine && !expected.iter().any(exceeds)
+    };
+    if !missing && !failed && notices.iter().zip(&taken_by).all(is_fine) {
         return Ok(());
     }
     let mut lines = Vec::new();
@@ -96,9 +96,8 @@ pub fn judge(
         lines.push(Line { at: e.window.from, order: 1, text: e.text(), mark });
     }
     for (notice, taken) in notices.iter().zip(&taken_by) {
-        let is_fine = taken.is_some() || others_are_fine;
         let why = || format!("UNEXPECTED: {}", why_not(notice, expected, &counts, tolerance));
-        let mark = (!is_fine).then(why);
+        let mark = (!is_fine((notice, taken))).then(why);
         let alerts = alerts_of(&notice.body);
         let sink = &notice.sink;
         let reason = notice.body["notification_reason"].as_str().unwrap_or_default();
@@ -111,6 +110,13 @@ pub fn judge(
     }
     lines.sort_by(|a, b| (a.at, a.order).partial_cmp(&(b.at, b.order)).expect("times are numbers"));
     Err(lines)
+}
+
+/// Returns whether a notification has the receiver, time and content of an expectation.
+fn describes(expected: &Expected, notice: &Notice, tolerance: Tolerance) -> bool {
+    expected.sink == notice.sink
+        && tolerance.admits(expected, notice)
+        && expected.told.difference(&notice.body).is_none()
 }
 
 /// A line of the timeline.
@@ -147,6 +153,9 @@ fn why_not(
     let nearest = same_sink.min_by(|(a, _), (b, _)| distance(a).total_cmp(&distance(b)));
     let Some((nearest, count)) = nearest else { return "nothing is expected here".into() };
     match nearest.told.difference(&notice.body) {
+        None if nearest.is_capped && *count >= nearest.most => {
+            format!("more than {} {}", nearest.most, nearest.window)
+        }
         _ if *count >= nearest.most => format!("the one expected {} has come", nearest.window),
         Some(difference) => format!("{difference} than expected {}", nearest.window),
         None if tolerance.admits(nearest, notice) => "too many".into(),

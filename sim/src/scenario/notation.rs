@@ -1,26 +1,29 @@
 //! Scenarios in YAML, as users write tests of their configurations. docs/TESTING-CONFIGS.md teaches
 //! them.
 
-use std::{cell::RefCell, collections::BTreeMap};
+mod documents;
+
+use std::{cell::RefCell, collections::BTreeMap, path::Path, sync::Arc};
 
 use campana_core::{
     cli::Options,
-    foresee::past::read_config,
+    config::TemplateFile,
     label::{Mode, Op, parse},
+    node::load_config,
     time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
     yaml::{self, At, Node, Out, Problem, Value, emit::Key},
 };
 
 use super::{
-    ANY_TIME, AlertSpec, Audience, Behaviour, Expected, Matcher, Named, Scenario, SilenceSpec,
-    Step, Timed, Told, Window, at, between,
+    ANY_TIME, AlertSpec, Audience, Behaviour, Expected, Matcher, Named, Scenario, Setup,
+    SilenceSpec, Step, Timed, Told, Window, at, between,
 };
 
 /// When a test begins that does not say it: a Monday at midnight, UTC.
 const BEGINS: Timestamp = Timestamp::from_parts(1_767_571_200, 0);
 /// How long an alert goes on that nobody resolves.
 const LASTS: f64 = 10.0 * 366.0 * 86_400.0;
-/// How long a test goes on after its last event where something may come at any time.
+/// For how long after the last event repeats count, if an expectation has no time.
 const REST: f64 = 3600.0;
 /// How long a silence lasts that does not say it.
 const SILENCE_LASTS: f64 = 3600.0;
@@ -30,12 +33,37 @@ const FLAG: &str = "--dispatch.warm-up=0s";
 /// Reads files that a test names.
 pub type ReadFile<'f> = dyn FnMut(&str) -> Result<String, String> + 'f;
 
-/// A configuration that a test uses.
-#[derive(Clone, Debug)]
-struct Setup {
-    text: String,
-    receivers: Vec<String>,
+/// Finds and reads the template files that some patterns match.
+pub type Glob<'f> = dyn FnMut(&[String]) -> Result<Vec<TemplateFile>, String> + 'f;
+
+/// The surroundings of a test file.
+pub struct Context<'a> {
+    /// The path of the test file; paths in the file are relative to its directory.
+    pub path: &'a str,
+    /// The path and text of a configuration that replaces those with which the tests begin.
+    pub config: Option<(&'a str, &'a str)>,
+    /// The time zone of the host.
+    pub local_zone: LocalZone,
+    /// Reads a configuration file.
+    pub read_file: &'a mut ReadFile<'a>,
+    /// Reads template files.
+    pub glob: &'a mut Glob<'a>,
 }
+
+/// The keys that may be written without a value. Any other would check less than it seems to.
+const MAY_BE_EMPTY: [&str; 11] = [
+    "annotations",
+    "events",
+    "expect",
+    "firing",
+    "flags",
+    "name",
+    "resolved",
+    "restart",
+    "routes",
+    "templates",
+    "tests",
+];
 
 /// The labels of an alert, and what else is said about it.
 struct Item {
@@ -69,54 +97,61 @@ pub fn read(
     config: Option<&str>,
     read_file: &mut ReadFile<'_>,
 ) -> Result<Vec<Scenario>, Vec<Problem>> {
-    read_in(text, config, &LocalZone::default(), read_file)
+    let context = Context {
+        path: "",
+        config: config.map(|text| ("config", text)),
+        local_zone: LocalZone::default(),
+        read_file: &mut |path| read_file(path),
+        glob: &mut |_| Ok(Vec::new()),
+    };
+    read_in(text, context)
 }
 
-/// As [`read`], on a host whose time zone is `local_zone`.
+/// Reads the tests of every YAML document of a file.
 ///
 /// # Errors
 /// Everything that is wrong, with its place.
-pub fn read_in(
-    text: &str,
-    config: Option<&str>,
-    local_zone: &LocalZone,
-    read_file: &mut ReadFile<'_>,
-) -> Result<Vec<Scenario>, Vec<Problem>> {
-    let root = yaml::load(text).map_err(|problem| vec![problem])?;
+pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Vec<Problem>> {
+    const NO_TESTS: &str = "there are no tests in it; they stand below `tests:` and `routes:`";
     let log = RefCell::new(Vec::new());
-    let problem =
-        |text: &str| Problem { line: 1, column: 1, path: String::new(), text: text.into() };
-    let Some(root) = root else {
-        return Err(vec![problem("there are no tests in it; they stand below `tests:`")]);
-    };
-    let local_zone = local_zone.clone();
-    let mut reader = Reader { read_file, config: None, is_fixed: false, local_zone };
-    if let Some(text) = config {
-        reader.config = Some(setup(text).map_err(|error| vec![problem(&error)])?);
-        reader.is_fixed = true;
+    let mut scenarios = Vec::new();
+    for document in documents::split(text) {
+        let root = yaml::load(&document).map_err(|problem| vec![problem])?;
+        let Some(root) = root.filter(|root| !root.is_null()) else { continue };
+        let root = At::root(&root, &log);
+        let complaints = root.complaints();
+        let local_zone = context.local_zone.clone();
+        let mut reader =
+            Reader { context: &mut context, config: None, templates: None, local_zone };
+        let found = reader.file(&root);
+        if found.is_empty() && root.complaints() == complaints {
+            root.note(NO_TESTS);
+        }
+        scenarios.extend(found);
     }
-    let scenarios = reader.file(&At::root(&root, &log));
     let mut problems = log.into_inner();
     if problems.is_empty() && scenarios.is_empty() {
-        problems.push(problem("there are no tests in it; they stand below `tests:` and `routes:`"));
+        problems.push(Problem { line: 1, column: 1, path: String::new(), text: NO_TESTS.into() });
     }
     problems.sort_by_key(|problem| (problem.line, problem.column));
     if problems.is_empty() { Ok(scenarios) } else { Err(problems) }
 }
 
-/// Reads a configuration.
-fn setup(text: &str) -> Result<Setup, String> {
-    let options = Options { config_file: Some("config".to_owned()), ..Options::default() };
-    let config = read_config(text.as_bytes(), &options)?;
-    let receivers = config.receivers.iter().map(|receiver| receiver.name.to_string()).collect();
-    Ok(Setup { text: text.to_owned(), receivers })
+/// Returns whether there is a value, and notes a problem if not.
+fn has_value(value: &At<'_>) -> bool {
+    if value.node.is_null() {
+        value.note("the value is missing");
+    }
+    !value.node.is_null()
 }
 
 /// Returns the values of a map with fixed keys.
 fn fields<'a>(value: &At<'a>, keys: &[&str]) -> BTreeMap<String, At<'a>> {
     let mut found = BTreeMap::new();
     let visited = value.fields(keys, |key, at| {
-        found.insert(key.to_owned(), at);
+        if MAY_BE_EMPTY.contains(&key) || has_value(&at) {
+            found.insert(key.to_owned(), at);
+        }
         Ok(())
     });
     visited.expect("nothing ends the reading");
@@ -130,7 +165,7 @@ fn elements<'a>(value: &At<'a>) -> Vec<At<'a>> {
     }
     let mut found = Vec::new();
     let visited = value.items(|_, at| {
-        found.push(at);
+        found.extend(Some(at).filter(has_value));
         Ok(())
     });
     visited.expect("nothing ends the reading");
@@ -145,7 +180,12 @@ fn texts(value: &At<'_>) -> Vec<String> {
 fn pairs(value: &At<'_>) -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     let visited = value.entries(|name, at| {
-        found.extend(at.text().map(|text| (name.to_owned(), text.to_owned())));
+        found.extend(
+            has_value(&at)
+                .then(|| at.text())
+                .flatten()
+                .map(|text| (name.to_owned(), text.to_owned())),
+        );
         Ok(())
     });
     visited.expect("nothing ends the reading");
@@ -178,6 +218,15 @@ fn items(value: &At<'_>) -> Vec<Item> {
         }
     };
     elements(value).into_iter().filter_map(read).collect()
+}
+
+/// Reads the labels by which alerts that were posted are named.
+fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
+    let items = items(value);
+    if items.iter().any(|item| item.lasts.is_some() || !item.annotations.is_empty()) {
+        value.note("only labels name an alert here; `annotations:` and `for:` belong to `post:`");
+    }
+    items.into_iter().map(|item| item.labels).collect()
 }
 
 fn span(value: &At<'_>) -> Option<f64> {
@@ -253,30 +302,33 @@ fn out(node: &Node) -> Out {
     }
 }
 
-struct Reader<'r, 'f> {
-    read_file: &'r mut ReadFile<'f>,
+/// Reads one YAML document.
+struct Reader<'r, 'c> {
+    context: &'r mut Context<'c>,
     /// The configuration that tests begin with if they have none of their own.
     config: Option<Setup>,
-    /// Whether it takes the place of their own.
-    is_fixed: bool,
+    /// The patterns of template files that replace those of the configurations.
+    templates: Option<Vec<String>>,
     /// The time zone of tests that name none.
     local_zone: LocalZone,
 }
 
 impl Reader<'_, '_> {
     fn file(&mut self, root: &At<'_>) -> Vec<Scenario> {
-        let fields = fields(root, &["config", "flags", "timezone", "routes", "tests"]);
+        let fields = fields(root, &["config", "templates", "flags", "timezone", "routes", "tests"]);
         if let Some(zone) = fields.get("timezone").and_then(time_zone) {
             self.local_zone = zone;
         }
-        if let Some(value) = fields.get("config")
-            && !self.is_fixed
-        {
-            self.config = self.configuration(value);
-            if self.config.is_none() {
-                return Vec::new();
-            }
+        let patterns = fields.get("templates").map(texts);
+        self.templates = patterns.map(|all| all.iter().map(|it| self.resolve(it)).collect());
+        let config = match self.context.config {
+            Some((path, text)) => Some(self.load(root, path, path, text.to_owned())),
+            None => fields.get("config").map(|value| self.configuration(value)),
+        };
+        if let Some(None) = config {
+            return Vec::new();
         }
+        self.config = config.flatten();
         let flags = fields.get("flags").map(texts).unwrap_or_default();
         let mut scenarios = Vec::new();
         if let Some(value) = fields.get("routes") {
@@ -292,21 +344,44 @@ impl Reader<'_, '_> {
         scenarios
     }
 
+    /// Resolves a path that is written in the test file.
+    fn resolve(&self, path: &str) -> String {
+        let directory = Path::new(self.context.path).parent().unwrap_or_else(|| Path::new(""));
+        directory.join(path).to_string_lossy().into_owned()
+    }
+
     /// Reads a configuration: the path of a file, or the text itself.
     fn configuration(&mut self, value: &At<'_>) -> Option<Setup> {
         let text = match &value.node.value {
             Value::Map(_) => out(value.node).emit(),
             _ => {
                 let text = value.text()?;
-                if text.contains('\n') {
-                    text.to_owned()
-                } else {
-                    let read = (self.read_file)(text).map_err(|error| value.note(error));
-                    read.ok()?
+                if !text.contains('\n') {
+                    let path = self.resolve(text);
+                    let read = (self.context.read_file)(&path).map_err(|error| value.note(error));
+                    return self.load(value, &path, &path, read.ok()?);
                 }
+                text.to_owned()
             }
         };
-        setup(&text).map_err(|error| value.note(error)).ok()
+        let name = format!("{}:{}", self.context.path, value.spot().line);
+        self.load(value, &name, &self.resolve("config"), text)
+    }
+
+    /// Loads a configuration as if its file were at `path`, with the template files that exist.
+    fn load(&mut self, value: &At<'_>, name: &str, path: &str, text: String) -> Option<Setup> {
+        let options = Options { config_file: Some(path.to_owned()), ..Options::default() };
+        let note = |error: &dyn ToString| value.note(error.to_string());
+        let mut config = load_config(text.as_bytes(), &options).map_err(|it| note(&it)).ok()?;
+        if let Some(patterns) =
+            self.templates.as_ref().filter(|_| !config.template_globs.is_empty())
+        {
+            config.template_globs.clone_from(patterns);
+        }
+        let files = (self.context.glob)(&config.template_globs).map_err(|it| note(&it)).ok()?;
+        let unmatched_globs = config.unmatched_globs(&files);
+        let config = Arc::new(config.complete(&files).map_err(|it| note(&it)).ok()?);
+        Some(Setup { name: name.to_owned(), text, config, unmatched_globs })
     }
 
     fn begin(&self, value: &At<'_>, name: &str, flags: &[String]) -> Option<(Scenario, Setup)> {
@@ -330,7 +405,8 @@ impl Reader<'_, '_> {
         let pairs = sample(receivers, labels)?;
         let (mut scenario, setup) = self.begin(receivers, labels, flags)?;
         let names = texts(receivers);
-        check_receivers(receivers, &names, &[setup]);
+        scenario.setups = vec![setup];
+        check_receivers(receivers, &names, &scenario.setups);
         scenario.may_tell_others = true;
         let alert = AlertSpec::of(pairs.clone()).ends(LASTS);
         let routed = Step::Routed { labels: pairs, receivers: Some(names), is_inhibited: false };
@@ -342,11 +418,12 @@ impl Reader<'_, '_> {
             "name", "config", "flags", "begins", "members", "events", "alerts", "expect", "others",
             "until", "timezone",
         ];
+        let before = value.complaints();
         let fields = fields(value, &keys);
         let complaints = value.complaints();
         let earlier = self.config.clone();
         if let Some(own) = fields.get("config")
-            && !self.is_fixed
+            && self.context.config.is_none()
         {
             self.config = self.configuration(own);
         }
@@ -354,6 +431,7 @@ impl Reader<'_, '_> {
         let mut flags = flags.to_vec();
         flags.extend(fields.get("flags").map(texts).unwrap_or_default());
         let begun = (value.complaints() == complaints).then(|| self.begin(value, name, &flags));
+        self.config = earlier;
         let (mut scenario, setup) = begun.flatten()?;
         let begins = fields.get("begins").and_then(|value| {
             let read = parse_rfc3339(value.text()?);
@@ -383,12 +461,15 @@ impl Reader<'_, '_> {
         scenario.steps.sort_by(|a, b| a.at.total_cmp(&b.at));
         scenario.until = fields.get("until").and_then(|value| moment(value, begins));
         if let Some(value) = fields.get("expect") {
+            scenario.runs_on = scenario.until.is_none();
             let posted = posted(&scenario);
             for value in elements(value) {
                 let expected = expectation(&value, begins, &setups, &posted);
                 scenario.expected.extend(expected);
             }
-        } else if !fields.contains_key("alerts") {
+        } else if fields.contains_key("alerts") {
+            scenario.may_tell_others = true;
+        } else {
             value.note("nothing is expected; write `expect: []` if nobody is to be told");
         }
         match fields.get("others").map(|value| (value, value.text())) {
@@ -403,7 +484,10 @@ impl Reader<'_, '_> {
             let last = scenario.steps.last().map_or(0.0, |timed| timed.at);
             scenario.until = Some(last + REST);
         }
-        self.config = earlier;
+        if value.complaints() == before {
+            check_substance(value, &scenario);
+        }
+        scenario.setups = setups;
         Some(scenario)
     }
 
@@ -466,15 +550,19 @@ impl Reader<'_, '_> {
             Some(Step::Behave(name, behaviour))
         };
         Some(match action {
+            "post" | "resolve" if elements(value).is_empty() => {
+                value.note("the list of alerts is empty");
+                return None;
+            }
             "post" => Step::Post(items(value).iter().map(Item::spec).collect()),
             "resolve" => {
                 let posted = posted(scenario);
                 let mut ended = Vec::new();
-                for item in items(value) {
+                for labels in references(value) {
                     let meant: Vec<&AlertSpec> =
-                        posted.iter().filter(|alert| has(alert, &item.labels)).collect();
+                        posted.iter().filter(|alert| has(alert, &labels)).collect();
                     if meant.is_empty() {
-                        value.note(format!("no alert above is like {}", named(&item.labels)));
+                        value.note(format!("no alert above is like {}", named(&labels)));
                     }
                     ended.extend(meant.into_iter().map(|alert| alert.clone().ends(0.0)));
                 }
@@ -514,6 +602,16 @@ impl Reader<'_, '_> {
     }
 }
 
+/// Refuses a test that passes with every configuration.
+fn check_substance(value: &At<'_>, scenario: &Scenario) {
+    let checks_routes = scenario.steps.iter().any(|it| matches!(it.step, Step::Routed { .. }));
+    if posted(scenario).is_empty() {
+        value.note("this test checks nothing: it posts no alert");
+    } else if scenario.may_tell_others && scenario.expected.is_empty() && !checks_routes {
+        value.note("this test checks nothing: it expects nothing and allows everything");
+    }
+}
+
 /// Returns the alerts that were posted as firing.
 fn posted(scenario: &Scenario) -> Vec<AlertSpec> {
     let steps = scenario.steps.iter().filter_map(|timed| match &timed.step {
@@ -528,9 +626,9 @@ fn named(labels: &BTreeMap<String, String>) -> String {
 }
 
 fn check_receivers(value: &At<'_>, names: &[String], setups: &[Setup]) {
-    let known: Vec<&String> = setups.iter().flat_map(|setup| &setup.receivers).collect();
-    for name in names.iter().filter(|name| !known.contains(name)) {
-        let known: Vec<&str> = known.iter().map(|name| name.as_str()).collect();
+    let receivers = setups.iter().flat_map(|setup| &setup.config.receivers);
+    let known: Vec<&str> = receivers.map(|receiver| &*receiver.name).collect();
+    for name in names.iter().filter(|name| !known.contains(&name.as_str())) {
         value.note(format!("there is no receiver {name:?}; there are {}", known.join(", ")));
     }
 }
@@ -559,7 +657,11 @@ fn silence(value: &At<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> 
     let starts = starts.map_or(0.0, |starts| (starts - time).max(0.0));
     let until = fields.get("until").and_then(|value| moment(value, begins));
     let ends = match (until, fields.get("for").and_then(span)) {
-        (Some(until), _) => until - time,
+        (Some(_), Some(_)) => {
+            value.note("either `for:` or `until:`");
+            return None;
+        }
+        (Some(until), None) => until - time,
         (None, Some(lasts)) => starts + lasts,
         (None, None) => starts + SILENCE_LASTS,
     };
@@ -587,7 +689,9 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
             names
         });
         let is_inhibited = fields.get("expected_inhibited").and_then(At::boolean);
-        posted.push(AlertSpec::of(labels.clone()).ends(LASTS));
+        let annotations = fields.get("annotations").map(pairs).unwrap_or_default();
+        let item = Item { labels: labels.iter().cloned().collect(), annotations, lasts: None };
+        posted.push(item.spec());
         if receivers.is_some() || is_inhibited.is_some() {
             let is_inhibited = is_inhibited.unwrap_or(false);
             checks.push(Step::Routed { labels, receivers, is_inhibited });
@@ -596,7 +700,6 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
     if checks.is_empty() {
         value.note("nothing is expected; write `expected_receivers:` or `expected_inhibited:`");
     }
-    scenario.may_tell_others = true;
     for step in [Step::Post(posted)].into_iter().chain(checks) {
         scenario.steps.push(Timed { at: 0.0, step, audience: Audience::All });
     }
@@ -614,17 +717,17 @@ fn expectation(
     let fields = fields(value, &keys);
     let alerts = |key: &str| -> Vec<Named> {
         let Some(value) = fields.get(key) else { return Vec::new() };
-        let items = items(value).into_iter();
-        items
-            .map(|item| {
+        references(value)
+            .into_iter()
+            .map(|wanted| {
                 // What stands in for a receiver has a label of its own.
-                let mut labels = item.labels.clone();
+                let mut labels = wanted.clone();
                 labels.remove("undelivered");
                 if !posted.iter().any(|alert| has(alert, &labels)) {
-                    let is = named(&item.labels);
+                    let is = named(&wanted);
                     value.note(format!("no alert of this test is like {is}, so it cannot come"));
                 }
-                Named::Labels(item.labels)
+                Named::Labels(wanted)
             })
             .collect()
     };
@@ -667,6 +770,7 @@ fn expectation(
     };
     let mut expected = Expected::new(&name, window, told);
     if let Some(value) = fields.get("times") {
+        expected.is_capped = true;
         let counts: Vec<usize> = elements(value)
             .iter()
             .filter_map(|value| usize::try_from(value.unsigned()?).ok())

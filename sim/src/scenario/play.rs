@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use campana_core::time::{Stamp, Timestamp, duration::format_prometheus, rfc3339::write_nanos};
+use campana_core::{
+    nflog::Reason,
+    time::{Stamp, Timestamp, duration::format_prometheus, rfc3339::write_nanos},
+};
 use serde_json::Value;
 
 use super::{
@@ -41,6 +44,13 @@ pub trait Target {
         let does = if is_there { "return" } else { "be lost" };
         Err(format!("member {number} cannot {does}: only the simulator has members"))
     }
+    /// Lets time pass until only repeats can follow.
+    ///
+    /// # Errors
+    /// Why that is not possible.
+    fn run_on(&mut self) -> Result<(), String> {
+        Err("only the simulator can continue until nothing new is sent".to_owned())
+    }
     /// Returns what the sinks got, and the errors that the program logged.
     fn outcome(&mut self) -> Outcome;
 }
@@ -74,7 +84,17 @@ pub fn play(
     }
     let end = scenario.end(oracle);
     target.advance(end + tolerance.late);
-    let outcome = target.outcome();
+    if scenario.runs_on
+        && let Err(why) = target.run_on()
+    {
+        let text = "continue until nothing new can be sent".to_owned();
+        done.push(Done { at: end, text, failure: Some(why) });
+    }
+    let mut outcome = target.outcome();
+    if scenario.runs_on {
+        let repeat = Reason::RepeatIntervalElapsed.as_str();
+        outcome.notices.retain(|it| it.at <= end || it.body["notification_reason"] != repeat);
+    }
     if !scenario.may_log_errors && !oracle {
         for line in &outcome.errors {
             let failure = Some("the program logged an error".to_owned());

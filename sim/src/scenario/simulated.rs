@@ -4,7 +4,7 @@ use std::{fmt::Write as _, time::Duration};
 
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
-    config::Config,
+    config::{Config, is_undefined_template},
     event::{Event, Format},
     foresee::doing,
     label::Labels,
@@ -18,6 +18,7 @@ use super::{
     Behaviour, Expected, Scenario,
     judge::{Line, Notice, Tolerance, show},
     play::{Outcome, Target, play},
+    run_on,
 };
 use crate::{Clock, HostId, HostSpec, Received, World};
 
@@ -27,6 +28,8 @@ const DOWN: Duration = Duration::from_millis(200);
 const MEETING: Duration = Duration::from_secs(60);
 /// Missing notifications whose reason is looked for.
 const REASONS_MAX: usize = 5;
+/// How often a test waits for pending notifications. One can lead to the next.
+const WAITS_MAX: usize = 8;
 
 /// Plays a scenario twice: the outcome must be right, and the runs must be the same.
 ///
@@ -59,6 +62,7 @@ fn once(scenario: &Scenario) -> Result<World, String> {
 pub fn test(scenario: &Scenario) -> Result<(), String> {
     let mut target = Simulated::begin(scenario)?;
     let played = play(scenario, &mut target, false, Tolerance::NONE);
+    target.check_templates(scenario)?;
     let Err(mut timeline) = played else { return Ok(()) };
     let missing = |line: &&mut Line| line.mark.as_deref() == Some("MISSING");
     for line in timeline.iter_mut().filter(missing).take(REASONS_MAX) {
@@ -80,6 +84,7 @@ pub fn told(scenario: &Scenario) -> Result<Vec<Notice>, String> {
     let mut target = Simulated::begin(scenario)?;
     // What fails while playing shows in what is told.
     drop(play(scenario, &mut target, false, Tolerance::NONE));
+    target.check_templates(scenario)?;
     Ok(target.outcome().notices)
 }
 
@@ -91,6 +96,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     let until = expected.window.to.min(scenario.end(false));
     before.steps.retain(|timed| timed.at <= until);
     before.expected.clear();
+    before.runs_on = false;
     before.until = Some(until);
     let mut target = Simulated::begin(&before).ok()?;
     // Its steps have been judged already.
@@ -196,6 +202,7 @@ impl Simulated {
             }
             if scenario.hears_receivers {
                 spec.adapt = to_servers;
+                spec.originals = scenario.setups.iter().map(|it| it.config.clone()).collect();
             }
             hosts.push(world.add_host(spec)?);
         }
@@ -209,6 +216,23 @@ impl Simulated {
     fn host(&self) -> HostId {
         let runs = |host: &&HostId| self.world.node(**host).is_some();
         self.hosts.iter().find(runs).copied().unwrap_or(self.hosts[0])
+    }
+
+    /// Fails if a notification needed a template that may be in a file which was not found.
+    fn check_templates(&self, scenario: &Scenario) -> Result<(), String> {
+        let mut unmatched = scenario.setups.iter().flat_map(|it| &it.unmatched_globs);
+        let Some(pattern) = unmatched.next() else { return Ok(()) };
+        for (_, event) in self.hosts.iter().flat_map(|host| self.world.log(*host)) {
+            if let Event::NotifyFailed { err, .. } = event
+                && is_undefined_template(err)
+            {
+                return Err(format!(
+                    "cannot check a notification: {err}\nno file matches {pattern}; name the \
+                     template files with `templates:` in the test file"
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn json(&mut self, path: &str) -> Option<Value> {
@@ -366,6 +390,28 @@ impl Target for Simulated {
             (true, true) => Err(format!("member {number} is there")),
             (false, false) => Err(format!("member {number} is lost already")),
         }
+    }
+
+    fn run_on(&mut self) -> Result<(), String> {
+        for _ in 0..WAITS_MAX {
+            let mut waits = Vec::new();
+            for node in self.hosts.iter().filter_map(|host| self.world.node(*host)) {
+                let mut view = (*node.view()).clone();
+                // A view has the time of the node's last turn.
+                let passed = self.wall().since(view.at.wall);
+                view.at.wall = view.at.wall + passed;
+                view.at.instant = view.at.instant + passed;
+                waits.extend(run_on::next_wait(&view)?);
+            }
+            let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
+            let delivered = self.heard().len();
+            self.advance(self.now() + longest.as_secs_f64());
+            // Whatever is still pending is for receivers that stay down.
+            if waits.iter().all(|wait| wait.is_unmuted) && self.heard().len() == delivered {
+                break;
+            }
+        }
+        Ok(())
     }
 
     fn outcome(&mut self) -> Outcome {

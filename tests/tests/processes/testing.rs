@@ -1,5 +1,8 @@
 //! Tests of configurations, as `campanactl test` plays them.
 
+mod reports;
+mod strictness;
+
 use std::{fs, path::Path, process::Command};
 
 use campana_tests::drivers::built_program;

@@ -1,0 +1,39 @@
+//! The notifications that a node still has to send, apart from repeats.
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::{
+    alert::Entry,
+    config::Config,
+    group::Group,
+    view::{Scratch, View},
+};
+
+/// Covers a retry behind a circuit breaker, the warm-up, and the peer waits of nine members.
+const MARGIN: Duration = Duration::from_secs(180);
+
+/// Returns the groups with a resolved alert, or with a firing one that is neither silenced nor
+/// inhibited and that an integration has not received.
+pub fn groups(view: &View) -> Vec<&Group> {
+    let now = view.at.wall;
+    let mut scratch = Scratch::default();
+    let mut muting = view.mutings(now, &mut scratch);
+    let is_pending = |group: &&Group| {
+        let log = view.told(group);
+        let is_unsent = |alert: &Entry| {
+            let hash = alert.nflog_hash;
+            log.iter().any(|(_, it)| it.is_none_or(|it| it.firing.binary_search(&hash).is_err()))
+        };
+        let mut alerts = group.members.iter().filter_map(|id| view.alerts.get(id.0));
+        group.flight.is_some()
+            || alerts.any(|it| it.alert.is_resolved(now) || is_unsent(it) && !muting(it).is_muted())
+    };
+    view.groups.iter().map(|(_, group)| group).filter(is_pending).collect()
+}
+
+/// Returns how long after a flush its notifications may still leave, `on_failure` included.
+pub fn delivery_time(config: &Config) -> Duration {
+    let fallbacks = config.receivers.iter().filter_map(|it| it.on_failure.as_ref());
+    fallbacks.fold(MARGIN, |sum, it| sum.saturating_add(it.after))
+}

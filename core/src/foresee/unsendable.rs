@@ -1,0 +1,29 @@
+//! Notifications that a simulated integration accepts and the real one could not send.
+
+use alloc::{boxed::Box, string::String};
+
+use crate::{
+    client::{Fed, outcome::fail},
+    config::Config,
+    delivery::{StepDone, StepWork},
+    node::Done,
+    notify::{Job, Step, dry_run},
+};
+
+/// Returns why the integration of `real` could not render or address the notification that `work`
+/// begins. `real` is the configuration before its integrations were [replaced](super::doing).
+pub fn error(real: &Config, work: &StepWork) -> Option<String> {
+    if !matches!(work.fed, Fed::Start) {
+        return None;
+    }
+    let simulated = &work.job.integration;
+    let mut integrations = real.receiver(&work.job.notification.receiver)?.integrations.iter();
+    let integration =
+        integrations.find(|it| it.name == simulated.name && it.index == simulated.index)?.clone();
+    dry_run::failure(&Job { integration, ..(*work.job).clone() })
+}
+
+/// Ends an attempt with a permanent failure instead of running its step.
+pub fn refuse(work: StepWork, error: String) -> Done {
+    Done::Step(Box::new(StepDone { attempt: work.attempt, step: Step::Done(fail(error)) }))
+}

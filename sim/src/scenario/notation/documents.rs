@@ -1,0 +1,25 @@
+//! Splits a YAML stream into its documents.
+
+/// Returns each document of a text, after as many empty lines as keep its line numbers.
+///
+/// YAML forbids `---` and `...` at the start of a line inside of a document, even in quotes.
+pub(super) fn split(text: &str) -> Vec<String> {
+    let mut documents = Vec::new();
+    let (mut current, mut has_begun) = (String::new(), false);
+    for (index, line) in text.trim_start_matches('\u{feff}').split_inclusive('\n').enumerate() {
+        let is_marker = |marker: &str| {
+            let rest = line.strip_prefix(marker);
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', '\t', '\r', '\n']))
+        };
+        if has_begun && (is_marker("---") || is_marker("...")) {
+            documents.push(std::mem::replace(&mut current, "\n".repeat(index)));
+            has_begun = false;
+        }
+        let line = if is_marker("...") { &line[3..] } else { line };
+        current += line;
+        let content = line.trim_start();
+        has_begun |= !(content.is_empty() || content.starts_with('#') || line.starts_with('%'));
+    }
+    documents.push(current);
+    documents
+}

@@ -1,0 +1,58 @@
+//! How long a test has to continue after its last event, so that no new notification is missed.
+
+use std::time::Duration;
+
+use campana_core::{config::Config, foresee::pending, route::Route, time::Timestamp, view::View};
+
+/// How far a test looks ahead.
+const HORIZON: Duration = Duration::from_secs(366 * 86_400);
+/// An alert that ends later than this is one that the test never resolves.
+const ENDLESS: Duration = Duration::from_secs(5 * 366 * 86_400);
+/// The resolution of time intervals.
+const MINUTE: Duration = Duration::from_secs(60);
+
+/// A time for which a test has to continue.
+pub(super) struct Wait {
+    pub(super) duration: Duration,
+    /// Whether every pending notification is certain to be attempted in it.
+    pub(super) is_unmuted: bool,
+}
+
+/// Returns how long to continue before asking again; `None` if only repeats can follow.
+///
+/// # Errors
+/// An alert or a silence ends too far ahead.
+pub(super) fn next_wait(view: &View) -> Result<Option<Wait>, String> {
+    let now = view.at.wall;
+    let alerts = view.alerts.iter().map(|(_, entry)| &entry.alert);
+    let firing: Vec<_> = alerts.filter(|alert| !alert.is_resolved(now)).collect();
+    let alert_ends = firing.iter().map(|it| it.ends_at.at).filter(|end| *end < now + ENDLESS);
+    let silences = view.silences.iter().filter(|silence| silence.ends_at > now);
+    let silences = silences.filter(|it| firing.iter().any(|alert| it.matches(&alert.labels)));
+    if let Some(last) = alert_ends.chain(silences.map(|it| it.ends_at)).max() {
+        if last > now + HORIZON {
+            return Err("an alert or a silence ends more than a year later; add `until:`".into());
+        }
+        let duration = last.since(now) + Duration::from_secs(1);
+        return Ok(Some(Wait { duration, is_unmuted: false }));
+    }
+    let mut is_unmuted = true;
+    let flushes = pending::groups(view).into_iter().filter_map(|group| {
+        let route = view.config.tree.route(group.route);
+        let flush = view.wall_at(group.next_flush).max(now);
+        let unmuted = first_unmuted(&view.config, route, flush)?;
+        is_unmuted &=
+            route.mute_time_intervals.is_empty() && route.active_time_intervals.is_empty();
+        Some(if unmuted == flush { flush } else { unmuted + route.group_interval })
+    });
+    let Some(last) = flushes.max() else { return Ok(None) };
+    let duration = last.since(now) + pending::delivery_time(&view.config);
+    Ok(Some(Wait { duration, is_unmuted }))
+}
+
+/// Returns the first time from `from` on at which no time interval mutes a route.
+fn first_unmuted(config: &Config, route: &Route, from: Timestamp) -> Option<Timestamp> {
+    let minutes = std::iter::successors(Some(from), |at| Some(*at + MINUTE));
+    let count = (HORIZON.as_secs() / MINUTE.as_secs()) as usize;
+    minutes.take(count).find(|at| config.muted_by(route, *at).is_empty())
+}

@@ -1,0 +1,52 @@
+//! The TAP and JUnit reports of `campanactl test`, as real readers parse them.
+
+use std::{fs, path::Path, process::Command};
+
+use serde_json::json;
+
+use super::test;
+
+/// Runs a file with a failing and a passing test, and one that cannot be read.
+fn write_report(directory: &Path, form: &str) {
+    let name = "a \"b\" <c> & \\ # SKIP\n\r\u{1}é: ...";
+    let events = json!([{"post": {"alertname": "A", "text": name}}]);
+    let expect = |at: &str| json!([{"at": at, "receiver": "a", "firing": "A"}]);
+    let file = json!({
+        "config": {"route": {"receiver": "a"}, "receivers": [{"name": "a", "log_configs": [{}]}]},
+        "tests": [
+            {"name": name, "events": events, "expect": expect("10m")},
+            {"name": "passes", "events": events, "expect": expect("30s")},
+        ],
+    });
+    fs::write(directory.join("t.yml"), file.to_string()).expect("a file");
+    let (code, out) = test(directory, &["t.yml", "missing.yml", &format!("--report={form}")]);
+    assert_eq!(code, Some(1), "{out}");
+    fs::write(directory.join("report"), out).expect("a file");
+}
+
+fn run(directory: &Path, program: &str, args: &[&str]) -> String {
+    let output = Command::new(program).current_dir(directory).args(args).output();
+    let output = output.unwrap_or_else(|error| panic!("{program} is needed: {error}"));
+    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).trim_end().to_owned()
+}
+
+#[test]
+fn prove_reads_the_tap_report() {
+    let directory = tempfile::tempdir().expect("a directory");
+    write_report(directory.path(), "tap");
+    let said = run(directory.path(), "prove", &["--norc", "-e", "cat", "report"]);
+    assert!(said.contains("Tests: 3 Failed: 2") && said.contains("Failed tests:  1, 3"), "{said}");
+    assert!(!said.contains("Parse errors"), "{said}");
+}
+
+#[test]
+fn an_xml_parser_reads_the_junit_report() {
+    let directory = tempfile::tempdir().expect("a directory");
+    write_report(directory.path(), "junit");
+    let query = |xpath: &str| run(directory.path(), "xmllint", &["--xpath", xpath, "report"]);
+    let counts = "concat(count(//testcase), count(//failure), /*/@tests, /*/@failures)";
+    assert_eq!(query(counts), "3232");
+    assert_eq!(query("string(//testcase[not(failure)]/@name)"), "passes");
+    assert!(query("string(//testcase/@name)").starts_with("a \"b\" <c> & \\ # SKIP"));
+    assert!(query("string(//failure)").contains("<-- MISSING"));
+}

@@ -1,0 +1,157 @@
+//! `campanactl test` passes only what it has checked.
+
+use std::fs;
+
+use super::test;
+
+const CONFIG: &str = "
+route:
+  receiver: pager
+  group_by: [alertname]
+  routes:
+    - {matchers: [team=slow], group_wait: 3d}
+    - {matchers: [team=weekend], active_time_intervals: [saturday]}
+    - {matchers: [team=never], mute_time_intervals: [always]}
+    - {matchers: [team=backed], receiver: backed}
+inhibit_rules: [{source_matchers: [alertname=Down], target_matchers: [alertname=A]}]
+time_intervals:
+  - {name: saturday, time_intervals: [{weekdays: [saturday]}]}
+  - {name: always, time_intervals: [{}]}
+receivers:
+  - {name: pager, log_configs: [{}]}
+  - {name: backed, log_configs: [{}], on_failure: {receiver: pager, after: 20m}}
+";
+
+/// Runs a test file beside `c.yml` and other files.
+fn run(config: &str, file: &str, others: &[(&str, &str)], args: &[&str]) -> (Option<i32>, String) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = format!("config: c.yml\n{file}\n");
+    for (name, text) in [("c.yml", config), ("t.yml", &file)].iter().chain(others) {
+        fs::write(directory.path().join(name), text).expect("a file");
+    }
+    test(directory.path(), &[&["t.yml"], args].concat())
+}
+
+/// Checks files, each with a part of its failure, or "" if it passes. Reports all that differ.
+fn check(config: &str, cases: &[(impl AsRef<str>, &str)]) {
+    let wrong = cases.iter().filter_map(|(file, failure)| {
+        let (code, out) = run(config, file.as_ref(), &[], &[]);
+        let is_right = code == Some(i32::from(!failure.is_empty())) && out.contains(failure);
+        (!is_right).then(|| format!("{}\nexpected {failure:?}:\n{out}\n", file.as_ref()))
+    });
+    let wrong: String = wrong.collect();
+    assert!(wrong.is_empty(), "{wrong}");
+}
+
+#[test]
+fn a_test_continues_until_only_repeats_can_follow() {
+    let quiet = |events: &str| format!("tests: [{{events: [{events}], expect: []}}]");
+    let paged = |events: &str, rest: &str| {
+        let first = "{at: 30s, receiver: pager, firing: Down}";
+        format!("tests: [{{events: [{events}], expect: [{first}{rest}]}}]")
+    };
+    let down = "{labels: {alertname: Down}, for: 9h}";
+    check(
+        CONFIG,
+        &[
+            (quiet("{post: A}"), "30s  came    pager: firing A"),
+            (quiet("{post: {alertname: A, team: slow}}"), "3d  came"),
+            (quiet("{post: {alertname: A, team: weekend}}"), "5d30s  came"),
+            (quiet("{silence: {matchers: alertname=A, for: 2d}}, {post: A}"), "2d  came"),
+            (quiet("{silence: {matchers: alertname=A, for: 2y}}, {post: A}"), "add `until:`"),
+            (quiet("{fails: backed}, {post: {alertname: A, team: backed}}"), "came    pager"),
+            (quiet("{fails: pager}, {post: A}, {at: 1h, works: pager}"), "came    pager"),
+            (paged("{post: Down}, {at: 1m, resolve: Down}", ""), "came    pager: resolved Down"),
+            (
+                paged(&format!("{{post: [A, {down}]}}"), ", {receiver: pager, resolved: Down}"),
+                "came    pager: firing A",
+            ),
+            (paged("{post: Down}, {at: 5h, post: Down}", ""), "repeat interval elapsed"),
+            (paged("{post: [Down, A]}", ""), ""),
+            (paged(&format!("{{post: {down}}}"), ", {receiver: pager, resolved: Down}"), ""),
+            (quiet("{post: {alertname: A, team: never}}"), ""),
+            (quiet("{fails: pager}, {post: A}"), ""),
+            ("tests: [{events: [{post: A}], expect: [], until: 29s}]".to_owned(), ""),
+        ],
+    );
+}
+
+#[test]
+fn everything_in_a_file_is_checked_or_refused() {
+    let expecting = |it: &str| format!("tests: [{{events: [{{post: A}}], expect: [{it}]}}]");
+    let allowing = |it: &str| expecting(it).replace("expect:", "others: allowed, expect:");
+    let alerts = "tests: [{alerts: [{labels: {alertname: A}, expected_receivers: [pager]}]";
+    let day = "between: [0s, 24h], receiver: pager, firing: A";
+    let second = |marker: &str, rest: &str| format!("routes: {{a=b: pager}}\n{marker}\n{rest}");
+    check(
+        CONFIG,
+        &[
+            (second("---", "config: c.yml\nroutes: {a=b: backed}"), "it goes to pager"),
+            (second("...", "config: c.yml\nroutes: {a=b: backed}"), "it goes to pager"),
+            (second("--- {config: c.yml, routes: {a=b: backed}}", ""), "it goes to pager"),
+            (second("---", "config: c.yml\nrotes: {}"), "t.yml:5:1: field rotes not found"),
+            (second("---", "config: c.yml"), "t.yml:4:1: there are no tests"),
+            (second("---", "config: c.yml\nroutes: {a=c: pager}\n---\n# The end."), ""),
+            (format!("{alerts}, expect: []}}]"), "UNEXPECTED"),
+            (format!("{alerts}}}]"), ""),
+            (allowing(&format!("{{{day}, times: [1, 2]}}")), "more than 2"),
+            (allowing(&format!("{{{day}, times: 6}}")), ""),
+            (allowing(&format!("{{{day}}}")), ""),
+            (allowing(""), "checks nothing"),
+            ("tests: [{expect: []}]".to_owned(), "checks nothing"),
+            (allowing("{receiver: , firing: A}"), "receiver: the value is missing"),
+            (allowing("{at: , receiver: backed, firing: A}"), "at: the value is missing"),
+            (expecting("{receiver: pager, firing: {alertname: A, team: }}"), "value is missing"),
+            (expecting("{receiver: pager, firing: [A, ~]}"), "value is missing"),
+            (
+                expecting("{receiver: pager, firing: {labels: {}, annotations: {a: b}}}"),
+                "only labels name an alert",
+            ),
+        ],
+    );
+    let (code, out) = run(CONFIG, "routes: {a=b: pager}", &[], &["--run=misspelt"]);
+    assert!(code == Some(1) && out.contains("no test has \"misspelt\" in its name"), "{out}");
+}
+
+fn with_integration(integration: &str) -> String {
+    format!("route: {{receiver: a}}\nreceivers: [{{name: a, {integration}}}]\n")
+}
+
+const NOTIFIED: &str = "tests: [{events: [{post: A}], expect: [{receiver: a, firing: A}]}]";
+
+#[test]
+fn a_receiver_that_cannot_render_or_address_its_message_is_not_notified() {
+    let mail = "from: a@b.example, smarthost: 'h:25'";
+    let jira = "api_url: 'http://h/', project: P";
+    for (integration, failure) in [
+        ("webhook_configs: [{url: 'http://h/{{ template \"gone\" . }}'}]", "gone"),
+        ("webhook_configs: [{url: '{{ .CommonLabels.url }}'}]", "URL is empty"),
+        ("webhook_configs: [{url: '{{ .CommonLabels.alertname }}'}]", "URL has no scheme"),
+        (&format!("email_configs: [{{to: '{{{{ .CommonLabels.owner }}}}', {mail}}}]"), "'to'"),
+        (&format!("jira_configs: [{{{jira}, issue_type: '{{{{ .Nope }}}}'}}]"), "Nope"),
+        ("pagerduty_configs: [{routing_key: '{{ .CommonLabels.key }}'}]", "cannot be empty"),
+        // The fallback message is sent, and secrets are assumed to be valid.
+        ("slack_configs: [{api_url: 'http://h/', text: '{{ .Nope }}'}]", ""),
+        ("webhook_configs: [{url: <secret>}]", ""),
+        ("telegram_configs: [{bot_token_file: /none, chat_id_file: /none}]", ""),
+        ("sns_configs: [{phone_number: '+1555'}]", ""),
+    ] {
+        check(&with_integration(integration), &[(NOTIFIED, failure)]);
+    }
+}
+
+#[test]
+fn template_files_are_read_and_a_missing_one_is_no_verdict() {
+    let config = |pattern: &str| {
+        let webhook = "webhook_configs: [{url: 'http://h/{{ template \"path\" . }}'}]";
+        format!("{}templates: ['{pattern}']\n", with_integration(webhook))
+    };
+    let files = [("a.tmpl", "{{ define \"path\" }}x{{ end }}")];
+    let (code, out) = run(&config("*.tmpl"), NOTIFIED, &files, &[]);
+    assert_eq!(code, Some(0), "{out}");
+    let elsewhere = config("/nowhere/*.tmpl");
+    let (code, out) = run(&elsewhere, &format!("templates: [a.tmpl]\n{NOTIFIED}"), &files, &[]);
+    assert_eq!(code, Some(0), "{out}");
+    let quiet = "tests: [{events: [{post: A}], expect: []}]";
+    check(&elsewhere, &[(quiet, "no file matches /nowhere/*.tmpl"), (NOTIFIED, "cannot check")]);
+}
