@@ -45,6 +45,7 @@ pub mod forecast;
 pub mod past;
 pub mod pending;
 pub mod reload;
+mod tally;
 pub mod unsendable;
 pub mod what_if;
 
@@ -70,6 +71,11 @@ pub use crate::view::ahead::Told;
 pub trait World {
     /// Carries out an output, and returns what comes of it; `None` if nothing does, or not yet.
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input>;
+
+    /// Does work that the node runs within its turn.
+    fn work(&mut self, work: Work) -> Done {
+        work.run()
+    }
 
     /// Returns when it answers next what it did not answer at once.
     fn next(&self) -> Option<Instant> {
@@ -126,7 +132,7 @@ impl<W: World> Run<W> {
     /// Plays one turn, with at most so many of the inputs.
     pub fn turn(&mut self, inputs_max: usize) {
         let Self { node, world, now, inputs } = self;
-        let mut outputs = Outputs(Vec::new());
+        let mut outputs = Outputs(Vec::new(), world);
         let mut left = inputs_max;
         let next = || {
             left = left.checked_sub(1)?;
@@ -134,7 +140,8 @@ impl<W: World> Run<W> {
         };
         drive::turn(node, *now, next, &mut outputs);
         // What one turn did not take comes before what it asked for.
-        for output in outputs.0 {
+        let Outputs(outputs, world) = outputs;
+        for output in outputs {
             inputs.extend(world.carry_out(*now, output));
         }
     }
@@ -175,15 +182,15 @@ impl<W: World> Run<W> {
     }
 }
 
-struct Outputs(Vec<Output>);
+struct Outputs<'w, W>(Vec<Output>, &'w mut W);
 
-impl Execute for Outputs {
+impl<W: World> Execute for Outputs<'_, W> {
     fn execute(&mut self, output: Output) {
         self.0.push(output);
     }
 
     fn run(&mut self, work: Work) -> Done {
-        work.run()
+        self.1.work(work)
     }
 }
 

@@ -897,7 +897,15 @@ pub const HISTORY_EVENTS_MAX: usize = 10_000;
 /// wait for the same core come in between.
 pub const REPLAY_STOPS: usize = 4096;
 /// Bytes of history that a server goes through to say what another configuration would have done.
-pub const WHAT_IF_BYTES_MAX: u64 = 64 << 20;
+/// Decoded, they take many times as much memory. A larger request is refused.
+pub const WHAT_IF_BYTES_MAX: u64 = 16 << 20;
+/// Estimated bytes of the groups that the other configuration makes. More fail the job.
+pub(crate) const WHAT_IF_STATE_BYTES_MAX: usize = 64 << 20;
+/// A replay may write this much history, plus [`WHAT_IF_OUTPUT_FACTOR`] times what was read. More
+/// fails the job: an interval is probably mistyped.
+pub(crate) const WHAT_IF_OUTPUT_BYTES: u64 = 2 << 20;
+/// See [`WHAT_IF_OUTPUT_BYTES`].
+pub(crate) const WHAT_IF_OUTPUT_FACTOR: u64 = 8;
 /// How long that may take.
 pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
 /// Differences that its answer lists.

@@ -8,9 +8,13 @@ use alloc::{
 };
 use core::time::Duration;
 
+use super::{
+    past::Slot,
+    tally::{ByBytes, Tally},
+};
 use crate::{
     config::Config,
-    history::{Asked, Course, Past, Told, What},
+    history::{Course, Past, Told, What},
     label::Labels,
     limits::SAME_TIME,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
@@ -27,69 +31,6 @@ fn is_taken(told: &Told) -> bool {
     told.error.is_empty()
 }
 
-/// Counts the notifications of each receiver from a time on.
-fn count(past: &Past, since: Timestamp, side: usize, counts: &mut BTreeMap<String, [Counts; 2]>) {
-    for event in past.events.iter().filter(|event| at(event.at) >= since) {
-        let What::Told(place) = event.what else { continue };
-        let told = &past.told[place as usize];
-        if !is_taken(told) {
-            continue;
-        }
-        let hour = event.at.div_euclid(3_600_000_000).rem_euclid(24);
-        let counts = &mut counts.entry(past.text(told.receiver).into_owned()).or_default()[side];
-        if (6..22).contains(&hour) {
-            counts.day += 1;
-        } else {
-            counts.night += 1;
-        }
-    }
-}
-
-/// By alert and beginning, who heard of it first when.
-type Heard = BTreeMap<(ByBytes, i64), BTreeMap<String, i64>>;
-
-/// Labels in the order of their bytes.
-#[derive(Clone, Debug, PartialEq, Eq)]
-struct ByBytes(Labels);
-
-impl Ord for ByBytes {
-    fn cmp(&self, other: &Self) -> core::cmp::Ordering {
-        self.0.as_bytes().cmp(other.0.as_bytes())
-    }
-}
-
-impl PartialOrd for ByBytes {
-    fn partial_cmp(&self, other: &Self) -> Option<core::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-fn heard(past: &Past, since: Timestamp) -> Heard {
-    let times: BTreeMap<u32, i64> = past
-        .events
-        .iter()
-        .filter_map(|event| match event.what {
-            What::Told(place) => Some((place, event.at)),
-            _ => None,
-        })
-        .collect();
-    let asked = Asked { since, limit: usize::MAX, ..Asked::default() };
-    let mut heard = Heard::new();
-    for problem in past.problems(&asked) {
-        let (labels, _) = &past.alerts[problem.alert as usize];
-        let by = heard.entry((ByBytes(labels.clone()), problem.starts_at)).or_default();
-        for place in &problem.told {
-            let told = &past.told[*place as usize];
-            let is_firing = past.told_alerts(told).contains(&(problem.alert, false));
-            if is_firing {
-                let receiver = past.text(told.receiver).into_owned();
-                by.entry(receiver).or_insert(times[place]);
-            }
-        }
-    }
-    heard
-}
-
 /// Says so where other members of a cluster told some of it: their places are not known.
 pub fn note_peers(comparison: &mut Comparison, course: &Course) {
     if course.had_peers {
@@ -100,69 +41,120 @@ pub fn note_peers(comparison: &mut Comparison, course: &Course) {
 
 /// Compares what was told from a time on with what would have been.
 pub fn compare(before: &Past, after: &Past, new: &Config, since: Timestamp) -> Comparison {
+    let [before, after] = [before, after].map(|past| {
+        let mut tally = Tally::new(since, Timestamp::MAX);
+        tally.add(past);
+        tally
+    });
+    compare_tallies([&before, &after], new, &BTreeMap::new())
+}
+
+/// The integrations that received an alert, each with the first time.
+type Received<'a> = BTreeMap<&'a Slot, i64>;
+
+/// Compares two runs. `unsendable` has the errors of integrations of the second one.
+pub(super) fn compare_tallies(
+    tallies: [&Tally; 2],
+    new: &Config,
+    unsendable: &BTreeMap<Slot, String>,
+) -> Comparison {
     let mut comparison = Comparison::default();
-    count(before, since, 0, &mut comparison.receivers);
-    count(after, since, 1, &mut comparison.receivers);
-    let (was, is) = (heard(before, since), heard(after, since));
-    let nobody = BTreeMap::new();
-    let keys: BTreeSet<_> = was.keys().chain(is.keys()).collect();
-    comparison.alerts = keys.len();
-    for key in keys {
-        let (was, is) = (was.get(key).unwrap_or(&nobody), is.get(key).unwrap_or(&nobody));
-        let Some(difference) = differ(was, is) else { continue };
-        let (ByBytes(labels), starts_at) = key;
+    let mut episodes: BTreeMap<_, [&[(usize, i64)]; 2]> = BTreeMap::new();
+    for (side, tally) in tallies.into_iter().enumerate() {
+        for ((receiver, _), counts) in tally.slots.iter().filter(|(_, counts)| counts.all() > 0) {
+            let sum = &mut comparison.receivers.entry(receiver.clone()).or_default()[side];
+            (sum.day, sum.night) = (sum.day + counts.day, sum.night + counts.night);
+        }
+        for (labels, episode) in tally.episodes() {
+            episodes.entry((labels, episode.starts_at)).or_default()[side] = &episode.received;
+        }
+    }
+    comparison.alerts = episodes.len();
+    for ((ByBytes(labels), starts_at), sides) in episodes {
+        let [was, is]: [Received<'_>; 2] = [0, 1].map(|side| {
+            sides[side].iter().map(|(slot, at)| (&tallies[side].slots[*slot].0, *at)).collect()
+        });
+        let Some(difference) = differ(&was, &is) else { continue };
         comparison.changed.push(Changed {
             labels: labels.clone(),
-            starts_at: at(*starts_at),
-            why: why(new, labels, at(*starts_at), &difference),
+            starts_at: at(starts_at),
+            why: why(new, labels, at(starts_at), &is, unsendable),
             difference,
-            before: was.keys().cloned().collect(),
-            after: is.keys().cloned().collect(),
+            before: names(&was, &is),
+            after: names(&is, &was),
         });
     }
     let rank = |it: &Changed| match it.difference {
         Difference::Lost => 0,
-        Difference::Elsewhere => 1,
-        Difference::New => 2,
-        Difference::Later(_) => 3,
-        Difference::Earlier(_) => 4,
+        Difference::Elsewhere if it.losers().next().is_some() => 1,
+        Difference::Later(_) => 2,
+        Difference::Elsewhere => 3,
+        Difference::New => 4,
+        Difference::Earlier(_) => 5,
     };
     comparison.changed.sort_by_key(|it| (rank(it), it.starts_at));
     comparison
 }
 
-fn differ(was: &BTreeMap<String, i64>, is: &BTreeMap<String, i64>) -> Option<Difference> {
+/// Names the receivers of one side. One that has other integrations on the other side is named
+/// with each of them.
+fn names(side: &Received<'_>, other: &Received<'_>) -> Vec<String> {
+    let name = |(receiver, integration): &Slot| {
+        let is_its = |slot: &&&Slot| slot.0 == *receiver;
+        let others = || other.keys().filter(is_its);
+        if others().next().is_none() || others().eq(side.keys().filter(is_its)) {
+            receiver.clone()
+        } else {
+            format!("{receiver} {integration}")
+        }
+    };
+    let mut names: Vec<String> = side.keys().map(|slot| name(slot)).collect();
+    names.dedup();
+    names
+}
+
+/// Returns the worst difference.
+fn differ(was: &Received<'_>, is: &Received<'_>) -> Option<Difference> {
     match (was.is_empty(), is.is_empty()) {
         (true, true) => return None,
         (false, true) => return Some(Difference::Lost),
         (true, false) => return Some(Difference::New),
         (false, false) => {}
     }
-    if !was.keys().eq(is.keys()) {
+    if was.keys().any(|slot| !is.contains_key(slot)) {
         return Some(Difference::Elsewhere);
     }
-    let most = was.iter().map(|(name, at)| is[name] - at).max_by_key(|us| us.abs())?;
-    let span = Duration::from_micros(most.unsigned_abs());
-    match () {
-        () if span <= SAME_TIME => None,
-        () if most > 0 => Some(Difference::Later(span)),
-        () => Some(Difference::Earlier(span)),
-    }
+    let longest = |sign: i64| {
+        let shifts = was.iter().filter_map(|(slot, at)| u64::try_from(sign * (is[slot] - at)).ok());
+        shifts.map(Duration::from_micros).max().filter(|shift| *shift > SAME_TIME)
+    };
+    let gain = (is.len() > was.len()).then_some(Difference::Elsewhere);
+    longest(1).map(Difference::Later).or(gain).or_else(|| longest(-1).map(Difference::Earlier))
 }
 
 /// Says why an alert goes where it goes.
-fn why(config: &Config, labels: &Labels, at: Timestamp, difference: &Difference) -> String {
+fn why(
+    config: &Config,
+    labels: &Labels,
+    at: Timestamp,
+    received: &Received<'_>,
+    unsendable: &BTreeMap<Slot, String>,
+) -> String {
     let mut ids = Vec::new();
     config.tree.matches(labels, &mut ids);
     let mut reasons = Vec::new();
     for route in ids.into_iter().map(|id| config.tree.route(id)) {
         let muted = config.muted_by(route, at);
         let receiver = config.receiver(&route.receiver);
+        let is_its = |slot: &Slot| slot.0 == *route.receiver;
+        let failed = unsendable.keys().find(|slot| is_its(slot) && !received.contains_key(slot));
         let reason = if receiver.is_none_or(|it| it.integrations.is_empty()) {
             format!("the receiver {} notifies nobody", route.receiver)
         } else if let Some(name) = muted.first() {
             format!("the time interval {name} mutes it for {}", route.receiver)
-        } else if *difference == Difference::Lost {
+        } else if let Some((receiver, integration)) = failed {
+            format!("{receiver} {integration} cannot render or address a notification")
+        } else if !received.keys().any(|slot| is_its(slot)) {
             format!("it is muted, or over before {} would be told", route.receiver)
         } else {
             let wait = format_prometheus(route.group_wait);

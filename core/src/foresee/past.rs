@@ -3,7 +3,7 @@
 
 use alloc::{
     boxed::Box,
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -11,28 +11,29 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Run, World, doing, print_of, smoothly, undisturbed};
+use super::{Run, World, doing, print_of, smoothly, undisturbed, unsendable};
 use crate::{
     alert::AlertBatch,
     api::Call,
     cli::{self, Invocation, Options},
     client::{Answer, Exchange, Secret, secret::TemplateUrl},
-    config::Config,
+    config::{Config, is_undefined_template},
     event::Level,
     history::{Course, Delivery, Outage, Past, Step},
     id::CallId,
     limits::{HISTORY_FILE_LASTS, REPLAY_STOPS},
-    node::{Input, Output, Start, load_config},
+    node::{Done, Input, Node, Output, Start, Work, load_config},
     notify::{Kind, WebhookConfig},
     rng::Seed,
     template,
     time::{Instant, Now, Timestamp},
     trail::Who,
+    view::View,
     wire::json::write_string,
 };
 
 /// An integration whose answers matter: its receiver, and itself, such as `webhook[0]`.
-type Slot = (String, String);
+pub(super) type Slot = (String, String);
 
 /// Receivers that answer as they did, and a disk that keeps history only.
 #[derive(Debug, Default)]
@@ -45,6 +46,22 @@ struct Then {
     /// What is answered later: when, and in which order it was asked.
     answers: BTreeMap<(Instant, u64), Input>,
     asked: u64,
+    /// How many bytes of history were written.
+    written: u64,
+    /// The configuration whose real integrations must be able to send each notification.
+    real: Option<Arc<Config>>,
+    /// Whether template files of `real` are missing.
+    lacks_templates: bool,
+    findings: Findings,
+}
+
+/// The first error of each integration that could not render or address a notification.
+#[derive(Debug, Default)]
+pub(super) struct Findings {
+    /// The notification failed.
+    pub(super) unsendable: BTreeMap<Slot, String>,
+    /// It counts as sent, since a missing template file may explain the error.
+    pub(super) unchecked: BTreeMap<Slot, String>,
 }
 
 /// More than times are rounded by in history.
@@ -114,6 +131,7 @@ impl World for Then {
         match output {
             Output::Record(id, path, bytes) => {
                 let path = String::from(path.as_deref().unwrap_or_default());
+                self.written += bytes.len() as u64;
                 self.files.entry(path).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
@@ -127,9 +145,24 @@ impl World for Then {
                 self.answers.insert((now.instant + at.since(now.wall), self.asked), answer);
                 None
             }
+            Output::Work(id, work) => Some(Input::Worked(id, self.work(work))),
             Output::Log(_) => None,
             output => smoothly(output),
         }
+    }
+
+    fn work(&mut self, work: Work) -> Done {
+        let Work::Step(step) = work else { return work.run() };
+        if let Some(error) = self.real.as_ref().and_then(|real| unsendable::error(real, &step)) {
+            let who = Who { name: step.job.integration.name, index: step.job.integration.index };
+            let slot = (step.job.notification.receiver.to_string(), who.to_string());
+            if !(self.lacks_templates && is_undefined_template(&error)) {
+                self.findings.unsendable.entry(slot).or_insert_with(|| error.clone());
+                return unsendable::refuse(*step, error);
+            }
+            self.findings.unchecked.entry(slot).or_insert(error);
+        }
+        Work::Step(step).run()
     }
 
     fn next(&self) -> Option<Instant> {
@@ -186,7 +219,7 @@ fn as_then(config: Config, slots: &[Slot]) -> Config {
 #[derive(Debug)]
 pub struct Replay {
     run: Run<Then>,
-    course: Course,
+    course: Arc<Course>,
     /// The first step that has not happened.
     next: usize,
     config: Arc<Config>,
@@ -207,6 +240,40 @@ impl Replay {
     /// What is wrong with the configuration of then.
     pub fn begin(
         course: Course,
+        config: Option<Config>,
+        options: &Options,
+    ) -> Result<Self, String> {
+        Self::begin_shared(Arc::new(course), config, options)
+    }
+
+    /// Begins a course with a configuration whose notifications fail if they could not be rendered
+    /// or addressed.
+    pub(super) fn begin_checked(
+        course: Arc<Course>,
+        config: Arc<Config>,
+        lacks_templates: bool,
+        options: &Options,
+    ) -> Result<Self, String> {
+        let mut replay = Self::prepare(course, Some((*config).clone()), options)?;
+        (replay.run.world.real, replay.run.world.lacks_templates) = (Some(config), lacks_templates);
+        replay.run.settle();
+        Ok(replay)
+    }
+
+    /// As [`begin`](Self::begin), with a course that several replays share.
+    pub(super) fn begin_shared(
+        course: Arc<Course>,
+        config: Option<Config>,
+        options: &Options,
+    ) -> Result<Self, String> {
+        let mut replay = Self::prepare(course, config, options)?;
+        replay.run.settle();
+        Ok(replay)
+    }
+
+    /// Makes a replay whose node has not had a turn yet.
+    fn prepare(
+        course: Arc<Course>,
         config: Option<Config>,
         options: &Options,
     ) -> Result<Self, String> {
@@ -240,7 +307,8 @@ impl Replay {
             saved,
             seed: Seed::from_number(0),
         };
-        let run = Run::begin(Now { instant: FIRST, wall: course.begins }, start, world);
+        let now = Now { instant: FIRST, wall: course.begins };
+        let run = Run { node: Node::new(now, start), world, now, inputs: VecDeque::new() };
         let (is_down, is_over) = (false, false);
         Ok(Self { run, course, next: 0, config, options, is_fixed, is_down, is_over })
     }
@@ -249,7 +317,17 @@ impl Replay {
     ///
     /// # Errors
     /// What is wrong with a configuration of then.
-    pub fn go_on(&mut self, mut stops: usize) -> Result<bool, String> {
+    pub fn go_on(&mut self, stops: usize) -> Result<bool, String> {
+        let is_reached = self.play(Duration::ZERO, stops)?;
+        if is_reached {
+            self.stop();
+        }
+        Ok(is_reached)
+    }
+
+    /// Plays for at most so many stops, until `tail` after the end of the course. Returns whether
+    /// that time is reached.
+    pub(super) fn play(&mut self, tail: Duration, mut stops: usize) -> Result<bool, String> {
         while let Some(first) = self.course.steps.get(self.next) {
             let (now, begins) = (first.at, self.course.begins);
             // What has one time was taken in one turn.
@@ -270,16 +348,44 @@ impl Replay {
             if !self.is_down {
                 self.run.settle();
             }
+            let Some(left) = stops.checked_sub(1) else { return Ok(false) };
+            stops = left;
         }
-        let last = FIRST + self.course.lasts;
-        if !self.run.play_for(last, &mut stops) {
-            return Ok(false);
+        if !self.run.inputs.is_empty() {
+            // They came in the turn in which the server stopped.
+            self.run.settle();
         }
+        Ok(self.run.play_for(FIRST + self.course.lasts + tail, &mut stops))
+    }
+
+    /// Shuts the node down, so that its history is complete.
+    pub(super) fn stop(&mut self) {
         if !self.is_over {
             self.is_over = true;
             self.run.input(Input::Shutdown);
         }
-        Ok(true)
+    }
+
+    /// Returns the state of the node at the time that the replay has reached.
+    pub(super) fn view(&self) -> View {
+        View { at: self.run.now, ..(*self.run.node.view()).clone() }
+    }
+
+    /// Removes and returns the oldest history file that is complete.
+    pub(super) fn take_file(&mut self) -> Option<Past> {
+        let files = &mut self.run.world.files;
+        let is_complete = self.is_over || files.len() > 1;
+        let file = is_complete.then(|| files.pop_first())??;
+        Some(Past::read(Vec::from([file])))
+    }
+
+    /// Returns how many bytes of history the replay has written.
+    pub(super) const fn written(&self) -> u64 {
+        self.run.world.written
+    }
+
+    pub(super) const fn findings(&self) -> &Findings {
+        &self.run.world.findings
     }
 
     fn take(&mut self, place: usize) -> Result<(), String> {

@@ -1,12 +1,20 @@
 //! What another configuration would have made of the past, worked out in parts.
 
-use alloc::{boxed::Box, format, string::String};
+mod budget;
+mod recorded;
 
+use alloc::{boxed::Box, collections::BTreeSet, format, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use self::budget::Budget;
 use super::{
-    compare::{compare, note_peers},
+    compare::{Comparison, compare_tallies, note_peers},
     past::{Replay, read_config},
+    pending,
+    tally::Tally,
 };
 use crate::{
+    cli::Options,
     config::Config,
     history::{Course, Past, course},
     limits::REPLAY_STOPS,
@@ -14,66 +22,211 @@ use crate::{
     time::Timestamp,
 };
 
-/// The two replays, one after the other.
+/// The configuration to try.
 #[derive(Debug)]
-struct Comparing {
-    course: Course,
-    new: Config,
-    since: Timestamp,
-    replay: Replay,
-    /// What was told by the configurations of then, when that is done.
-    before: Option<Past>,
-    asked: WhatIf,
+pub struct Candidate {
+    /// The configuration, with its templates.
+    pub config: Config,
+    /// Whether some of its template files could not be read.
+    pub lacks_templates: bool,
 }
 
-/// Begins: reads the past and both configurations.
-pub fn begin(mut asked: WhatIf) -> Parted {
-    let files = core::mem::take(&mut asked.files);
-    match Comparing::new(asked, files) {
-        Ok(comparing) => Parted::GoesOn(0.0, Box::new(comparing)),
+/// The period to compare.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    /// Its start.
+    pub since: Timestamp,
+    /// Its end.
+    pub until: Timestamp,
+    /// Whether the server was still recording at the end. If not, history ends at its last record.
+    pub is_live: bool,
+}
+
+/// The result of a [`Job`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Report {
+    /// The differences.
+    pub comparison: Comparison,
+    /// How much of the period is recorded.
+    pub recorded: Duration,
+    /// The integrations whose notifications count as sent only because template files are missing.
+    pub unchecked: Vec<String>,
+}
+
+/// Two replays of one period: with the recorded configurations, and with a candidate.
+#[derive(Debug)]
+pub struct Job {
+    course: Arc<Course>,
+    config: Arc<Config>,
+    sides: [(Replay, Tally); 2],
+    /// How long both continue after the last record; `None` until both have reached it.
+    tail: Option<Duration>,
+    recorded: Duration,
+    notes: Vec<String>,
+}
+
+impl Job {
+    /// Prepares both replays.
+    ///
+    /// # Errors
+    /// There is no history, or a recorded configuration is invalid.
+    pub fn new(
+        past: &Past,
+        candidate: Candidate,
+        period: Period,
+        options: &Options,
+    ) -> Result<Self, String> {
+        Self::prepare(past, candidate, period, options, |_, _| Ok(()))
+    }
+
+    /// As [`new`](Self::new); `check` can refuse the candidate before a replay begins.
+    fn prepare(
+        past: &Past,
+        candidate: Candidate,
+        period: Period,
+        options: &Options,
+        check: fn(&Course, &Config) -> Result<(), String>,
+    ) -> Result<Self, String> {
+        let mut course = course(past, period.since, period.until)
+            .ok_or_else(|| String::from("there is no history of this time yet"))?;
+        if period.is_live {
+            course.lasts += period.until.since(course.ends);
+            course.ends = period.until;
+        }
+        // Nothing is known after the last record; receivers work then.
+        course.outages.iter_mut().for_each(|it| it.until = it.until.min(course.ends));
+        let (recorded, note) = recorded::measure(past, &course, period);
+        let mut notes = Vec::from([note]);
+        notes.extend(past.problems.iter().cloned());
+        let config = Arc::new(candidate.config.in_zone(&course.local_zone()));
+        let old = read_config(course.config.as_bytes(), options).map_err(unreadable)?;
+        check(&course, &config)?;
+        let tally = |config: &Config| {
+            let mut tally = Tally::new(period.since.max(course.begins), course.ends);
+            tally.add_earlier(&course, config);
+            tally
+        };
+        let (old_tally, new_tally) = (tally(&old), tally(&config));
+        let course = Arc::new(course);
+        let before = Replay::begin_shared(course.clone(), None, options).map_err(unreadable)?;
+        let lacks_templates = candidate.lacks_templates;
+        let after =
+            Replay::begin_checked(course.clone(), config.clone(), lacks_templates, options)?;
+        let sides = [(before, old_tally), (after, new_tally)];
+        Ok(Self { course, config, sides, tail: None, recorded, notes })
+    }
+
+    /// Does a part of the work, and returns the report if that was the last one.
+    ///
+    /// # Errors
+    /// A recorded configuration is invalid.
+    pub fn step(&mut self) -> Result<Option<Report>, String> {
+        if self.recorded.is_zero() {
+            return Ok(Some(self.report(Comparison::default())));
+        }
+        for (replay, tally) in &mut self.sides {
+            // A stop can flush every alert.
+            let stops = (REPLAY_STOPS / (1 + replay.view().alerts.len() / 64)).max(1);
+            let is_done = replay.play(self.tail.unwrap_or_default(), stops).map_err(unreadable)?;
+            if is_done && self.tail.is_some() {
+                replay.stop();
+            }
+            while let Some(past) = replay.take_file() {
+                tally.add(&past);
+            }
+            if !is_done {
+                return Ok(None);
+            }
+        }
+        if self.tail.is_none() {
+            self.tail = self.sides.iter().map(|(replay, _)| time_to_send(replay)).max();
+            return Ok(None);
+        }
+        let [(_, before), (replay, after)] = &self.sides;
+        let unsendable = &replay.findings().unsendable;
+        Ok(Some(self.report(compare_tallies([before, after], &self.config, unsendable))))
+    }
+
+    /// Returns how much is done, from 0 to 1.
+    pub fn progress(&self) -> f64 {
+        self.sides.iter().map(|(replay, _)| replay.done() / 2.0).sum()
+    }
+
+    fn report(&self, mut comparison: Comparison) -> Report {
+        let findings = self.sides[1].0.findings();
+        let notes = &mut comparison.notes;
+        notes.clone_from(&self.notes);
+        for ((receiver, integration), error) in &findings.unsendable {
+            notes.push(format!("{receiver} {integration} cannot send some notifications: {error}"));
+        }
+        let mut unchecked = Vec::new();
+        for ((receiver, integration), error) in &findings.unchecked {
+            let name = format!("{receiver} {integration}");
+            notes.push(format!("{name} is not checked, as template files were not read: {error}"));
+            unchecked.push(name);
+        }
+        let outages = self.course.outages.iter();
+        let failing: BTreeSet<_> = outages.map(|it| (&it.receiver, &it.integration)).collect();
+        for (receiver, integration) in failing {
+            notes.push(format!("{receiver} {integration} was down at times, and is in both runs"));
+        }
+        note_peers(&mut comparison, &self.course);
+        Report { comparison, recorded: self.recorded, unchecked }
+    }
+}
+
+fn unreadable(error: impl core::fmt::Display) -> String {
+    format!("a configuration of then cannot be read: {error}")
+}
+
+/// Returns how long a replay takes to send its pending notifications.
+fn time_to_send(replay: &Replay) -> Duration {
+    let view = replay.view();
+    let flushes = pending::groups(&view).into_iter().map(|group| group.next_flush);
+    let wait = flushes.max().map(|last| last.since(view.at.instant));
+    wait.map_or(Duration::ZERO, |wait| wait + pending::delivery_time(&view.config))
+}
+
+/// A job on a server.
+#[derive(Debug)]
+struct Limited {
+    job: Job,
+    budget: Budget,
+}
+
+/// Begins a job on a server: reads the past and both configurations.
+pub fn begin(asked: WhatIf) -> Parted {
+    match Limited::new(asked) {
+        Ok(limited) => Parted::GoesOn(0.0, Box::new(limited)),
         Err(error) => Parted::Ended(Err(error)),
     }
 }
 
-impl Comparing {
-    fn new(
-        asked: WhatIf,
-        files: alloc::vec::Vec<(String, alloc::vec::Vec<u8>)>,
-    ) -> Result<Self, String> {
-        let new = read_config(asked.config.as_bytes(), &asked.options)?;
-        let past = Past::read(files);
-        let course = course(&past, asked.since, asked.until)
-            .ok_or_else(|| String::from("there is no history of this time yet"))?;
-        let new = new.in_zone(&course.local_zone());
-        let since = asked.since.max(course.begins);
-        let replay = Replay::begin(course.clone(), None, &asked.options)
-            .map_err(|error| format!("a configuration of then cannot be read: {error}"))?;
-        Ok(Self { course, new, since, replay, before: None, asked })
+impl Limited {
+    fn new(asked: WhatIf) -> Result<Self, String> {
+        let config = read_config(asked.config.as_bytes(), &asked.options)?;
+        // A request must not make the server read files.
+        let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
+        let budget = Budget::new(asked.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
+        let period = Period { since: asked.since, until: asked.until, is_live: true };
+        let past = Past::read(asked.files);
+        let job = Job::prepare(&past, candidate, period, &asked.options, Budget::check_state)?;
+        Ok(Self { job, budget })
     }
 
-    fn step(mut self: Box<Self>) -> Result<Parted, String> {
-        let is_over = self.replay.go_on(REPLAY_STOPS)?;
-        let half = if self.before.is_some() { 0.5 } else { 0.0 };
-        if !is_over {
-            let done = half + self.replay.done() / 2.0;
-            return Ok(Parted::GoesOn(done, self));
-        }
-        let Self { course, new, since, replay, before, asked } = *self;
-        let past = replay.end();
-        let Some(before) = before else {
-            let replay = Replay::begin(course.clone(), Some(new.clone()), &asked.options)?;
-            let before = Some(past);
-            let next = Self { course, new, since, replay, before, asked };
-            return Ok(Parted::GoesOn(0.5, Box::new(next)));
-        };
-        let mut comparison = compare(&before, &past, &new, since);
-        note_peers(&mut comparison, &course);
-        Ok(Parted::Ended(Ok(comparison)))
+    fn step(&mut self) -> Result<Option<Report>, String> {
+        self.job.sides.iter().try_for_each(|(replay, _)| self.budget.check_output(replay))?;
+        self.job.step()
     }
 }
 
-impl Part for Comparing {
-    fn go_on(self: Box<Self>) -> Parted {
-        self.step().unwrap_or_else(|error| Parted::Ended(Err(error)))
+impl Part for Limited {
+    fn go_on(mut self: Box<Self>) -> Parted {
+        match self.step() {
+            Ok(None) => Parted::GoesOn(self.job.progress(), self),
+            Ok(Some(report)) => Parted::Ended(Ok(report.comparison)),
+            Err(error) => Parted::Ended(Err(error)),
+        }
     }
 }

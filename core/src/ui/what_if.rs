@@ -123,19 +123,26 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
     let tab = if known { &choice.tab } else { first };
     let id = number.to_string();
     let shown: Vec<&Changed> = it.changed.iter().filter(|changed| tab_of(changed) == tab).collect();
+    let losses = it.losses();
     html! {
-        @if !lost.is_empty() {
+        @if losses.is_empty() { p { b { (it.summary()) } } } @else {
             ul.trouble aria-label="Check before you use this file" {
-                li { (sign("critical")) span {
+                @for (name, count) in &losses {
+                    li { (sign("critical")) span {
+                        b { bdi { (short(name, 80)) } } " would lose " (plural(*count, "alert")) "."
+                    } }
+                }
+                @if !lost.is_empty() { li { (sign("critical")) span {
                     b { (plural(lost.len(), "alert")) " would have reached nobody: " }
                     @for (at, changed) in lost.iter().take(3).enumerate() {
                         @if at > 0 { ", " }
                         (name(changed)) " at " (cx.time(changed.starts_at))
                     }
                     @if lost.len() > 3 { " and others" } "."
-                } }
+                } } }
             }
         }
+        @for note in &it.notes { p.soft { "Note: " (note) "." } }
         (numbers(it))
         nav.tabs #tabs aria-label="Differences" {
             @for (word, name) in TABS {
@@ -154,7 +161,6 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
             } }
             (layout::and_more(shown.len().saturating_sub(100), "difference"))
         }
-        @for note in &it.notes { p.soft { (note) "." } }
     }
 }
 

@@ -61,12 +61,42 @@ pub struct Changed {
     pub starts_at: Timestamp,
     /// What is different.
     pub difference: Difference,
-    /// Who was told.
+    /// The receivers that were notified. One whose integrations differ between the runs is listed
+    /// with each of them, as `pager webhook[0]`.
     pub before: Vec<String>,
     /// Who would be.
     pub after: Vec<String>,
     /// Why, in words.
     pub why: String,
+}
+
+impl Changed {
+    /// Returns the receivers and integrations that received the alert and would not.
+    pub fn losers(&self) -> impl Iterator<Item = &str> {
+        self.before.iter().filter(|name| !self.after.contains(name)).map(|name| &**name)
+    }
+
+    fn gainers(&self) -> impl Iterator<Item = &str> {
+        self.after.iter().filter(|name| !self.before.contains(name)).map(|name| &**name)
+    }
+}
+
+/// Counts names, the most frequent first.
+fn ranked<'a>(names: impl Iterator<Item = &'a str>) -> Vec<(&'a str, usize)> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    names.for_each(|name| *counts.entry(name).or_default() += 1);
+    let mut counts: Vec<_> = counts.into_iter().collect();
+    counts.sort_by_key(|(_, count)| core::cmp::Reverse(*count));
+    counts
+}
+
+/// Writes `pager VERB 3, chat 1`.
+fn listed(counts: &[(&str, usize)], verb: &str) -> String {
+    let part = |(index, (name, count)): (usize, &(&str, usize))| match index {
+        0 => format!("{name} {verb} {count}"),
+        _ => format!(", {name} {count}"),
+    };
+    counts.iter().enumerate().map(part).collect()
 }
 
 /// What two runs differ in.
@@ -93,12 +123,70 @@ impl Comparison {
         self.changed.iter().filter(|it| it.difference == Difference::Lost).count()
     }
 
+    /// Returns how many alerts each receiver or integration would lose, the largest loss first.
+    pub fn losses(&self) -> Vec<(&str, usize)> {
+        ranked(self.changed.iter().flat_map(Changed::losers))
+    }
+
+    /// Returns one sentence that names the worst change.
+    pub fn summary(&self) -> String {
+        let alerts = match self.alerts {
+            0 => return "No alert is recorded in this period, so NOTHING WAS COMPARED.".into(),
+            1 => "1 alert".into(),
+            count => format!("{count} alerts"),
+        };
+        let losses = listed(&self.losses(), "WOULD LOSE");
+        match (losses.is_empty(), self.lost()) {
+            (false, 0) => format!("{alerts}: {losses}."),
+            (false, lost) => format!("{alerts}: {losses}, and {lost} OF THEM WOULD REACH NOBODY."),
+            (true, _) => format!("{alerts}: no receiver loses one, {}.", self.lesser_change()),
+        }
+    }
+
+    /// Describes the worst change other than a loss.
+    fn lesser_change(&self) -> String {
+        let shifted = |word: &str| {
+            let shifts = self.changed.iter().filter_map(|it| match it.difference {
+                Difference::Earlier(by) | Difference::Later(by) if it.difference.word() == word => {
+                    Some(by.as_secs())
+                }
+                _ => None,
+            });
+            let longest = format_prometheus(Duration::from_secs(shifts.clone().max()?));
+            Some(format!("but {} would be notified up to {longest} {word}", shifts.count()))
+        };
+        let counted = |word: &str, sides: [usize; 2]| {
+            let all = self.receivers.iter().map(|(name, counts)| (name, counts.map(Counts::all)));
+            let excess = |counts: &[u64; 2]| counts[sides[0]].saturating_sub(counts[sides[1]]);
+            let changed = all.filter(|(_, counts)| excess(counts) > 0);
+            let (name, [before, after]) = changed.max_by_key(|(_, counts)| excess(counts))?;
+            Some(format!("but {name} would get {word} notifications, {after} instead of {before}"))
+        };
+        let gains = ranked(self.changed.iter().flat_map(Changed::gainers));
+        shifted("later")
+            .or_else(|| counted("fewer", [0, 1]))
+            .or_else(|| {
+                (!gains.is_empty()).then(|| format!("and {}", listed(&gains, "would gain")))
+            })
+            .or_else(|| counted("more", [1, 0]))
+            .or_else(|| shifted("earlier"))
+            .unwrap_or_else(|| "and none is notified at another time or more often".into())
+    }
+
     /// Returns the comparison as JSON; of the alerts at most `max`.
     pub fn json(&self, max: usize) -> String {
         let mut json = Json::new(Escape::Separators);
         json.object(|json| {
             json.number("alerts", self.alerts);
             json.number("lost", self.lost());
+            json.text("summary", &self.summary());
+            json.key("losses");
+            json.list(self.losses(), |json, (name, alerts)| {
+                json.object(|json| {
+                    json.text("name", name);
+                    json.number("alerts", alerts);
+                });
+            });
             json.key("receivers");
             json.list(&self.receivers, |json, (name, [before, after])| {
                 json.object(|json| {
@@ -134,12 +222,10 @@ impl Comparison {
 
     /// Returns the comparison for people; of the alerts at most `max`.
     pub fn text(&self, max: usize) -> String {
-        let lost = self.lost();
-        let mut out = match lost {
-            0 => format!("{} alerts, and somebody hears of each as before.\n", self.alerts),
-            1 => format!("{} alerts, and 1 OF THEM WOULD REACH NOBODY.\n", self.alerts),
-            _ => format!("{} alerts, and {lost} OF THEM WOULD REACH NOBODY.\n", self.alerts),
-        };
+        let mut out = self.summary() + "\n";
+        for note in &self.notes {
+            out += &format!("Note: {note}\n");
+        }
         out += "\nnotifications\tbefore\tafter\tat night\t\n";
         let line = |name: &str, [before, after]: [Counts; 2]| {
             let night = format!("{} -> {}", before.night, after.night);
@@ -175,9 +261,6 @@ impl Comparison {
         }
         if self.changed.len() > max {
             out += &format!("... and {} more\n", self.changed.len() - max);
-        }
-        for note in &self.notes {
-            out += &format!("\nNote: {note}\n");
         }
         out
     }

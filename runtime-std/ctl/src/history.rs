@@ -1,15 +1,11 @@
-//! What happened: the commands `history`, `bundle`, `replay` and `what-if`. The past comes from the
+//! What happened: the commands `history`, `bundle` and `replay`. The past comes from the
 //! server, or from a folder or a bundle; all questions are answered here.
 
 use std::{fs, io::Write as _, path::Path};
 
 use campana_core::{
     cli::Options,
-    config::Config,
-    foresee::{
-        compare::{Comparison, compare, note_peers, verify},
-        past::{read_config, replay},
-    },
+    foresee::{compare::verify, past::replay},
     history::{Asked, Course, End, Event, Life, Past, What, bundle, course, event_json},
     label::{Labels, Regex},
     limits::SAME_TIME,
@@ -28,10 +24,10 @@ use crate::{
 };
 
 /// Alerts of a comparison that are shown.
-const SHOWN_MAX: usize = 50;
+pub(crate) const SHOWN_MAX: usize = 50;
 
 /// Reads a moment: a time, or a span before now.
-fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
+pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = session.optional(flag) else { return Ok(None) };
     if let Ok(at) = parse_rfc3339(text) {
         return Ok(Some(at.at));
@@ -211,13 +207,15 @@ pub(crate) fn course_of(
     course(past, since, until).ok_or_else(|| "the history has no beginning".to_owned())
 }
 
-fn run(session: &Session, course: &Course, config: Option<Config>) -> Result<Past, Failure> {
-    let watch = |done: f64| {
-        if session.colours {
-            write!(std::io::stderr(), "\r{:3.0} %\r", done * 100.0).ok();
-        }
-    };
-    replay(course, config, &options(), watch)
+/// Shows on a terminal how much of a replay is done, from 0 to 1.
+pub(crate) fn show_progress(session: &Session, done: f64) {
+    if session.colours {
+        write!(std::io::stderr(), "\r{:3.0} %\r", done * 100.0).ok();
+    }
+}
+
+fn run(session: &Session, course: &Course) -> Result<Past, Failure> {
+    replay(course, None, &options(), |done| show_progress(session, done))
         .map_err(|error| format!("a configuration of then cannot be read: {error}"))
 }
 
@@ -227,7 +225,7 @@ pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     let until = moment(session, "until")?.unwrap_or_else(now);
     let past = past(session, since)?;
     let course = course_of(&past, since, until)?;
-    let replayed = run(session, &course, None)?;
+    let replayed = run(session, &course)?;
     let span = (course.begins.max(since), course.ends);
     let verdict = verify(&past, &replayed, span, SAME_TIME);
     let mut out = format!(
@@ -239,69 +237,5 @@ pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     match verdict.differences.len() {
         0 => Ok(()),
         count => Err(format!("the replay differs in {count} notifications")),
-    }
-}
-
-/// Says what another configuration would have made of the past.
-pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
-    let [path] = session.values() else { return Err("which configuration?".to_owned()) };
-    let limits = read_limits(session)?;
-    let options = Options { config_file: Some(path.clone()), ..Options::default() };
-    let text = source::read(path)?;
-    let new = read_config(&text, &options)?;
-    let since = moment(session, "since")?.unwrap_or_default();
-    let past = past(session, since)?;
-    let course = course_of(&past, since, now())?;
-    let new = new.in_zone(&course.local_zone());
-    let before = run(session, &course, None)?;
-    let after = run(session, &course, Some(new.clone()))?;
-    let mut comparison = compare(&before, &after, &new, since.max(course.begins));
-    note_peers(&mut comparison, &course);
-    let out = match session.form() {
-        Form::Json => comparison.json(usize::MAX) + "\n",
-        Form::Simple => align(&comparison.text(SHOWN_MAX)),
-        Form::Extended => align(&comparison.text(usize::MAX)),
-    };
-    print(&out)?;
-    match limits.iter().find_map(|limit| limit.broken(&comparison)) {
-        Some(why) => Err(why),
-        None => Ok(()),
-    }
-}
-
-/// What `--fail-if` names.
-enum Limit {
-    Lost,
-    /// So many percent more notifications.
-    More(u64),
-}
-
-fn read_limits(session: &Session) -> Result<Vec<Limit>, Failure> {
-    let read = |text: &str| match text.trim() {
-        "lost" => Ok(Limit::Lost),
-        text => text
-            .strip_prefix("more>")
-            .and_then(|text| text.strip_suffix('%')?.parse().ok())
-            .map(Limit::More)
-            .ok_or_else(|| format!("--fail-if: {text:?} is neither lost nor like more>20%")),
-    };
-    let given = session.text("fail-if");
-    given.split(',').filter(|text| !text.trim().is_empty()).map(read).collect()
-}
-
-impl Limit {
-    fn broken(&self, comparison: &Comparison) -> Option<String> {
-        let [before, after] = comparison.totals();
-        match self {
-            Self::Lost => match comparison.lost() {
-                0 => None,
-                1 => Some("one alert would reach nobody".to_owned()),
-                count => Some(format!("{count} alerts would reach nobody")),
-            },
-            Self::More(percent) => {
-                let most = before.saturating_mul(100 + percent) / 100;
-                (after > most).then(|| format!("{after} notifications instead of {before}"))
-            }
-        }
     }
 }

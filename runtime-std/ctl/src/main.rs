@@ -26,6 +26,7 @@ mod table;
 mod tabs;
 mod test;
 mod timeline;
+mod what_if;
 mod words;
 
 use std::{
@@ -113,7 +114,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["history", "export"] => history::export(session),
         ["bundle"] => history::bundle(session),
         ["replay"] => history::play(session),
-        ["what-if"] => history::what_if(session),
+        ["what-if"] => what_if::what_if(session),
         ["receiver", "show"] => receiver::show(session),
         ["receiver", "test"] => receiver::test(session),
         ["template", "render"] => render::render(session),

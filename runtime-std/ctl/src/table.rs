@@ -427,12 +427,14 @@ const TEST: Command = Command {
 
 const WHAT_IF: Command = Command {
     more: "The alerts and silences of the past run through both configurations, the one of then and \
-           the new one, on virtual time: nothing is sent. First come the alerts that would have \
-           reached nobody, then notifications by receiver, then what else would be different, and \
-           why.",
+           the new one, on virtual time: nothing is sent. The first line names the worst change. \
+           Then come the period that history covers, the notifications of each receiver, and each \
+           difference with its cause.\n\n\
+           --fail-if also fails if it cannot check: if history has no alert, or covers less than \
+           half of --since.",
     examples: &[
         ("what-if new.yml --since=7d", "the last week under another configuration"),
-        ("what-if new.yml --since=7d --fail-if='lost,more>20%'", "as a check before a change"),
+        ("what-if new.yml --since=7d --fail-if='dropped,more>20%'", "as a check before a change"),
     ],
     flags: &[
         Flag::new("since", Text, "7d", "From when on: a span or a time.").of("TIME"),
@@ -441,9 +443,16 @@ const WHAT_IF: Command = Command {
             "fail-if",
             Text,
             "",
-            "Fail if alerts would reach nobody (lost), or for so many more notifications (more>20%).",
+            "Fail if a receiver or integration would lose an alert (dropped), if an alert would \
+             reach nobody (lost), or for so many more notifications (more>20%).",
         )
         .of("LIST"),
+        Flag::new(
+            "allow-partial-history",
+            Switch,
+            "false",
+            "Let --fail-if pass if history is damaged or covers less than half of --since.",
+        ),
     ],
     values: Some(Values {
         name: "file",

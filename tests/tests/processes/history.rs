@@ -1,6 +1,9 @@
 //! The past: recorded by both programs, asked for, compared with another configuration, played
 //! again, and turned into tests; and what is said of what comes.
 
+mod recording;
+mod what_if;
+
 use std::{
     collections::BTreeMap,
     fs,

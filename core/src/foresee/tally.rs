@@ -1,0 +1,169 @@
+//! A summary of the notifications of one run, which is much smaller than its history.
+
+use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
+
+use super::past::Slot;
+use crate::{
+    config::Config,
+    history::{Course, Past, Told, What},
+    label::Labels,
+    nflog::Reason,
+    time::Timestamp,
+    trail::Who,
+    view::compared::Counts,
+};
+
+/// Which integration received which alert first when, and how many notifications each one got.
+#[derive(Debug)]
+pub(super) struct Tally {
+    /// The period that counts, in microseconds. After it, only repeats do not count.
+    since: i64,
+    until: i64,
+    /// The integrations with their notifications.
+    pub(super) slots: Vec<(Slot, Counts)>,
+    slot_indexes: BTreeMap<Slot, usize>,
+    /// The episodes of each alert, oldest first.
+    alerts: BTreeMap<ByBytes, Vec<Episode>>,
+}
+
+/// An alert from its start to its resolution. Times are in microseconds.
+#[derive(Debug)]
+pub(super) struct Episode {
+    pub(super) starts_at: i64,
+    ended_at: Option<i64>,
+    /// The indexes of the integrations that received it as firing, each with the first time.
+    pub(super) received: Vec<(usize, i64)>,
+}
+
+/// Labels in the order of their bytes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct ByBytes(pub(super) Labels);
+
+impl Ord for ByBytes {
+    fn cmp(&self, other: &Self) -> core::cmp::Ordering {
+        self.0.as_bytes().cmp(other.0.as_bytes())
+    }
+}
+
+impl PartialOrd for ByBytes {
+    fn partial_cmp(&self, other: &Self) -> Option<core::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Tally {
+    pub(super) fn new(since: Timestamp, until: Timestamp) -> Self {
+        Self {
+            since: since.as_micros(),
+            until: until.as_micros(),
+            slots: Vec::new(),
+            slot_indexes: BTreeMap::new(),
+            alerts: BTreeMap::new(),
+        }
+    }
+
+    /// Adds the alerts that were delivered before a course began, if `config` routes them to the
+    /// same integration. A replay does not send them until they repeat.
+    pub(super) fn add_earlier(&mut self, course: &Course, config: &Config) {
+        let alerts = course.saved.alerts.iter();
+        let alerts: BTreeMap<u64, _> = alerts.map(|it| (it.labels.nflog_hash(), it)).collect();
+        let mut routes = Vec::new();
+        for (key, entry) in &course.saved.nflog {
+            let Some(receiver) = config.receiver(&key.receiver) else { continue };
+            let mut integrations = receiver.integrations.iter();
+            let found =
+                integrations.find(|it| *it.name == *key.integration && it.index == key.index);
+            let Some(found) = found else { continue };
+            let who = Who { name: found.name, index: found.index };
+            let slot = self.slot((key.receiver.to_string(), who.to_string()));
+            for alert in entry.firing.iter().filter_map(|hash| alerts.get(hash)) {
+                routes.clear();
+                config.tree.matches(&alert.labels, &mut routes);
+                if routes.iter().any(|id| config.tree.route(*id).receiver == key.receiver) {
+                    let episode = self.fires(&alert.labels, alert.starts_at.at.as_micros());
+                    episode.receive(slot, course.begins.as_micros());
+                }
+            }
+        }
+    }
+
+    /// Adds the next part of the run's history.
+    pub(super) fn add(&mut self, past: &Past) {
+        let labels = |alert: u32| &past.alerts[alert as usize].0;
+        for event in &past.events {
+            match event.what {
+                What::Fires { alert, starts_at, .. } => {
+                    self.fires(labels(alert), starts_at).ended_at = None;
+                }
+                What::Ends { alert, ended_at, .. } => {
+                    if let Some(episode) = self.latest(labels(alert)) {
+                        episode.ended_at.get_or_insert(ended_at);
+                    }
+                }
+                What::Told(index) => {
+                    self.add_notification(past, &past.told[index as usize], event.at)
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the episodes that fired in the period.
+    pub(super) fn episodes(&self) -> impl Iterator<Item = (&ByBytes, &Episode)> {
+        let all =
+            self.alerts.iter().flat_map(|(labels, all)| all.iter().map(move |it| (labels, it)));
+        all.filter(|(_, it)| it.ended_at.is_none_or(|at| at >= self.since))
+    }
+
+    fn add_notification(&mut self, past: &Past, told: &Told, at: i64) {
+        let is_repeat = past.text(told.reason) == Reason::RepeatIntervalElapsed.as_str();
+        if !told.error.is_empty() || at > self.until && is_repeat {
+            return;
+        }
+        let slot = self.slot((past.text(told.receiver).into(), past.text(told.integration).into()));
+        if at >= self.since {
+            let counts = &mut self.slots[slot].1;
+            if (6..22).contains(&at.div_euclid(3_600_000_000).rem_euclid(24)) {
+                counts.day += 1;
+            } else {
+                counts.night += 1;
+            }
+        }
+        // An alert that was due is delivered as firing even after it has resolved.
+        for (alert, _) in past.told_alerts(told).iter().filter(|(_, is_resolved)| !is_resolved) {
+            if let Some(episode) = self.latest(&past.alerts[*alert as usize].0) {
+                episode.receive(slot, at);
+            }
+        }
+    }
+
+    fn slot(&mut self, slot: Slot) -> usize {
+        *self.slot_indexes.entry(slot).or_insert_with_key(|slot| {
+            self.slots.push((slot.clone(), Counts::default()));
+            self.slots.len() - 1
+        })
+    }
+
+    fn fires(&mut self, labels: &Labels, starts_at: i64) -> &mut Episode {
+        let episodes = self.alerts.entry(ByBytes(labels.clone())).or_default();
+        if episodes.last().is_none_or(|last| last.starts_at < starts_at) {
+            if let Some(last) = episodes.last_mut() {
+                last.ended_at.get_or_insert(starts_at);
+            }
+            episodes.push(Episode { starts_at, ended_at: None, received: Vec::new() });
+        }
+        episodes.last_mut().expect("there was one, or one was added")
+    }
+
+    fn latest(&mut self, labels: &Labels) -> Option<&mut Episode> {
+        self.alerts.get_mut(&ByBytes(labels.clone()))?.last_mut()
+    }
+}
+
+impl Episode {
+    fn receive(&mut self, slot: usize, at: i64) {
+        if self.received.iter().all(|(known, _)| *known != slot) {
+            self.received.push((slot, at));
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! The limits of a what-if on a server. The node enforces those of history size and time.
+
+use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
+
+use crate::{
+    config::Config,
+    foresee::past::Replay,
+    history::{Course, Step},
+    limits::{WHAT_IF_OUTPUT_BYTES, WHAT_IF_OUTPUT_FACTOR, WHAT_IF_STATE_BYTES_MAX},
+};
+
+/// Estimated bytes of a group, and of its log entry and delivery for each integration.
+const GROUP_BYTES: [usize; 2] = [512, 512];
+/// Estimated bytes of an alert in a group, and of its records for each integration.
+const MEMBER_BYTES: [usize; 2] = [256, 32];
+
+#[derive(Debug)]
+pub(super) struct Budget {
+    output_bytes_max: u64,
+}
+
+impl Budget {
+    pub(super) const fn new(history_bytes: u64) -> Self {
+        Self { output_bytes_max: WHAT_IF_OUTPUT_BYTES + WHAT_IF_OUTPUT_FACTOR * history_bytes }
+    }
+
+    /// Estimates the groups of a replay before it begins, since one turn can create all of them.
+    pub(super) fn check_state(course: &Course, config: &Config) -> Result<(), String> {
+        let integrations = |name| config.receiver(name).map_or(0, |it| it.integrations.len());
+        let counts: Vec<usize> = config.tree.iter().map(|it| integrations(&it.receiver)).collect();
+        let posted = course.steps.iter().filter_map(|timed| match &timed.step {
+            Step::Alert(alert) if !alert.is_resolved(timed.at) => Some(alert),
+            _ => None,
+        });
+        let (mut groups, mut routes, mut bytes) = (BTreeSet::new(), Vec::new(), 0);
+        for alert in course.saved.alerts.iter().chain(posted) {
+            routes.clear();
+            config.tree.matches(&alert.labels, &mut routes);
+            for id in &routes {
+                let cost = |[own, each]: [usize; 2]| own + each * counts[id.0 as usize];
+                let labels = config.tree.route(*id).group_labels(&alert.labels);
+                if groups.insert((id.0, labels.fingerprint().0)) {
+                    bytes += cost(GROUP_BYTES) + 2 * labels.as_bytes().len();
+                }
+                bytes += cost(MEMBER_BYTES);
+            }
+            if bytes > WHAT_IF_STATE_BYTES_MAX {
+                let limit = WHAT_IF_STATE_BYTES_MAX >> 20;
+                return Err(format!(
+                    "its groups would exceed the budget of {limit} MB; ask for a shorter time, or \
+                     use campanactl what-if"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks how much a replay has sent so far.
+    pub(super) fn check_output(&self, replay: &Replay) -> Result<(), String> {
+        if replay.written() <= self.output_bytes_max {
+            return Ok(());
+        }
+        Err(format!(
+            "its notifications exceed the budget of {} MB; check group_interval and \
+             repeat_interval, or use campanactl what-if",
+            self.output_bytes_max >> 20
+        ))
+    }
+}

@@ -1,0 +1,122 @@
+//! The command `what-if`: compares another configuration with the recorded ones, and is a gate.
+
+use campana_core::{
+    cli::Options,
+    foresee::{
+        compare::Comparison,
+        what_if::{Candidate, Job, Period, Report},
+    },
+    history::Past,
+    node::load_config,
+};
+use campana_host::files;
+
+use crate::{
+    history::{SHOWN_MAX, moment, options, past, show_progress},
+    session::{Failure, Form, Session, now, print},
+    source,
+    tabs::align,
+};
+
+/// Says what another configuration would have made of the past.
+pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
+    let [path] = session.values() else { return Err("which configuration?".to_owned()) };
+    let conditions = Condition::read_all(session.text("fail-if"))?;
+    let candidate = candidate(path)?;
+    let since = moment(session, "since")?.unwrap_or_default();
+    let past = past(session, since)?;
+    let period = Period { since, until: now(), is_live: session.optional("history").is_none() };
+    let mut job = Job::new(&past, candidate, period, &options())?;
+    let report = loop {
+        match job.step()? {
+            Some(report) => break report,
+            None => show_progress(session, job.progress()),
+        }
+    };
+    let comparison = &report.comparison;
+    print(&match session.form() {
+        Form::Json => comparison.json(usize::MAX) + "\n",
+        Form::Simple => align(&comparison.text(SHOWN_MAX)),
+        Form::Extended => align(&comparison.text(usize::MAX)),
+    })?;
+    let mut failures: Vec<String> = conditions.iter().filter_map(|it| it.met(comparison)).collect();
+    if !conditions.is_empty() {
+        let obstacle = obstacle(session, &report, &past, period);
+        failures.extend(obstacle.map(|why| format!("--fail-if cannot be checked: {why}")));
+    }
+    if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }
+}
+
+/// Loads a configuration with those of its template files that exist on this host.
+fn candidate(path: &str) -> Result<Candidate, Failure> {
+    let options = Options { config_file: Some(path.to_owned()), ..Options::default() };
+    let config = load_config(&source::read(path)?, &options).map_err(|e| e.to_string())?;
+    let templates = files::glob(&config.template_globs)?;
+    let lacks_templates = !config.unmatched_globs(&templates).is_empty();
+    let config = config.complete(&templates).map_err(|e| e.to_string())?;
+    Ok(Candidate { config, lacks_templates })
+}
+
+/// Returns why a report is not enough to pass a check.
+fn obstacle(session: &Session, report: &Report, past: &Past, period: Period) -> Option<String> {
+    const ADVICE: &str = "add --allow-partial-history to accept that";
+    let asked = period.until.since(period.since);
+    if report.comparison.alerts == 0 {
+        Some("history has no alert in this period".to_owned())
+    } else if !report.unchecked.is_empty() {
+        Some(format!("template files for {} are missing", report.unchecked.join(", ")))
+    } else if session.switch("allow-partial-history") {
+        None
+    } else if session.given("since").is_some() && report.recorded < asked / 2 {
+        Some(format!("history covers less than half of --since; {ADVICE}"))
+    } else {
+        (!past.problems.is_empty()).then(|| format!("a history file is damaged; {ADVICE}"))
+    }
+}
+
+/// A condition of `--fail-if`.
+enum Condition {
+    /// A receiver or integration loses an alert.
+    Dropped,
+    /// An alert reaches nobody.
+    Lost,
+    /// There are so many percent more notifications.
+    More(u64),
+}
+
+impl Condition {
+    fn read_all(list: &str) -> Result<Vec<Self>, Failure> {
+        let read = |text: &str| match text {
+            "dropped" => Ok(Self::Dropped),
+            "lost" => Ok(Self::Lost),
+            text => text
+                .strip_prefix("more>")
+                .and_then(|text| text.strip_suffix('%')?.parse().ok())
+                .map(Self::More)
+                .ok_or_else(|| {
+                    format!("--fail-if: {text:?} is not dropped, lost or like more>20%")
+                }),
+        };
+        list.split(',').map(str::trim).filter(|text| !text.is_empty()).map(read).collect()
+    }
+
+    /// Returns how a comparison meets the condition, if it does.
+    fn met(&self, comparison: &Comparison) -> Option<String> {
+        let [before, after] = comparison.totals();
+        match self {
+            Self::Dropped => {
+                let names: Vec<&str> = comparison.losses().iter().map(|(name, _)| *name).collect();
+                (!names.is_empty()).then(|| format!("{} would lose alerts", names.join(", ")))
+            }
+            Self::Lost => match comparison.lost() {
+                0 => None,
+                1 => Some("one alert would reach nobody".to_owned()),
+                count => Some(format!("{count} alerts would reach nobody")),
+            },
+            Self::More(percent) => {
+                let most = before.saturating_mul(percent.saturating_add(100)) / 100;
+                (after > most).then(|| format!("{after} notifications instead of {before}"))
+            }
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Writes the history of a node that runs on virtual time.
+
+use std::{
+    fs,
+    sync::Arc,
+    time::{Duration, SystemTime, UNIX_EPOCH},
+};
+
+use campana_core::{
+    alert::AlertBatch,
+    api::Call,
+    cli::Options,
+    config::Config,
+    foresee::{Run, printing},
+    history::look,
+    id::CallId,
+    label::Labels,
+    node::{Input, Start, load_config},
+    persist::Saved,
+    rng::Seed,
+    time::{Instant, Now, Stamp, Timestamp},
+};
+use tempfile::TempDir;
+
+use super::Files;
+
+const FIRST: Instant = Instant::from_nanos(0);
+
+pub(super) struct Recording {
+    run: Run<Files>,
+    config: Arc<Config>,
+}
+
+impl Recording {
+    /// Starts a node so many seconds before the present.
+    pub(super) fn begin(config: &str, age: u64) -> Self {
+        let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
+        let config = Arc::new(printing(config));
+        let present = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
+        let wall = Timestamp::EPOCH + Duration::from_secs(present - age);
+        Self { run: start(&config, Now { instant: FIRST, wall }, Files::default()), config }
+    }
+
+    /// Runs until so many seconds after the first start.
+    pub(super) fn at(&mut self, seconds: u64) -> &mut Self {
+        self.run.play_until(FIRST + Duration::from_secs(seconds));
+        self
+    }
+
+    pub(super) fn fire(&mut self, labels: &[(&str, &str)]) -> &mut Self {
+        self.post(labels, Duration::from_secs(30 * 86_400))
+    }
+
+    pub(super) fn resolve(&mut self, labels: &[(&str, &str)]) -> &mut Self {
+        self.post(labels, Duration::ZERO)
+    }
+
+    fn post(&mut self, labels: &[(&str, &str)], lasts: Duration) -> &mut Self {
+        let mut batch = AlertBatch::new();
+        let times = (None, Some(Stamp::utc(self.run.now.wall + lasts)));
+        batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &Labels::empty(), "", times);
+        self.run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+        self
+    }
+
+    /// Stops the node, and starts one without its alerts after so many seconds.
+    pub(super) fn restart(&mut self, downtime: u64) -> &mut Self {
+        self.run.input(Input::Shutdown);
+        self.run.set(self.run.now.instant + Duration::from_secs(downtime));
+        self.run = start(&self.config, self.run.now, std::mem::take(&mut self.run.world));
+        self
+    }
+
+    /// Stops the node and returns a directory with its history.
+    pub(super) fn stop(mut self) -> TempDir {
+        self.run.input(Input::Shutdown);
+        let directory = tempfile::tempdir().expect("a directory");
+        for (name, bytes) in &self.run.world.0 {
+            fs::write(directory.path().join(name), bytes).expect("a file");
+        }
+        directory
+    }
+}
+
+fn start(config: &Arc<Config>, now: Now, files: Files) -> Run<Files> {
+    let found = files.0.iter().filter_map(|(name, bytes)| look(name, bytes.len() as u64, bytes));
+    let start = Start {
+        options: Arc::new(Options::default()),
+        config: config.clone(),
+        external_url: Arc::default(),
+        hostname: Arc::default(),
+        gossip: None,
+        saved: Saved { history: Some(found.collect()), ..Saved::default() },
+        seed: Seed::from_number(1),
+    };
+    Run::begin(now, start, files)
+}

@@ -1,0 +1,156 @@
+//! What-if names every loss, and passes no check that it could not make.
+
+use std::{
+    fs,
+    path::Path,
+    thread,
+    time::{Duration, Instant},
+};
+
+use campana_tests::drivers::{Program, built_program};
+use serde_json::{Value, json};
+
+use super::{ctl, json_of, recording::Recording};
+
+campana_tests::on_both! {
+    a_job_that_exceeds_its_budget_fails,
+}
+
+const CONFIG: &str = "
+route:
+  receiver: chat
+  group_by: [alertname]
+  routes: [{matchers: [severity=page], receiver: pager, continue: true}, {receiver: chat}]
+receivers:
+  - {name: chat, log_configs: [{}]}
+  - {name: pager, webhook_configs: [{url: 'http://h/a'}, {url: 'http://h/b'}]}
+";
+
+const PAGE: [(&str, &str); 2] = [("alertname", "A"), ("severity", "page")];
+
+/// Records an hour with one page that lasts for ten minutes.
+fn one_page() -> Recording {
+    let mut recording = Recording::begin(CONFIG, 3600);
+    recording.at(60).fire(&PAGE).at(660).resolve(&PAGE).at(3600);
+    recording
+}
+
+/// Compares a recording with [`CONFIG`] after one replacement.
+fn what_if(
+    directory: &Path,
+    [from, to]: [&str; 2],
+    args: &[&str],
+) -> (Option<i32>, String, String) {
+    assert!(CONFIG.contains(from));
+    let new = directory.join("new.yml");
+    fs::write(&new, CONFIG.replacen(from, to, 1)).expect("a file");
+    let history = format!("--history={}", directory.display());
+    ctl(directory, &[&["what-if", &*new.to_string_lossy(), &history], args].concat())
+}
+
+#[test]
+fn the_first_line_names_the_worst_change() {
+    let directory = one_page().stop();
+    let wait = "group_by: [alertname]";
+    for (change, dropped, first) in [
+        (["=page", "=pgae"], true, "pager WOULD LOSE 1."),
+        ([", {url: 'http://h/b'}", ""], true, "pager webhook[1] WOULD LOSE 1."),
+        (["h/a", "h/{{ template \"gone\" . }}"], true, "pager webhook[0] WOULD LOSE 1."),
+        ([wait, "group_wait: 1h"], true, "chat WOULD LOSE 1, pager 1, and 1 OF THEM WOULD"),
+        ([wait, "group_wait: 90s"], false, "but 1 would be notified up to 1m later."),
+        (["[{}]", "[{send_resolved: false}]"], false, "chat would get fewer notifications"),
+        (["[{}]", "[{}, {}]"], false, "and chat log[1] would gain 1."),
+        ([wait, "repeat_interval: 1m"], false, "pager would get more notifications"),
+        ([wait, "group_wait: 0s"], false, "earlier."),
+        ([wait, wait], false, "and none is notified at another time or more often."),
+    ] {
+        let (code, out, err) = what_if(directory.path(), change, &["--fail-if=dropped"]);
+        assert!(out.lines().next().is_some_and(|it| it.contains(first)), "{change:?}\n{out}{err}");
+        assert_eq!(code, Some(i32::from(dropped)), "{change:?}\n{out}{err}");
+    }
+    let args = ["--fail-if=lost", "-o", "json"];
+    let (code, out, err) = what_if(directory.path(), ["=page", "=pgae"], &args);
+    assert_eq!(code, Some(0), "the chat still gets it: {err}");
+    assert_eq!(json_of(out.as_bytes())["losses"], json!([{"name": "pager", "alerts": 1}]));
+}
+
+#[test]
+fn both_runs_continue_until_pending_notifications_are_sent() {
+    let mut recording = Recording::begin(CONFIG, 3600);
+    recording.at(3599).fire(&PAGE);
+    let directory = recording.stop();
+    let (_, out, _) = what_if(directory.path(), ["=page", "=pgae"], &[]);
+    assert!(out.starts_with("1 alert: pager WOULD LOSE 1."), "{out}");
+    let (_, out, _) = what_if(directory.path(), ["group_by: [alertname]", "group_wait: 9h"], &[]);
+    assert!(out.contains("up to 8h59m30s later"), "{out}");
+    assert!(out.lines().any(|it| it.split_whitespace().take(3).eq(["all", "3", "3"])), "{out}");
+}
+
+#[test]
+fn an_alert_that_was_delivered_before_the_period_can_be_lost() {
+    let mut recording = Recording::begin(CONFIG, 26 * 3600);
+    // The second alert comes after a day, and so begins a new file.
+    recording.at(23 * 3600).fire(&PAGE).at(24 * 3600 + 60).fire(&[("alertname", "B")]);
+    recording.at(26 * 3600);
+    let (_, out, _) = what_if(recording.stop().path(), ["=page", "=pgae"], &["--since=1h"]);
+    assert!(out.starts_with("2 alerts: pager WOULD LOSE 1."), "{out}");
+}
+
+#[test]
+fn a_check_fails_if_it_could_not_check() {
+    let same = ["", ""];
+    let check = |directory: &Path, change, args: &[&str], failure: &str| {
+        let (code, out, err) = what_if(directory, change, &[&["--fail-if=lost"], args].concat());
+        assert_eq!(code, Some(i32::from(!failure.is_empty())), "{args:?}\n{out}{err}");
+        assert!(err.contains(failure), "{args:?}\n{err}");
+        out
+    };
+    let directory = one_page().stop();
+    let directory = directory.path();
+    assert!(check(directory, same, &[], "").contains("history covers 1h of the 1w asked for"));
+    check(directory, same, &["--since=100m"], "");
+    check(directory, same, &["--since=3h"], "less than half of --since");
+    check(directory, same, &["--since=3h", "--allow-partial-history"], "");
+    let out = check(directory, same, &["--since=10m", "--allow-partial-history"], "no alert");
+    assert!(out.contains("NOTHING WAS COMPARED"), "{out}");
+    let elsewhere = ["h/b'}]}", "h/{{ template \"path\" . }}'}]}\ntemplates: ['*.tmpl']"];
+    check(directory, elsewhere, &[], "template files for pager webhook[1] are missing");
+    fs::write(directory.join("a.tmpl"), "{{ define \"path\" }}x{{ end }}").expect("a file");
+    check(directory, elsewhere, &[], "");
+
+    let mut recording = Recording::begin(CONFIG, 3600);
+    recording.fire(&PAGE).at(600).restart(2400).at(3600);
+    let out = check(recording.stop().path(), same, &["--since=1h"], "less than half");
+    assert!(out.contains("with 1 gap"), "{out}");
+}
+
+fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
+    let mut recording = Recording::begin(CONFIG, 600);
+    for number in 0..500 {
+        recording.fire(&[("alertname", "A"), ("number", &number.to_string())]);
+    }
+    let directory = recording.stop();
+    let config = directory.path().join("c.yml");
+    fs::write(&config, "route: {receiver: a}\nreceivers: [{name: a}]").expect("a file");
+    let server = Program::start(executable, &config, directory.path(), &[]).expect("it starts");
+    let failure = |route: Value, integrations: usize| {
+        let receivers = json!([{"name": "a", "log_configs": vec![json!({}); integrations]}]);
+        let config = json!({"route": route, "receivers": receivers}).to_string();
+        let body = json!({"config": config}).to_string();
+        let response = server.request("POST", "/api/v2/what-if", body.as_bytes());
+        let mut state = json_of(&response.expect("a response").body);
+        let until = Instant::now() + Duration::from_secs(300);
+        while state["state"] == "running" && Instant::now() < until {
+            thread::sleep(Duration::from_millis(100));
+            let path = format!("/api/v2/what-if/{}", state["id"].as_str().expect("an id"));
+            state = json_of(&server.request("GET", &path, b"").expect("a response").body);
+        }
+        state.to_string()
+    };
+    let routes = vec![json!({"continue": true}); 300];
+    let error = failure(json!({"receiver": "a", "group_by": ["..."], "routes": routes}), 1);
+    assert!(error.contains("its groups would exceed the budget"), "{error}");
+    let route = json!({"receiver": "a", "group_interval": "1ms", "repeat_interval": "1ms"});
+    let error = failure(route, 4);
+    assert!(error.contains("its notifications exceed the budget"), "{error}");
+}
