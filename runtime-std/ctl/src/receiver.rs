@@ -2,7 +2,14 @@
 
 mod offline;
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    thread,
+};
 
 use campana_core::{
     api,
@@ -21,6 +28,13 @@ use crate::{
     source,
     tabs::align,
 };
+
+/// How many receivers are tested at a time. A test occupies one of the eight request threads of
+/// `campana-std`, which have to accept alerts meanwhile.
+const CONCURRENCY: usize = 2;
+
+/// The name of an integration that is not known.
+const UNKNOWN: &str = "*";
 
 #[derive(Deserialize)]
 struct Name {
@@ -145,6 +159,33 @@ impl Tester {
         }
     }
 
+    /// Tests every receiver. One whose test cannot be made has that error as its result.
+    fn test_all(
+        &self,
+        session: &Session,
+        labels: &[String],
+    ) -> Result<BTreeMap<String, Vec<Drilled>>, Failure> {
+        let names = self.receivers()?;
+        let next = AtomicUsize::new(0);
+        let work = || {
+            let mut results = Vec::new();
+            while let Some(name) = names.get(next.fetch_add(1, Ordering::Relaxed)) {
+                let result = match self {
+                    // A client has one deadline for all its requests.
+                    Self::Server(_) => Client::new(session).and_then(|it| ask(&it, name, labels)),
+                    Self::Here(_) => self.test(name, labels),
+                };
+                results
+                    .push((name.clone(), result.unwrap_or_else(|it| vec![Drilled::unknown(it)])));
+            }
+            results
+        };
+        Ok(thread::scope(|scope| {
+            let workers: Vec<_> = (0..CONCURRENCY).map(|_| scope.spawn(work)).collect();
+            workers.into_iter().flat_map(|it| it.join().expect("a test does not panic")).collect()
+        }))
+    }
+
     fn test(&self, name: &str, labels: &[String]) -> Result<Vec<Drilled>, Failure> {
         let config = match self {
             Self::Server(client) => return ask(client, name, labels),
@@ -183,24 +224,23 @@ impl From<api::Tried> for Tried {
 
 /// Sends test notifications and tells what the services answered.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
-    let mut labels = session.values();
     let tester = Tester::new(session)?;
-    let names = if session.switch("all") {
-        tester.receivers()?
+    let results = if session.switch("all") {
+        tester.test_all(session, session.values())?
     } else {
-        let (name, rest) = labels
+        let (name, labels) = session
+            .values()
             .split_first()
             .ok_or_else(|| "which receiver? Give its name, or --all".to_owned())?;
-        labels = rest;
-        vec![name.clone()]
+        BTreeMap::from([(name.clone(), tester.test(name, labels)?)])
     };
-    let mut results = BTreeMap::new();
-    for name in names {
-        let result = tester.test(&name, labels)?;
-        results.insert(name, result);
-    }
     print(&if session.form() == Form::Json { to_json(&results) + "\n" } else { text(&results) })?;
     let tests = results.values().flatten();
+    match tests.clone().filter(|one| one.integration == UNKNOWN).count() {
+        0 => {}
+        1 => return Err("one receiver could not be tested".to_owned()),
+        n => return Err(format!("{n} receivers could not be tested")),
+    }
     let failed = tests.filter(|one| !one.firing.delivered || one.fails_to_end()).count();
     match failed {
         0 => Ok(()),
@@ -219,6 +259,13 @@ fn ask(client: &Client, name: &str, labels: &[String]) -> Result<Vec<Drilled>, F
 }
 
 impl Drilled {
+    /// Stands for the integrations of a receiver whose test gave no result.
+    fn unknown(error: Failure) -> Self {
+        let error = Some(format!("no result: {error}"));
+        let firing = Tried { delivered: false, attempts: 0, milliseconds: 0, answer: None, error };
+        Self { integration: UNKNOWN.to_owned(), firing, resolved: None }
+    }
+
     fn fails_to_end(&self) -> bool {
         self.resolved.as_ref().is_some_and(|resolved| !resolved.delivered)
     }
@@ -244,7 +291,7 @@ fn text(results: &BTreeMap<String, Vec<Drilled>>) -> String {
 fn line(tried: &Tried) -> String {
     let how = match &tried.error {
         None => format!("delivered in {} ms", tried.milliseconds),
-        Some(error) if tried.attempts == 1 => format!("FAILED: {error}"),
+        Some(error) if tried.attempts <= 1 => format!("FAILED: {error}"),
         Some(error) => format!("FAILED after {} attempts: {error}", tried.attempts),
     };
     match &tried.answer {

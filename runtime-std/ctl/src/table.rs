@@ -511,7 +511,7 @@ const RECEIVER: Command = Command {
                 ),
             ],
             flags: &[
-                Flag::new("all", Switch, "false", "Test all receivers, one after the other."),
+                Flag::new("all", Switch, "false", "Test all receivers; --timeout applies to each."),
                 CONFIG_FILE,
             ],
             values: values("receiver", "The receiver, then labels of the alert, NAME=VALUE each."),

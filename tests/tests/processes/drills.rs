@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 
 campana_tests::on_both! {
     receivers_are_tested,
+    every_receiver_is_reported_however_many_are_down,
 }
 
 /// `campanactl receiver`, and what it says.
@@ -102,4 +103,31 @@ fn receivers_are_tested(executable: &Path) {
     assert_eq!(all["team"][0]["firing"]["delivered"], true, "{out}");
     let (code, _, err) = test(&["tema"]);
     assert!(code == Some(1) && err.contains("there are 'team', 'nobody'"), "{err}");
+}
+
+fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
+    bad.behave(Behaviour::Answers(503));
+    let webhook = |name: &str, url| json!({"name": name, "webhook_configs": [{"url": url}]});
+    // More than are tested at a time, and each takes ten seconds.
+    let mut receivers: Vec<Value> =
+        (0..3).map(|n| webhook(&format!("down{n}"), bad.url())).collect();
+    receivers.push(webhook("pager", good.url()));
+    let config = folder.path().join("c.yml");
+    let text = json!({"route": {"receiver": "pager"}, "receivers": receivers}).to_string();
+    fs::write(&config, text).expect("the folder is ours");
+    let program = Program::start(executable, &config, &folder.path().join("data"), &[]);
+    let program = program.unwrap_or_else(|why| panic!("{why}"));
+    let server = format!("--alertmanager.url={}", program.url());
+    for (timeout, cause, error) in [
+        ("--timeout=18s", "503", "3 integrations do not deliver"),
+        ("--timeout=5s", "no result", "3 receivers could not be tested"),
+    ] {
+        let (code, out, err) = receiver(folder.path(), &["test", "--all", &server, timeout]);
+        let failed = out.lines().filter(|line| line.starts_with("down") && line.contains(cause));
+        assert_eq!((code, failed.count()), (Some(1), 3), "{out}{err}");
+        assert_eq!(out.matches("delivered in").count(), 2, "{out}");
+        assert!(err.contains(error), "{err}");
+    }
 }
