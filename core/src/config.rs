@@ -15,6 +15,7 @@ pub mod parts;
 mod place;
 pub mod raw;
 mod resolve;
+mod share;
 mod templates;
 mod tls;
 mod web;
@@ -31,6 +32,7 @@ pub use self::{
     advice::{advise, real_repeat_interval},
     client::http_client,
     error::ConfigError,
+    share::shareable,
     templates::{Needs, TemplateFile, is_undefined_template},
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
     web::{Rate, Web, web},

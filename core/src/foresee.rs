@@ -41,6 +41,7 @@
 //! ```
 
 pub mod compare;
+pub mod excerpt;
 pub mod forecast;
 pub mod past;
 pub mod pending;

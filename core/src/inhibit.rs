@@ -14,7 +14,7 @@ pub use self::index::{Index, Inhibition, Inhibitor, Query, Scratch};
 
 use alloc::{sync::Arc, vec::Vec};
 
-use crate::label::Matchers;
+use crate::label::{Labels, Matchers};
 
 /// One inhibition rule: while a source fires, targets with equal labels are muted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -27,4 +27,16 @@ pub struct Rule {
     pub target: Matchers,
     /// The labels in which source and target must agree; a missing label counts as empty.
     pub equal: Vec<Arc<str>>,
+}
+
+impl Rule {
+    /// Returns whether a firing alert with the labels `source` mutes one with the labels `target`.
+    pub fn inhibits(&self, source: &Labels, target: &Labels) -> bool {
+        let agree =
+            |name: &Arc<str>| source.get(name).unwrap_or("") == target.get(name).unwrap_or("");
+        self.source.matches(source)
+            && self.target.matches(target)
+            && !(self.source.matches(target) && self.target.matches(source))
+            && self.equal.iter().all(agree)
+    }
 }

@@ -308,7 +308,11 @@ impl Replay {
             seed: Seed::from_number(0),
         };
         let now = Now { instant: FIRST, wall: course.begins };
-        let run = Run { node: Node::new(now, start), world, now, inputs: VecDeque::new() };
+        let mut node = Node::new(now, start);
+        if !course.warms_up {
+            node.continue_groups(now, &course.saved.groups);
+        }
+        let run = Run { node, world, now, inputs: VecDeque::new() };
         let (is_down, is_over) = (false, false);
         Ok(Self { run, course, next: 0, config, options, is_fixed, is_down, is_over })
     }

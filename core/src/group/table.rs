@@ -395,6 +395,13 @@ impl Groups {
         self.timers.set(id, if flushes > 0 { now } else { group.next_flush });
     }
 
+    /// Undoes the effects of a restart on a group: it flushes at `at` and no earlier.
+    pub(crate) fn continue_at(&mut self, id: GroupId, at: Instant) {
+        let Some(group) = self.table.get_mut(id.0) else { return };
+        (group.next_flush, group.phase) = (at, Phase::Same);
+        self.timers.set(id, at);
+    }
+
     /// Returns a group for change.
     pub fn get_mut(&mut self, id: GroupId) -> Option<&mut Group> {
         self.table.get_mut(id.0)

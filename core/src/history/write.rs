@@ -318,7 +318,8 @@ impl Writer {
         self.records.push(tag);
     }
 
-    fn alert(&mut self, alert: &Alert, hash: u64) -> u32 {
+    /// Returns the number of an alert, and writes its labels if the file does not have them.
+    pub(crate) fn alert(&mut self, alert: &Alert, hash: u64) -> u32 {
         if let Some(number) = self.by_hash.get(&hash) {
             return *number;
         }

@@ -1,6 +1,6 @@
 //! When each group flushes next, as the journal and checkpoints keep it for the next run.
 
-use alloc::{sync::Arc, vec::Vec};
+use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{Node, notification_log::NotificationLog};
@@ -106,6 +106,19 @@ impl Node {
         let is_known =
             |group: &Group| known.binary_search(&state(now, group, &self.config.tree)).is_ok();
         self.groups.iter().filter(|(_, group)| !is_known(group)).map(|(id, _)| id).collect()
+    }
+
+    /// Gives restored groups their exact timers, for a replay that begins where no restart was.
+    pub(crate) fn continue_groups(&mut self, now: Now, states: &[(GroupMark, GroupState)]) {
+        let states: BTreeMap<GroupMark, GroupState> = states.iter().copied().collect();
+        for (id, group) in self.groups.snapshot().iter() {
+            if let Some(state) =
+                states.get(&mark(self.config.tree.route(group.route), &group.labels))
+            {
+                self.groups
+                    .continue_at(GroupId(id), now.instant + state.next_flush.since(now.wall));
+            }
+        }
     }
 
     /// Lets the groups go on where they were when the state was saved, and notes all of them.

@@ -30,6 +30,23 @@ pub enum Out {
     Map(Vec<(Key, Self)>),
 }
 
+impl From<&super::Node> for Out {
+    /// Returns a value that was read as it can be written again.
+    fn from(node: &super::Node) -> Self {
+        use super::{Form, Value};
+        match &node.value {
+            Value::Map(entries) => {
+                let key = |key: &super::Node| Key::text(key.text().unwrap_or_default());
+                Self::Map(entries.iter().map(|(name, value)| (key(name), value.into())).collect())
+            }
+            Value::List(items) => Self::List(items.iter().map(Self::from).collect()),
+            Value::Scalar(scalar) if scalar.form == Form::Text => Self::text(&scalar.text),
+            Value::Scalar(scalar) if scalar.text.is_empty() => Self::Bare("null".into()),
+            Value::Scalar(scalar) => Self::Bare((*scalar.text).into()),
+        }
+    }
+}
+
 /// A key of a map to write.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Key {

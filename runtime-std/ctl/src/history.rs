@@ -5,7 +5,7 @@ use std::{fs, io::Write as _, path::Path};
 
 use campana_core::{
     cli::Options,
-    foresee::{compare::verify, past::replay},
+    foresee::{compare::verify, excerpt::excerpt, past::replay},
     history::{Asked, Course, End, Event, Life, Past, What, bundle, course, event_json},
     label::{Labels, Regex},
     limits::SAME_TIME,
@@ -183,13 +183,13 @@ fn describe(past: &Past, event: &Event) -> (&'static str, String) {
 /// Writes the history since a time into one file.
 pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
-    let files = files(session, since)?;
     let [path] = session.values() else { return Err("into which file?".to_owned()) };
+    let files = excerpt(&past(session, since)?, since, &options())?;
     let bytes = bundle::pack(&files);
     fs::write(path, &bytes).map_err(|e| format!("{path}: {e}"))?;
     print(&format!(
-        "{path}: {} bytes. It holds labels, annotations and the configuration without \
-                    its secrets; read it before you give it away.\n",
+        "{path}: {} bytes. It holds labels, annotations, silences with their authors and comments, \
+         routes and the names of receivers; read it before you give it away.\n",
         bytes.len()
     ))
 }

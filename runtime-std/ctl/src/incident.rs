@@ -1,10 +1,12 @@
 //! The command `history test`: an incident of the past as a test of configurations.
 
+mod anonymise;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
     alert::Alert,
-    config::Config,
+    config::{Config, shareable},
     foresee::past::read_config,
     history::{Asked, Course, Past, Step, What},
     label::{Labels, Matcher},
@@ -33,18 +35,23 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let until = asked.until.unwrap_or_else(now);
     let past = past(session, asked.since)?;
     let course = course_of(&past, asked.since, until)?;
-    let config = read_config(course.config.as_bytes(), &options())?;
-    let mut incident = Incident::new(&course, &asked)?;
-    incident.shorten(&config);
+    let mut reloads = course.steps.iter().filter_map(|timed| match &timed.step {
+        Step::Config(text) if timed.at <= asked.since => Some(text),
+        _ => None,
+    });
+    let recorded = reloads.next_back().unwrap_or(&course.config);
+    let config = read_config(recorded.as_bytes(), &options())?;
+    let path = session.optional("config.file");
+    let text = match path {
+        Some(path) => String::from_utf8_lossy(&source::read(path)?).into_owned(),
+        None => shareable(recorded)?,
+    };
+    let mut incident = Incident::new(&course, &asked, &config)?;
+    incident.shorten(&config, if path.is_some() { &text } else { "" });
     if session.switch("anonymise") {
         incident.anonymise(&config);
     }
     let told = count(&past, &asked);
-    let path = session.optional("config.file");
-    let text = match path {
-        Some(path) => String::from_utf8_lossy(&source::read(path)?).into_owned(),
-        None => course.config,
-    };
     print(&incident.write(path, &text, told)?)
 }
 
@@ -80,8 +87,13 @@ struct Incident {
 }
 
 impl Incident {
-    fn new(course: &Course, asked: &Asked) -> Result<Self, Failure> {
-        let is_meant = |labels: &Labels| asked.matchers.iter().all(|it| it.matches(labels));
+    fn new(course: &Course, asked: &Asked, config: &Config) -> Result<Self, Failure> {
+        let is_asked = |labels: &Labels| asked.matchers.iter().all(|it| it.matches(labels));
+        let targets = targets(course, asked.since, is_asked);
+        let is_meant = |labels: &Labels| {
+            let mut rules = config.inhibit_rules.iter().filter(|rule| rule.source.matches(labels));
+            is_asked(labels) || rules.any(|rule| targets.iter().any(|it| rule.inhibits(labels, it)))
+        };
         let mut firing: BTreeSet<Vec<u8>> = BTreeSet::new();
         let mut happenings = Vec::new();
         let mut notes = Vec::new();
@@ -113,7 +125,7 @@ impl Incident {
                     others.push((timed.at, Happening::Silenced(Box::new(silence.clone()))));
                 }
                 Step::Start if timed.at >= since => others.push((timed.at, Happening::Restarted)),
-                Step::Config(text) if *text != course.config && timed.at >= since => {
+                Step::Config(_) if timed.at > since => {
                     let at = When(Stamp::utc(timed.at)).text();
                     notes.push(format!("another configuration came into force at {at}"));
                 }
@@ -124,19 +136,6 @@ impl Incident {
             others.push((outage.from, Happening::Fails(outage.receiver.clone())));
             others.push((outage.until, Happening::Works(outage.receiver.clone())));
         }
-        // Silences of other alerts do not matter.
-        let mut seen: Vec<Labels> = Vec::new();
-        for (_, happening) in &happenings {
-            if let Happening::Fires(labels) = happening {
-                seen.push(labels.clone());
-            }
-        }
-        others.retain(|(_, happening)| match happening {
-            Happening::Silenced(silence) => {
-                seen.iter().any(|labels| silence.matcher_sets.iter().any(|set| set.matches(labels)))
-            }
-            _ => true,
-        });
         happenings.extend(others);
         happenings.sort_by_key(|(at, _)| *at);
         // What was over before the span is no part of it.
@@ -151,6 +150,19 @@ impl Incident {
         });
         let mut happenings: Vec<(Timestamp, Happening)> = kept.collect();
         happenings.reverse();
+        // Silences of other alerts do not matter.
+        let mut seen: Vec<Labels> = Vec::new();
+        for (_, happening) in &happenings {
+            if let Happening::Fires(labels) = happening {
+                seen.push(labels.clone());
+            }
+        }
+        happenings.retain(|(_, happening)| match happening {
+            Happening::Silenced(silence) => {
+                seen.iter().any(|labels| silence.matcher_sets.iter().any(|set| set.matches(labels)))
+            }
+            _ => true,
+        });
         let is_alert = |it: &&(Timestamp, Happening)| matches!(it.1, Happening::Fires(_));
         let Some((first, _)) = happenings.iter().find(is_alert) else {
             return Err("no such alert fired in this time".to_owned());
@@ -181,8 +193,9 @@ impl Incident {
         silences.flat_map(|it| &it.matcher_sets).flat_map(|set| set.as_slice())
     }
 
-    /// Leaves out the labels that decide nothing, as long as the alerts can be told apart.
-    fn shorten(&mut self, config: &Config) {
+    /// Leaves out the labels that decide nothing, as long as the alerts can be told apart. Those
+    /// that `file` mentions stay, since a template may make an address of them.
+    fn shorten(&mut self, config: &Config, file: &str) {
         let Some(mut needed) = needed(config) else { return };
         needed.extend(self.silences().map(|matcher| matcher.name().to_owned()));
         let all: BTreeSet<Vec<u8>> =
@@ -191,6 +204,7 @@ impl Incident {
             .labels()
             .flat_map(|labels| labels.iter().map(|(name, _)| name.to_owned()).collect::<Vec<_>>())
             .collect();
+        needed.extend(names.iter().filter(|name| file.contains(name.as_str())).cloned());
         let mut others =
             names.into_iter().filter(|name| !needed.contains(name)).collect::<Vec<_>>();
         loop {
@@ -207,67 +221,6 @@ impl Incident {
         for labels in self.labels() {
             *labels = labels.filter(|name| needed.contains(name));
         }
-    }
-
-    /// Replaces the values of labels by made-up ones. What was equal stays equal, and what matchers
-    /// of the configuration decide by stays as it is where another value would decide otherwise.
-    fn anonymise(&mut self, config: &Config) {
-        let matchers = matchers(config);
-        let mut silenced: Vec<Matcher> = self.silences().cloned().collect();
-        // These can be rewritten together with the labels.
-        silenced.retain(|matcher| matcher.op().is_regex());
-        let mut names: BTreeMap<(String, String), String> = BTreeMap::new();
-        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
-        let mut kept = BTreeSet::new();
-        for labels in self.labels() {
-            let pairs: Vec<(String, String)> = labels
-                .iter()
-                .map(|(name, value)| {
-                    let key = (name.to_owned(), value.to_owned());
-                    let made = names.entry(key).or_insert_with(|| {
-                        let count = counts.entry(name.to_owned()).or_default();
-                        *count += 1;
-                        let made = format!("{name}-{count}");
-                        let decides = |matcher: &Matcher| {
-                            matcher.name() == name
-                                && matcher.matches_value(value.as_bytes())
-                                    != matcher.matches_value(made.as_bytes())
-                        };
-                        if matchers.iter().chain(&silenced).any(decides) {
-                            kept.insert(format!("{name}={value}"));
-                            value.to_owned()
-                        } else {
-                            made
-                        }
-                    });
-                    (name.to_owned(), made.clone())
-                })
-                .collect();
-            *labels = Labels::from_pairs(pairs);
-        }
-        for (_, happening) in &mut self.happenings {
-            let Happening::Silenced(silence) = happening else { continue };
-            silence.comment = "a silence".into();
-            for set in &mut silence.matcher_sets {
-                let made = set.iter().map(|matcher| {
-                    let key = (matcher.name().to_owned(), matcher.value().to_owned());
-                    match names.get(&key).filter(|_| !matcher.op().is_regex()) {
-                        Some(made) => Matcher::new(matcher.name(), matcher.op(), made)
-                            .expect("no regular expression can be wrong here"),
-                        None => matcher.clone(),
-                    }
-                });
-                *set = campana_core::label::Matchers::sorted(made.collect());
-            }
-        }
-        if !kept.is_empty() {
-            let kept: Vec<String> = kept.into_iter().collect();
-            self.notes.push(format!(
-                "these values are real, since the configuration decides by them: {}",
-                kept.join(", ")
-            ));
-        }
-        self.notes.push("the configuration itself is not changed".to_owned());
     }
 
     /// Writes the test, with what the configuration tells.
@@ -372,6 +325,21 @@ impl Incident {
             })
             .collect()
     }
+}
+
+/// Returns the distinct labels of the alerts that are asked for and fired from `since` on.
+fn targets(course: &Course, since: Timestamp, is_asked: impl Fn(&Labels) -> bool) -> Vec<&Labels> {
+    let known = course.saved.alerts.iter().map(|alert| &alert.labels);
+    let mut targets: BTreeMap<&[u8], &Labels> = known.map(|it| (it.as_bytes(), it)).collect();
+    for timed in &course.steps {
+        let Step::Alert(alert) = &timed.step else { continue };
+        if timed.at < since && alert.ends_at.at <= timed.at {
+            targets.remove(alert.labels.as_bytes());
+        } else {
+            targets.insert(alert.labels.as_bytes(), &alert.labels);
+        }
+    }
+    targets.into_values().filter(|labels| is_asked(labels)).collect()
 }
 
 fn map(entries: Vec<(&str, Out)>) -> Out {

@@ -385,7 +385,12 @@ const HISTORY: Command = Command {
                 HISTORY_FILE,
                 Flag::new("config.file", File, "", "The configuration that the test is for.")
                     .of("FILE"),
-                Flag::new("anonymise", Switch, "false", "Replace the values of labels."),
+                Flag::new(
+                    "anonymise",
+                    Switch,
+                    "false",
+                    "Replace the values in labels and silences.",
+                ),
             ],
             values: values("matchers", "Which alerts."),
             ..Command::new("test", "Write an incident as a test of configurations.")
@@ -465,7 +470,7 @@ const WHAT_IF: Command = Command {
 
 const BUNDLE: Command = Command {
     more: "It holds what is needed to see the same decisions again: history, the state when it \
-           began, and the configuration without its secrets.",
+           began, and the configuration without the settings of its integrations.",
     examples: &[("bundle incident.campana --since=1h", "the last hour, for somebody else")],
     flags: &[
         Flag::new("since", Text, "1h", "From when on: a span or a time.").of("TIME"),

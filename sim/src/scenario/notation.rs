@@ -11,7 +11,7 @@ use campana_core::{
     label::{Mode, Op, parse},
     node::load_config,
     time::{Timestamp, duration::parse_prometheus, rfc3339::parse_rfc3339, zone::LocalZone},
-    yaml::{self, At, Node, Out, Problem, Value, emit::Key},
+    yaml::{self, At, Node, Out, Problem, Value},
 };
 
 use super::{
@@ -287,21 +287,6 @@ fn sample(value: &At<'_>, text: &str) -> Option<Vec<(String, String)>> {
     Some(labels.collect())
 }
 
-/// Returns a value as it can be written again.
-fn out(node: &Node) -> Out {
-    match &node.value {
-        Value::Map(entries) => {
-            let entries = entries.iter();
-            let key = |key: &Node| Key::text(key.text().unwrap_or_default());
-            Out::Map(entries.map(|(name, value)| (key(name), out(value))).collect())
-        }
-        Value::List(items) => Out::List(items.iter().map(out).collect()),
-        Value::Scalar(scalar) if scalar.form == yaml::Form::Text => Out::text(&scalar.text),
-        Value::Scalar(scalar) if scalar.text.is_empty() => Out::Bare("null".to_owned()),
-        Value::Scalar(scalar) => Out::Bare(scalar.text.to_string()),
-    }
-}
-
 /// Reads one YAML document.
 struct Reader<'r, 'c> {
     context: &'r mut Context<'c>,
@@ -353,7 +338,7 @@ impl Reader<'_, '_> {
     /// Reads a configuration: the path of a file, or the text itself.
     fn configuration(&mut self, value: &At<'_>) -> Option<Setup> {
         let text = match &value.node.value {
-            Value::Map(_) => out(value.node).emit(),
+            Value::Map(_) => Out::from(value.node).emit(),
             _ => {
                 let text = value.text()?;
                 if !text.contains('\n') {

@@ -2,6 +2,7 @@
 //! again, and turned into tests; and what is said of what comes.
 
 mod recording;
+mod sharing;
 mod what_if;
 
 use std::{

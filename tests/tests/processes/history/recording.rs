@@ -14,10 +14,11 @@ use campana_core::{
     foresee::{Run, printing},
     history::look,
     id::CallId,
-    label::Labels,
+    label::{Labels, Matchers, Mode, parse},
     node::{Input, Start, load_config},
     persist::Saved,
     rng::Seed,
+    silence::Draft,
     time::{Instant, Now, Stamp, Timestamp},
 };
 use tempfile::TempDir;
@@ -25,6 +26,9 @@ use tempfile::TempDir;
 use super::Files;
 
 const FIRST: Instant = Instant::from_nanos(0);
+
+/// The generator URL of every alert, which is in an annotation too.
+const LINK: &str = "http://s3cret:s3cret@graphs.example/s3cret?token=s3cret";
 
 pub(super) struct Recording {
     run: Run<Files>,
@@ -58,8 +62,25 @@ impl Recording {
     fn post(&mut self, labels: &[(&str, &str)], lasts: Duration) -> &mut Self {
         let mut batch = AlertBatch::new();
         let times = (None, Some(Stamp::utc(self.run.now.wall + lasts)));
-        batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &Labels::empty(), "", times);
+        let annotations = Labels::from_pairs([("graph", format!("See {LINK} for more."))]);
+        batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &annotations, LINK, times);
         self.run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
+        self
+    }
+
+    /// Creates a silence for an hour.
+    pub(super) fn silence(&mut self, matchers: &str, author: &str, comment: &str) -> &mut Self {
+        let matchers = parse::matchers(Mode::default(), matchers).expect("valid").matchers;
+        let draft = Draft {
+            matcher_sets: vec![Matchers::sorted(matchers)],
+            starts_at: self.run.now.wall,
+            ends_at: self.run.now.wall + Duration::from_secs(3600),
+            created_by: author.into(),
+            comment: comment.into(),
+            id: None,
+            annotations: Default::default(),
+        };
+        self.run.input(Input::Call(CallId(1), Call::PutSilence(Box::new(draft))));
         self
     }
 

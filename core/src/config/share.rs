@@ -1,0 +1,95 @@
+//! The part of a configuration that may be given away.
+//!
+//! Any setting of an integration can hold a secret: a header value, a token in a URL, a key in a
+//! payload. So only the keys that decide when a receiver is notified are copied.
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+
+use crate::yaml::{self, Node, Out, Value, emit::Key};
+
+/// The least settings with which each kind of integration loads.
+const PLACEHOLDERS: [(&str, &str); 19] = [
+    ("discord_configs", "webhook_url: <secret>"),
+    ("email_configs", "to: a@x.invalid, from: a@x.invalid, smarthost: 'x.invalid:25'"),
+    ("incidentio_configs", "url: 'http://x.invalid/', alert_source_token: <secret>"),
+    ("jira_configs", "api_url: 'http://x.invalid/', project: x, issue_type: x"),
+    ("log_configs", ""),
+    ("mattermost_configs", "webhook_url: <secret>"),
+    ("msteams_configs", "webhook_url: <secret>"),
+    ("msteamsv2_configs", "webhook_url: <secret>"),
+    ("opsgenie_configs", "api_key: <secret>"),
+    ("pagerduty_configs", "routing_key: <secret>"),
+    ("pushover_configs", "user_key: <secret>, token: <secret>"),
+    ("rocketchat_configs", "token: <secret>, token_id: <secret>"),
+    ("slack_configs", "api_url: <secret>"),
+    (
+        "sns_configs",
+        "api_url: 'http://x.invalid/', phone_number: '+1', \
+         sigv4: {region: x, access_key: x, secret_key: <secret>}",
+    ),
+    ("telegram_configs", "bot_token: <secret>, chat_id: 1"),
+    ("victorops_configs", "api_key: <secret>, routing_key: x"),
+    ("webex_configs", "room_id: x, http_config: {authorization: {credentials: <secret>}}"),
+    ("webhook_configs", "url: <secret>"),
+    ("wechat_configs", "api_secret: <secret>, corp_id: x"),
+];
+
+/// Reduces an [effective configuration](super::Config::original) to its routes, inhibit rules, time
+/// intervals and receivers. Each integration keeps its kind, position and `send_resolved`.
+///
+/// # Errors
+/// The text is not YAML.
+pub fn shareable(original: &str) -> Result<String, String> {
+    let root = yaml::load(original).map_err(|problem| problem.to_string())?;
+    let root = root.ok_or("the configuration is empty")?;
+    let reduced = map(&root, |key, value| match key {
+        "global" => Some(map(value, |key, it| (key == "resolve_timeout").then(|| it.into()))),
+        "route" => Some(route(value)),
+        "receivers" => Some(list(value, receiver)),
+        "inhibit_rules" | "mute_time_intervals" | "time_intervals" => Some(value.into()),
+        _ => None,
+    });
+    Ok(reduced.emit())
+}
+
+fn route(node: &Node) -> Out {
+    map(node, |key, value| match key {
+        "routes" => Some(list(value, route)),
+        // Templates for messages.
+        "labels" => None,
+        _ => Some(value.into()),
+    })
+}
+
+fn receiver(node: &Node) -> Out {
+    map(node, |key, value| match PLACEHOLDERS.iter().find(|(list, _)| *list == key) {
+        Some((_, settings)) => Some(list(value, |it| integration(it, settings))),
+        None => matches!(key, "name" | "on_failure" | "resolve_muted").then(|| value.into()),
+    })
+}
+
+fn integration(node: &Node, settings: &str) -> Out {
+    let sends_resolved =
+        entries(node).any(|(key, it)| key == "send_resolved" && it.text() == Some("true"));
+    let separator = if settings.is_empty() { "" } else { ", " };
+    Out::Bare(format!("{{send_resolved: {sends_resolved}{separator}{settings}}}"))
+}
+
+fn entries(node: &Node) -> impl Iterator<Item = (&str, &Node)> {
+    let entries = if let Value::Map(entries) = &node.value { &entries[..] } else { &[] };
+    entries.iter().map(|(key, value)| (key.text().unwrap_or_default(), value))
+}
+
+/// Copies the entries of a map for which `keep` returns a value.
+fn map(node: &Node, keep: impl Fn(&str, &Node) -> Option<Out>) -> Out {
+    Out::Map(entries(node).filter_map(|(key, it)| Some((Key::text(key), keep(key, it)?))).collect())
+}
+
+fn list(node: &Node, each: impl Fn(&Node) -> Out) -> Out {
+    let Value::List(items) = &node.value else { return Out::List(Vec::new()) };
+    Out::List(items.iter().map(each).collect())
+}
