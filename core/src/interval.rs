@@ -103,6 +103,11 @@ impl Intervals {
         specs.filter_map(|spec| spec.location.as_mut()).for_each(|it| it.localize(local));
     }
 
+    /// Returns the names of all intervals, sorted.
+    pub fn names(&self) -> impl Iterator<Item = &Arc<str>> {
+        self.0.keys()
+    }
+
     /// Returns the interval of a name.
     pub fn get(&self, name: &str) -> Option<&TimeInterval> {
         self.0.get(name)

@@ -21,6 +21,7 @@
 //! ```
 
 mod alert;
+pub mod coverage;
 mod expect;
 pub mod judge;
 pub mod notation;

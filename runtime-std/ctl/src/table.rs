@@ -424,6 +424,19 @@ const TEST: Command = Command {
             "text",
             "Form of the report: text, junit or tap.",
         ),
+        Flag::new(
+            "coverage",
+            Switch,
+            "false",
+            "List the routes, receivers, inhibit rules and time intervals that no test reached.",
+        ),
+        Flag::new(
+            "coverage-min",
+            Text,
+            "",
+            "Fail if the tests reach less than this share of them.",
+        )
+        .of("PERCENT"),
         Flag::new("watch", Switch, "false", "Test again whenever a file changes."),
     ],
     values: Some(Values { name: "file", help: "The tests.", single: false, files: true }),

@@ -11,6 +11,7 @@ use std::{
 use campana_core::limits::CONFIG_PROBLEMS_MAX;
 use campana_host::files::glob;
 use campana_sim::scenario::{
+    coverage::Coverage,
     notation::{self, Context},
     simulated,
 };
@@ -42,14 +43,26 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
         return Err("which files with tests?".to_owned());
     }
+    let minimum = coverage_minimum(session)?;
     loop {
         let mut files = Files::new();
-        let mut suites: Vec<Suite> =
-            session.values().iter().map(|file| play(session, file, &mut files)).collect();
+        let mut coverage =
+            (session.switch("coverage") || minimum.is_some()).then(Coverage::default);
+        let mut suites: Vec<Suite> = session
+            .values()
+            .iter()
+            .map(|file| play(session, file, &mut files, &mut coverage))
+            .collect();
         if suites.iter().all(|suite| suite.outcomes.is_empty()) {
             let failure = Some(format!("no test has {:?} in its name", session.text("run")));
             let name = "--run selects a test".to_owned();
             suites[0].outcomes.push(Outcome { name, took: Duration::ZERO, failure });
+        }
+        if let (Some(minimum), Some(coverage)) = (minimum, &coverage) {
+            let failure = (coverage.percent() < minimum).then(|| coverage.to_string());
+            let name = format!("coverage is at least {minimum}%");
+            let outcomes = vec![Outcome { name, took: Duration::ZERO, failure }];
+            suites.push(Suite { file: "--coverage-min".to_owned(), outcomes });
         }
         let outcomes = suites.iter().flat_map(|suite| &suite.outcomes);
         let (mut count, mut failed) = (0, 0);
@@ -62,6 +75,9 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
             "tap" => report::tap(&suites, count),
             _ => report::text(&suites, count, failed),
         })?;
+        if let Some(coverage) = coverage.filter(|_| session.switch("coverage")) {
+            print(&report::coverage(session.text("report"), &coverage.to_string()))?;
+        }
         if !session.switch("watch") {
             return match failed {
                 0 => Ok(()),
@@ -70,6 +86,14 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         }
         wait(&files);
         print("\n")?;
+    }
+}
+
+fn coverage_minimum(session: &Session) -> Result<Option<f64>, Failure> {
+    let Some(text) = session.given("coverage-min") else { return Ok(None) };
+    match text.strip_suffix('%').unwrap_or(text).parse() {
+        Ok(percent) if (0.0..=100.0).contains(&percent) => Ok(Some(percent)),
+        _ => Err(format!("--coverage-min: {text:?} is not a percentage from 0 to 100")),
     }
 }
 
@@ -89,7 +113,12 @@ fn read(path: &str, files: &mut Files) -> Result<String, String> {
     fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))
 }
 
-fn play(session: &Session, file: &str, files: &mut Files) -> Suite {
+fn play(
+    session: &Session,
+    file: &str,
+    files: &mut Files,
+    coverage: &mut Option<Coverage>,
+) -> Suite {
     let began = Instant::now();
     let wanted = session.text("run");
     let outcomes = match load(session, file, files) {
@@ -97,15 +126,20 @@ fn play(session: &Session, file: &str, files: &mut Files) -> Suite {
             let name = "the file can be read".to_owned();
             vec![Outcome { name, took: began.elapsed(), failure: Some(failure) }]
         }
-        Ok(scenarios) => scenarios
-            .iter()
-            .filter(|scenario| scenario.name.contains(wanted))
-            .map(|scenario| {
-                let began = Instant::now();
-                let failure = simulated::test(scenario).err();
-                Outcome { name: scenario.name.clone(), took: began.elapsed(), failure }
-            })
-            .collect(),
+        Ok(scenarios) => {
+            if let Some(coverage) = coverage {
+                scenarios.iter().for_each(|scenario| coverage.include(scenario));
+            }
+            scenarios
+                .iter()
+                .filter(|scenario| scenario.name.contains(wanted))
+                .map(|scenario| {
+                    let began = Instant::now();
+                    let failure = simulated::test_covering(scenario, coverage.as_mut()).err();
+                    Outcome { name: scenario.name.clone(), took: began.elapsed(), failure }
+                })
+                .collect()
+        }
     };
     Suite { file: file.to_owned(), outcomes }
 }

@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use super::{
     Behaviour, Expected, Scenario,
+    coverage::Coverage,
     judge::{Line, Notice, Tolerance, show},
     play::{Outcome, Target, play},
     run_on,
@@ -30,6 +31,8 @@ const MEETING: Duration = Duration::from_secs(60);
 const REASONS_MAX: usize = 5;
 /// How often a test waits for pending notifications. One can lead to the next.
 const WAITS_MAX: usize = 8;
+/// How often coverage is observed. Time intervals change at whole minutes.
+const OBSERVATION: Duration = Duration::from_secs(60);
 
 /// Plays a scenario twice: the outcome must be right, and the runs must be the same.
 ///
@@ -60,8 +63,24 @@ fn once(scenario: &Scenario) -> Result<World, String> {
 /// # Errors
 /// The marked timeline; a single line if the play cannot begin.
 pub fn test(scenario: &Scenario) -> Result<(), String> {
+    test_covering(scenario, None)
+}
+
+/// As [`test()`], and adds what the scenario reaches to `coverage`.
+///
+/// # Errors
+/// As [`test()`].
+pub fn test_covering(
+    scenario: &Scenario,
+    mut coverage: Option<&mut Coverage>,
+) -> Result<(), String> {
     let mut target = Simulated::begin(scenario)?;
+    target.coverage = coverage.as_deref_mut().map(std::mem::take);
     let played = play(scenario, &mut target, false, Tolerance::NONE);
+    if let Some(coverage) = coverage {
+        *coverage = target.coverage.take().unwrap_or_default();
+        target.heard().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
+    }
     target.check_templates(scenario)?;
     let Err(mut timeline) = played else { return Ok(()) };
     let missing = |line: &&mut Line| line.mark.as_deref() == Some("MISSING");
@@ -179,6 +198,8 @@ struct Simulated {
     hears_receivers: bool,
     /// The age of the world when the play began.
     begun: Duration,
+    coverage: Option<Coverage>,
+    checks_notifications: bool,
 }
 
 impl Simulated {
@@ -209,7 +230,9 @@ impl Simulated {
         world.run_for(begun);
         let hears_receivers = scenario.hears_receivers;
         let sinks = scenario.sinks();
-        Ok(Self { world, hosts, sinks, hears_receivers, begun })
+        let checks_notifications = !scenario.expected.is_empty() || !scenario.may_tell_others;
+        let coverage = None;
+        Ok(Self { world, hosts, sinks, hears_receivers, begun, coverage, checks_notifications })
     }
 
     /// Returns the first member that runs.
@@ -320,7 +343,17 @@ fn is_same(a: &Value, b: &Value) -> bool {
 impl Target for Simulated {
     fn advance(&mut self, to: f64) {
         let to = self.begun + Duration::from_secs_f64(to);
-        self.world.run_for(to.saturating_sub(self.world.age()));
+        loop {
+            let (host, left) = (self.host(), to.saturating_sub(self.world.age()));
+            let Some(coverage) = &mut self.coverage else { return self.world.run_for(left) };
+            if let Some(node) = self.world.node(host) {
+                coverage.observe(&node.view(), self.world.wall(host), self.checks_notifications);
+            }
+            self.world.run_for(left.min(OBSERVATION));
+            if left.is_zero() {
+                return;
+            }
+        }
     }
 
     fn now(&self) -> f64 {

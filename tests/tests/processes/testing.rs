@@ -1,5 +1,6 @@
 //! Tests of configurations, as `campanactl test` plays them.
 
+mod coverage;
 mod reports;
 mod strictness;
 

@@ -42,6 +42,16 @@ pub(super) fn tap(suites: &[Suite], count: usize) -> String {
     out
 }
 
+/// Writes the coverage as it can follow a report of some form: as text or as a comment.
+pub(super) fn coverage(form: &str, text: &str) -> String {
+    match form {
+        // A comment cannot hold two hyphens in a row.
+        "junit" => format!("<!--\n{}-->\n", xml(text).replace("--", "- - ")),
+        "tap" => text.lines().flat_map(|line| ["# ", line, "\n"]).collect(),
+        _ => text.to_owned(),
+    }
+}
+
 /// Returns the line of a failure that says most.
 fn summary(failure: &str) -> &str {
     let marked = failure.lines().find(|line| line.contains("<--"));

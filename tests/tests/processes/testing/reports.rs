@@ -12,14 +12,15 @@ fn write_report(directory: &Path, form: &str) {
     let events = json!([{"post": {"alertname": "A", "text": name}}]);
     let expect = |at: &str| json!([{"at": at, "receiver": "a", "firing": "A"}]);
     let file = json!({
-        "config": {"route": {"receiver": "a"}, "receivers": [{"name": "a", "log_configs": [{}]}]},
+        "config": {"route": {"receiver": "a"}, "receivers": [{"name": "a", "log_configs": [{}]}, {"name": "b--->\nok 9"}]},
         "tests": [
             {"name": name, "events": events, "expect": expect("10m")},
             {"name": "passes", "events": events, "expect": expect("30s")},
         ],
     });
     fs::write(directory.join("t.yml"), file.to_string()).expect("a file");
-    let (code, out) = test(directory, &["t.yml", "missing.yml", &format!("--report={form}")]);
+    let (code, out) =
+        test(directory, &["t.yml", "missing.yml", "--coverage", &format!("--report={form}")]);
     assert_eq!(code, Some(1), "{out}");
     fs::write(directory.join("report"), out).expect("a file");
 }

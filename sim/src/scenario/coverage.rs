@@ -1,0 +1,128 @@
+//! Which routes, receivers, inhibit rules and time intervals tests have reached.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
+
+use campana_core::{config::Config, label::Labels, time::Timestamp, view::View};
+
+use super::{Scenario, Setup};
+
+/// A part of a configuration.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Route(u32),
+    Receiver(Arc<str>),
+    InhibitRule(usize),
+    TimeInterval(Arc<str>),
+}
+
+/// The coverage of some configurations. It prints as a report.
+#[derive(Debug, Default)]
+pub struct Coverage {
+    /// Each configuration with the parts that no test has reached, by its hash.
+    configs: BTreeMap<u64, (Setup, BTreeSet<Part>)>,
+}
+
+impl Coverage {
+    /// Adds the configurations of a test, whether it runs or not.
+    pub fn include(&mut self, scenario: &Scenario) {
+        for setup in &scenario.setups {
+            let new = || (setup.clone(), parts(&setup.config).collect());
+            self.configs.entry(setup.config.hash).or_insert_with(new);
+        }
+    }
+
+    /// Returns the share of parts that were reached, from 0 to 100.
+    pub fn percent(&self) -> f64 {
+        let (reached, all) = self.counts();
+        if all == 0 { 0.0 } else { (100 * reached) as f64 / all as f64 }
+    }
+
+    fn counts(&self) -> (usize, usize) {
+        let all: usize = self.configs.values().map(|(it, _)| parts(&it.config).count()).sum();
+        (all - self.configs.values().map(|(_, missed)| missed.len()).sum::<usize>(), all)
+    }
+
+    /// Notes what the firing alerts of a node reach. Time intervals count only in a test that
+    /// checks notifications, since no other result depends on them.
+    pub(super) fn observe(&mut self, view: &View, now: Timestamp, checks_notifications: bool) {
+        let config = &view.config;
+        let Some((_, missed)) = self.configs.get_mut(&config.hash) else { return };
+        let alerts = view.alerts.iter().map(|(_, entry)| &entry.alert);
+        let firing: Vec<&Labels> =
+            alerts.filter(|it| !it.is_resolved(now)).map(|it| &it.labels).collect();
+        let mut ids = Vec::new();
+        for labels in &firing {
+            ids.clear();
+            config.tree.matches(labels, &mut ids);
+            for route in ids.iter().map(|id| config.tree.route(*id)) {
+                missed.remove(&Part::Receiver(route.receiver.clone()));
+                for id in std::iter::successors(Some(route.id), |id| config.tree.route(*id).parent)
+                {
+                    missed.remove(&Part::Route(id.0));
+                }
+                let muting = config.intervals.holding(&route.mute_time_intervals, now);
+                let intervals = muting.iter().chain(&route.active_time_intervals);
+                for name in intervals.filter(|_| checks_notifications) {
+                    missed.remove(&Part::TimeInterval(name.clone()));
+                }
+            }
+        }
+        missed.retain(|part| {
+            let Part::InhibitRule(index) = part else { return true };
+            let rule = &config.inhibit_rules[*index];
+            let mut sources = firing.iter().filter(|it| rule.source.matches(it));
+            !sources.any(|source| firing.iter().any(|target| rule.inhibits(source, target)))
+        });
+    }
+
+    /// Notes that a receiver was notified, which `on_failure` does without a route.
+    pub(super) fn notified(&mut self, scenario: &Scenario, receiver: &str) {
+        for setup in &scenario.setups {
+            if let Some((_, missed)) = self.configs.get_mut(&setup.config.hash) {
+                missed.remove(&Part::Receiver(receiver.into()));
+            }
+        }
+    }
+}
+
+fn parts(config: &Config) -> impl Iterator<Item = Part> {
+    let routes = config.tree.iter().map(|route| Part::Route(route.id.0));
+    let receivers = config.receivers.iter().map(|it| Part::Receiver(it.name.clone()));
+    let rules = (0..config.inhibit_rules.len()).map(Part::InhibitRule);
+    let intervals = config.intervals.names().cloned().map(Part::TimeInterval);
+    routes.chain(receivers).chain(rules).chain(intervals)
+}
+
+fn describe(config: &Config, part: &Part) -> String {
+    match part {
+        Part::Route(id) => {
+            let route = config.tree.route(campana_core::id::RouteId(*id));
+            format!("route {} to {}", route.path, route.receiver)
+        }
+        Part::Receiver(name) => format!("receiver {name}"),
+        Part::InhibitRule(index) => {
+            let rule = &config.inhibit_rules[*index];
+            format!("inhibit_rules[{index}]: {} inhibits {}", rule.source, rule.target)
+        }
+        Part::TimeInterval(name) => format!("time interval {name}"),
+    }
+}
+
+impl fmt::Display for Coverage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (reached, all) = self.counts();
+        let percent = (self.percent() * 10.0).floor() / 10.0;
+        writeln!(f, "coverage: {percent}% ({reached} of {all})")?;
+        let mut configs: Vec<_> = self.configs.values().filter(|it| !it.1.is_empty()).collect();
+        configs.sort_by_key(|(setup, _)| &setup.name);
+        for (setup, missed) in configs {
+            writeln!(f, "not reached in {}:", setup.name)?;
+            missed.iter().try_for_each(|it| writeln!(f, "  {}", describe(&setup.config, it)))?;
+        }
+        Ok(())
+    }
+}
