@@ -102,7 +102,11 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         format!("{}\t{what}\t{more}\n", When(Stamp::utc(at)).format(layout))
     };
     if events.is_empty() {
-        return print("nothing happened\n");
+        let first = past.events.first().map(|it| Timestamp::from_nanos(it.at.saturating_mul(1000)));
+        let begins = first
+            .filter(|first| *first > asked.since)
+            .map(|first| format!("; history begins at {}", When(Stamp::utc(first)).format(layout)));
+        return print(&format!("no such event is recorded{}\n", begins.unwrap_or_default()));
     }
     print(&align(&events.iter().map(line).collect::<String>()))
 }

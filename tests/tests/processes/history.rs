@@ -144,6 +144,15 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
     assert_eq!(code, Some(0), "{out}{err}");
 }
 
+#[test]
+fn a_period_before_the_first_record_is_not_called_quiet() {
+    let config = "route: {receiver: a}\nreceivers: [{name: a}]";
+    let directory = recording::Recording::begin(config, 60).stop();
+    let history = format!("--history={}", directory.path().display());
+    let (_, out, _) = ctl(directory.path(), &["history", &history, "--since=7d", "--until=1d"]);
+    assert!(out.starts_with("no such event is recorded; history begins at 2"), "{out}");
+}
+
 fn afternoon(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon").join(name)
 }
