@@ -1,15 +1,11 @@
-//! What happened: the commands `history`, `bundle`, `replay` and `what-if`. The past comes from the
+//! What happened: the commands `history`, `bundle` and `replay`. The past comes from the
 //! server, or from a folder or a bundle; all questions are answered here.
 
 use std::{fs, io::Write as _, path::Path};
 
 use campana_core::{
     cli::Options,
-    config::Config,
-    foresee::{
-        compare::{Comparison, compare, note_peers, verify},
-        past::{read_config, replay},
-    },
+    foresee::{compare::verify, excerpt::excerpt, past::replay},
     history::{Asked, Course, End, Event, Life, Past, What, bundle, course, event_json},
     label::{Labels, Regex},
     limits::SAME_TIME,
@@ -28,10 +24,10 @@ use crate::{
 };
 
 /// Alerts of a comparison that are shown.
-const SHOWN_MAX: usize = 50;
+pub(crate) const SHOWN_MAX: usize = 50;
 
 /// Reads a moment: a time, or a span before now.
-fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
+pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = session.optional(flag) else { return Ok(None) };
     if let Ok(at) = parse_rfc3339(text) {
         return Ok(Some(at.at));
@@ -106,7 +102,11 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         format!("{}\t{what}\t{more}\n", When(Stamp::utc(at)).format(layout))
     };
     if events.is_empty() {
-        return print("nothing happened\n");
+        let first = past.events.first().map(|it| Timestamp::from_nanos(it.at.saturating_mul(1000)));
+        let begins = first
+            .filter(|first| *first > asked.since)
+            .map(|first| format!("; history begins at {}", When(Stamp::utc(first)).format(layout)));
+        return print(&format!("no such event is recorded{}\n", begins.unwrap_or_default()));
     }
     print(&align(&events.iter().map(line).collect::<String>()))
 }
@@ -187,13 +187,13 @@ fn describe(past: &Past, event: &Event) -> (&'static str, String) {
 /// Writes the history since a time into one file.
 pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
-    let files = files(session, since)?;
     let [path] = session.values() else { return Err("into which file?".to_owned()) };
+    let files = excerpt(&past(session, since)?, since, &options())?;
     let bytes = bundle::pack(&files);
     fs::write(path, &bytes).map_err(|e| format!("{path}: {e}"))?;
     print(&format!(
-        "{path}: {} bytes. It holds labels, annotations and the configuration without \
-                    its secrets; read it before you give it away.\n",
+        "{path}: {} bytes. It holds labels, annotations, silences with their authors and comments, \
+         routes and the names of receivers; read it before you give it away.\n",
         bytes.len()
     ))
 }
@@ -211,13 +211,15 @@ pub(crate) fn course_of(
     course(past, since, until).ok_or_else(|| "the history has no beginning".to_owned())
 }
 
-fn run(session: &Session, course: &Course, config: Option<Config>) -> Result<Past, Failure> {
-    let watch = |done: f64| {
-        if session.colours {
-            write!(std::io::stderr(), "\r{:3.0} %\r", done * 100.0).ok();
-        }
-    };
-    replay(course, config, &options(), watch)
+/// Shows on a terminal how much of a replay is done, from 0 to 1.
+pub(crate) fn show_progress(session: &Session, done: f64) {
+    if session.colours {
+        write!(std::io::stderr(), "\r{:3.0} %\r", done * 100.0).ok();
+    }
+}
+
+fn run(session: &Session, course: &Course) -> Result<Past, Failure> {
+    replay(course, None, &options(), |done| show_progress(session, done))
         .map_err(|error| format!("a configuration of then cannot be read: {error}"))
 }
 
@@ -227,7 +229,7 @@ pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     let until = moment(session, "until")?.unwrap_or_else(now);
     let past = past(session, since)?;
     let course = course_of(&past, since, until)?;
-    let replayed = run(session, &course, None)?;
+    let replayed = run(session, &course)?;
     let span = (course.begins.max(since), course.ends);
     let verdict = verify(&past, &replayed, span, SAME_TIME);
     let mut out = format!(
@@ -239,68 +241,5 @@ pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     match verdict.differences.len() {
         0 => Ok(()),
         count => Err(format!("the replay differs in {count} notifications")),
-    }
-}
-
-/// Says what another configuration would have made of the past.
-pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
-    let [path] = session.values() else { return Err("which configuration?".to_owned()) };
-    let limits = read_limits(session)?;
-    let options = Options { config_file: Some(path.clone()), ..Options::default() };
-    let text = source::read(path)?;
-    let new = read_config(&text, &options)?;
-    let since = moment(session, "since")?.unwrap_or_default();
-    let past = past(session, since)?;
-    let course = course_of(&past, since, now())?;
-    let before = run(session, &course, None)?;
-    let after = run(session, &course, Some(new.clone()))?;
-    let mut comparison = compare(&before, &after, &new, since.max(course.begins));
-    note_peers(&mut comparison, &course);
-    let out = match session.form() {
-        Form::Json => comparison.json(usize::MAX) + "\n",
-        Form::Simple => align(&comparison.text(SHOWN_MAX)),
-        Form::Extended => align(&comparison.text(usize::MAX)),
-    };
-    print(&out)?;
-    match limits.iter().find_map(|limit| limit.broken(&comparison)) {
-        Some(why) => Err(why),
-        None => Ok(()),
-    }
-}
-
-/// What `--fail-if` names.
-enum Limit {
-    Lost,
-    /// So many percent more notifications.
-    More(u64),
-}
-
-fn read_limits(session: &Session) -> Result<Vec<Limit>, Failure> {
-    let read = |text: &str| match text.trim() {
-        "lost" => Ok(Limit::Lost),
-        text => text
-            .strip_prefix("more>")
-            .and_then(|text| text.strip_suffix('%')?.parse().ok())
-            .map(Limit::More)
-            .ok_or_else(|| format!("--fail-if: {text:?} is neither lost nor like more>20%")),
-    };
-    let given = session.text("fail-if");
-    given.split(',').filter(|text| !text.trim().is_empty()).map(read).collect()
-}
-
-impl Limit {
-    fn broken(&self, comparison: &Comparison) -> Option<String> {
-        let [before, after] = comparison.totals();
-        match self {
-            Self::Lost => match comparison.lost() {
-                0 => None,
-                1 => Some("one alert would reach nobody".to_owned()),
-                count => Some(format!("{count} alerts would reach nobody")),
-            },
-            Self::More(percent) => {
-                let most = before.saturating_mul(100 + percent) / 100;
-                (after > most).then(|| format!("{after} notifications instead of {before}"))
-            }
-        }
     }
 }

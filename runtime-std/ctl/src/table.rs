@@ -385,7 +385,12 @@ const HISTORY: Command = Command {
                 HISTORY_FILE,
                 Flag::new("config.file", File, "", "The configuration that the test is for.")
                     .of("FILE"),
-                Flag::new("anonymise", Switch, "false", "Replace the values of labels."),
+                Flag::new(
+                    "anonymise",
+                    Switch,
+                    "false",
+                    "Replace the values in labels and silences.",
+                ),
             ],
             values: values("matchers", "Which alerts."),
             ..Command::new("test", "Write an incident as a test of configurations.")
@@ -419,6 +424,19 @@ const TEST: Command = Command {
             "text",
             "Form of the report: text, junit or tap.",
         ),
+        Flag::new(
+            "coverage",
+            Switch,
+            "false",
+            "List the routes, receivers, inhibit rules and time intervals that no test reached.",
+        ),
+        Flag::new(
+            "coverage-min",
+            Text,
+            "",
+            "Fail if the tests reach less than this share of them.",
+        )
+        .of("PERCENT"),
         Flag::new("watch", Switch, "false", "Test again whenever a file changes."),
     ],
     values: Some(Values { name: "file", help: "The tests.", single: false, files: true }),
@@ -427,12 +445,14 @@ const TEST: Command = Command {
 
 const WHAT_IF: Command = Command {
     more: "The alerts and silences of the past run through both configurations, the one of then and \
-           the new one, on virtual time: nothing is sent. First come the alerts that would have \
-           reached nobody, then notifications by receiver, then what else would be different, and \
-           why.",
+           the new one, on virtual time: nothing is sent. The first line names the worst change. \
+           Then come the period that history covers, the notifications of each receiver, and each \
+           difference with its cause.\n\n\
+           --fail-if also fails if it cannot check: if history has no alert, or covers less than \
+           half of --since.",
     examples: &[
         ("what-if new.yml --since=7d", "the last week under another configuration"),
-        ("what-if new.yml --since=7d --fail-if='lost,more>20%'", "as a check before a change"),
+        ("what-if new.yml --since=7d --fail-if='dropped,more>20%'", "as a check before a change"),
     ],
     flags: &[
         Flag::new("since", Text, "7d", "From when on: a span or a time.").of("TIME"),
@@ -441,9 +461,16 @@ const WHAT_IF: Command = Command {
             "fail-if",
             Text,
             "",
-            "Fail if alerts would reach nobody (lost), or for so many more notifications (more>20%).",
+            "Fail if a receiver or integration would lose an alert (dropped), if an alert would \
+             reach nobody (lost), or for so many more notifications (more>20%).",
         )
         .of("LIST"),
+        Flag::new(
+            "allow-partial-history",
+            Switch,
+            "false",
+            "Let --fail-if pass if history is damaged or covers less than half of --since.",
+        ),
     ],
     values: Some(Values {
         name: "file",
@@ -456,7 +483,7 @@ const WHAT_IF: Command = Command {
 
 const BUNDLE: Command = Command {
     more: "It holds what is needed to see the same decisions again: history, the state when it \
-           began, and the configuration without its secrets.",
+           began, and the configuration without the settings of its integrations.",
     examples: &[("bundle incident.campana --since=1h", "the last hour, for somebody else")],
     flags: &[
         Flag::new("since", Text, "1h", "From when on: a span or a time.").of("TIME"),
@@ -502,7 +529,7 @@ const RECEIVER: Command = Command {
                 ),
             ],
             flags: &[
-                Flag::new("all", Switch, "false", "Test all receivers, one after the other."),
+                Flag::new("all", Switch, "false", "Test all receivers; --timeout applies to each."),
                 CONFIG_FILE,
             ],
             values: values("receiver", "The receiver, then labels of the alert, NAME=VALUE each."),

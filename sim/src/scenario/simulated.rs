@@ -4,7 +4,7 @@ use std::{fmt::Write as _, time::Duration};
 
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
-    config::Config,
+    config::{Config, is_undefined_template},
     event::{Event, Format},
     foresee::doing,
     label::Labels,
@@ -16,8 +16,10 @@ use serde_json::Value;
 
 use super::{
     Behaviour, Expected, Scenario,
+    coverage::Coverage,
     judge::{Line, Notice, Tolerance, show},
     play::{Outcome, Target, play},
+    run_on,
 };
 use crate::{Clock, HostId, HostSpec, Received, World};
 
@@ -27,6 +29,10 @@ const DOWN: Duration = Duration::from_millis(200);
 const MEETING: Duration = Duration::from_secs(60);
 /// Missing notifications whose reason is looked for.
 const REASONS_MAX: usize = 5;
+/// How often a test waits for pending notifications. One can lead to the next.
+const WAITS_MAX: usize = 8;
+/// How often coverage is observed. Time intervals change at whole minutes.
+const OBSERVATION: Duration = Duration::from_secs(60);
 
 /// Plays a scenario twice: the outcome must be right, and the runs must be the same.
 ///
@@ -57,8 +63,25 @@ fn once(scenario: &Scenario) -> Result<World, String> {
 /// # Errors
 /// The marked timeline; a single line if the play cannot begin.
 pub fn test(scenario: &Scenario) -> Result<(), String> {
+    test_covering(scenario, None)
+}
+
+/// As [`test()`], and adds what the scenario reaches to `coverage`.
+///
+/// # Errors
+/// As [`test()`].
+pub fn test_covering(
+    scenario: &Scenario,
+    mut coverage: Option<&mut Coverage>,
+) -> Result<(), String> {
     let mut target = Simulated::begin(scenario)?;
+    target.coverage = coverage.as_deref_mut().map(std::mem::take);
     let played = play(scenario, &mut target, false, Tolerance::NONE);
+    if let Some(coverage) = coverage {
+        *coverage = target.coverage.take().unwrap_or_default();
+        target.heard().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
+    }
+    target.check_templates(scenario)?;
     let Err(mut timeline) = played else { return Ok(()) };
     let missing = |line: &&mut Line| line.mark.as_deref() == Some("MISSING");
     for line in timeline.iter_mut().filter(missing).take(REASONS_MAX) {
@@ -80,6 +103,7 @@ pub fn told(scenario: &Scenario) -> Result<Vec<Notice>, String> {
     let mut target = Simulated::begin(scenario)?;
     // What fails while playing shows in what is told.
     drop(play(scenario, &mut target, false, Tolerance::NONE));
+    target.check_templates(scenario)?;
     Ok(target.outcome().notices)
 }
 
@@ -91,6 +115,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     let until = expected.window.to.min(scenario.end(false));
     before.steps.retain(|timed| timed.at <= until);
     before.expected.clear();
+    before.runs_on = false;
     before.until = Some(until);
     let mut target = Simulated::begin(&before).ok()?;
     // Its steps have been judged already.
@@ -173,6 +198,8 @@ struct Simulated {
     hears_receivers: bool,
     /// The age of the world when the play began.
     begun: Duration,
+    coverage: Option<Coverage>,
+    checks_notifications: bool,
 }
 
 impl Simulated {
@@ -190,24 +217,45 @@ impl Simulated {
                 ),
             };
             spec.flags.extend_from_slice(&scenario.flags);
+            spec.local_zone = scenario.local_zone.clone();
             if let Some(begins) = scenario.begins {
                 spec.clock = Clock::showing(begins, begun);
             }
             if scenario.hears_receivers {
                 spec.adapt = to_servers;
+                spec.originals = scenario.setups.iter().map(|it| it.config.clone()).collect();
             }
             hosts.push(world.add_host(spec)?);
         }
         world.run_for(begun);
         let hears_receivers = scenario.hears_receivers;
         let sinks = scenario.sinks();
-        Ok(Self { world, hosts, sinks, hears_receivers, begun })
+        let checks_notifications = !scenario.expected.is_empty() || !scenario.may_tell_others;
+        let coverage = None;
+        Ok(Self { world, hosts, sinks, hears_receivers, begun, coverage, checks_notifications })
     }
 
     /// Returns the first member that runs.
     fn host(&self) -> HostId {
         let runs = |host: &&HostId| self.world.node(**host).is_some();
         self.hosts.iter().find(runs).copied().unwrap_or(self.hosts[0])
+    }
+
+    /// Fails if a notification needed a template that may be in a file which was not found.
+    fn check_templates(&self, scenario: &Scenario) -> Result<(), String> {
+        let mut unmatched = scenario.setups.iter().flat_map(|it| &it.unmatched_globs);
+        let Some(pattern) = unmatched.next() else { return Ok(()) };
+        for (_, event) in self.hosts.iter().flat_map(|host| self.world.log(*host)) {
+            if let Event::NotifyFailed { err, .. } = event
+                && is_undefined_template(err)
+            {
+                return Err(format!(
+                    "cannot check a notification: {err}\nno file matches {pattern}; name the \
+                     template files with `templates:` in the test file"
+                ));
+            }
+        }
+        Ok(())
     }
 
     fn json(&mut self, path: &str) -> Option<Value> {
@@ -295,7 +343,17 @@ fn is_same(a: &Value, b: &Value) -> bool {
 impl Target for Simulated {
     fn advance(&mut self, to: f64) {
         let to = self.begun + Duration::from_secs_f64(to);
-        self.world.run_for(to.saturating_sub(self.world.age()));
+        loop {
+            let (host, left) = (self.host(), to.saturating_sub(self.world.age()));
+            let Some(coverage) = &mut self.coverage else { return self.world.run_for(left) };
+            if let Some(node) = self.world.node(host) {
+                coverage.observe(&node.view(), self.world.wall(host), self.checks_notifications);
+            }
+            self.world.run_for(left.min(OBSERVATION));
+            if left.is_zero() {
+                return;
+            }
+        }
     }
 
     fn now(&self) -> f64 {
@@ -365,6 +423,28 @@ impl Target for Simulated {
             (true, true) => Err(format!("member {number} is there")),
             (false, false) => Err(format!("member {number} is lost already")),
         }
+    }
+
+    fn run_on(&mut self) -> Result<(), String> {
+        for _ in 0..WAITS_MAX {
+            let mut waits = Vec::new();
+            for node in self.hosts.iter().filter_map(|host| self.world.node(*host)) {
+                let mut view = (*node.view()).clone();
+                // A view has the time of the node's last turn.
+                let passed = self.wall().since(view.at.wall);
+                view.at.wall = view.at.wall + passed;
+                view.at.instant = view.at.instant + passed;
+                waits.extend(run_on::next_wait(&view)?);
+            }
+            let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
+            let delivered = self.heard().len();
+            self.advance(self.now() + longest.as_secs_f64());
+            // Whatever is still pending is for receivers that stay down.
+            if waits.iter().all(|wait| wait.is_unmuted) && self.heard().len() == delivered {
+                break;
+            }
+        }
+        Ok(())
     }
 
     fn outcome(&mut self) -> Outcome {

@@ -1,5 +1,9 @@
 //! Tests of configurations, as `campanactl test` plays them.
 
+mod coverage;
+mod reports;
+mod strictness;
+
 use std::{fs, path::Path, process::Command};
 
 use campana_tests::drivers::built_program;
