@@ -38,6 +38,7 @@ mod what_if;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 
+pub(crate) use self::resume::state as group_state;
 pub use self::{
     boot::{Start, gossip_settings, gossip_start, load_config},
     exchange::{EncodedState, FullState, Records},

@@ -41,7 +41,7 @@ impl Checkpoint {
 }
 
 /// Returns what the next run needs of a group.
-pub(super) fn state(now: Now, group: &Group, tree: &Tree) -> (GroupMark, GroupState) {
+pub(crate) fn state(now: Now, group: &Group, tree: &Tree) -> (GroupMark, GroupState) {
     // A tick that is late counts as due, and one that is not over is due again: nobody knows how
     // far it came.
     let wait = group.next_flush.since(now.instant);

@@ -107,8 +107,7 @@ impl View {
     /// passed since an integration was told; at its next tick when there was no flush yet. `None`
     /// when nobody was told.
     ///
-    /// Pages ask this of each group that they show. To run a node until then would take a flush for
-    /// each `group_interval` on the way.
+    /// This ignores muting and undelivered notifications, which a forecast includes.
     pub fn next_due(&self, group: &Group) -> Option<Timestamp> {
         let next = self.wall_at(group.next_flush);
         let route = self.config.tree.route(group.route);
