@@ -91,7 +91,7 @@ impl Server {
     fn new(seed: u64) -> Self {
         let mut chance = Chance::new(seed, 0);
         let flags = chance.happens(0.3).then(|| "--no-dispatch.flush-on-unmute".to_owned());
-        let spec = HostSpec { flags: Vec::from_iter(flags), ..HostSpec::new(&config(&mut chance)) };
+        let spec = HostSpec { flags: Vec::from_iter(flags), ..HostSpec::new(config(&mut chance)) };
         let fleet = Fleet::standalone(seed, spec).expect("it starts");
         let alerts = (0..9).map(|n| {
             json!({
