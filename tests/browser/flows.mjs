@@ -232,7 +232,7 @@ export const flows = {
       "Critical",
       "Nobody is on it yet.",
       "not told",
-      "database: repeat, if nothing changes",
+      "database: the notification is being retried",
       "It fired",
       "is not reached",
       "because",
