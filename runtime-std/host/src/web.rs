@@ -80,9 +80,11 @@ impl WebConfig {
         looked.at = Instant::now();
         match self.load(&looked.web) {
             Ok((web, tls)) => {
+                let is_renewed =
+                    self.tls().map(|it| Arc::as_ptr(&it)) != tls.as_ref().map(Arc::as_ptr);
                 *locked(&self.tls) = tls;
                 looked.failed = None;
-                if web == *looked.web {
+                if web == *looked.web && !is_renewed {
                     return;
                 }
                 if web.tls != looked.web.tls {
