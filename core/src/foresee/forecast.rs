@@ -24,7 +24,7 @@ use crate::{
 /// A time that no forecast reaches.
 const FOREVER: Duration = Duration::from_secs(10 * 366 * 86_400);
 
-/// The work of one run, in alerts flushed: about 0.2 s of CPU time.
+/// The maximum work of one run, in alerts flushed.
 const WORK_MAX: u64 = 640_000;
 
 /// The work of a flush itself, in the same unit.
@@ -90,10 +90,10 @@ fn alert(view: &View, id: AlertId) -> Forecast {
 
 fn silence(view: &View, draft: &Draft) -> Forecast {
     let matches = |alert: &Alert| draft.matcher_sets.iter().any(|set| set.matches(&alert.labels));
-    let matched = || view.alerts.iter().filter(|(_, entry)| matches(&entry.alert));
-    let alerts = matched().filter(|(_, entry)| !entry.alert.is_resolved(view.at.wall)).count();
     // A resolved alert may have a notification to come, too.
-    let subject = Subject::new(view, &matched().map(|(id, _)| AlertId(id)).collect());
+    let matched: Vec<_> = view.alerts.iter().filter(|(_, entry)| matches(&entry.alert)).collect();
+    let alerts = matched.iter().filter(|(_, entry)| !entry.alert.is_resolved(view.at.wall)).count();
+    let subject = Subject::new(view, &matched.iter().map(|(id, _)| AlertId(*id)).collect());
     let intervals = subject.groups.iter().map(|it| view.config.tree.route(it.route).group_interval);
     let end = draft.ends_at + intervals.max().unwrap_or_default() + Duration::from_secs(1);
     let without = subject.run(None, draft.ends_at, usize::MAX);
