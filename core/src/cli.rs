@@ -10,6 +10,7 @@ mod handed;
 mod help;
 pub mod manual;
 mod parse;
+mod recorded;
 mod scan;
 pub mod shell;
 #[cfg(test)]

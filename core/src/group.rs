@@ -54,6 +54,18 @@ enum Phase {
     Other(Instant),
 }
 
+impl Group {
+    /// Returns `None` unless the group was restored and its ticks may differ from Alertmanager's.
+    /// Then returns Alertmanager's first tick, if it has one.
+    pub(crate) const fn other_phase(&self) -> Option<Option<Instant>> {
+        match self.phase {
+            Phase::Same => None,
+            Phase::Restored => Some(None),
+            Phase::Other(first) => Some(Some(first)),
+        }
+    }
+}
+
 /// A flush that waits for its deliveries: at most one per group.
 #[derive(Clone, Debug)]
 pub struct Flight {

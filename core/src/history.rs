@@ -1,11 +1,10 @@
-//! What happened: alerts that began and ended, silences, configurations, members, and who was told
-//! what. Kept on disk in small files, for questions and for [`foresee`](crate::foresee).
+//! History: alerts that fired and resolved, silences, configurations, cluster members and
+//! notifications. It is stored in small files, for queries and for [`foresee`](crate::foresee).
 //!
-//! A file holds its history in the order of time, as blocks that were appended one after the other.
-//! Texts stand in it once, or a few times where they are many, and are referred to by numbers, so a
-//! week of 35,000 alerts takes four megabytes. Each file begins with what was known then and so
-//! can be read alone. What a crash tears off is the last block; a file that is damaged elsewhere is
-//! read up to there.
+//! A file has its records in the order of time, in blocks that are appended. Strings are stored once,
+//! or a few times if they are many, and are referred to by numbers, so a week of 35,000 alerts takes
+//! a few megabytes. Each file begins with the state at that time and can be read alone. A crash can
+//! tear only the last block; a file that is damaged elsewhere is read up to the damage.
 //!
 //! ```text
 //! file   "camphist" | version u32 | began i64 (µs) | blocks
@@ -15,10 +14,13 @@
 pub mod bundle;
 mod choice;
 mod course;
+mod coverage;
+pub(crate) mod detail;
 mod format;
 mod print;
 mod read;
 mod recent;
+pub(crate) mod script;
 mod search;
 mod write;
 
@@ -26,8 +28,15 @@ use alloc::{format, string::String};
 
 use crate::persist::HistoryFile;
 
+pub(crate) use self::{
+    course::local_zone,
+    coverage::{FileSpan, gaps},
+    print::{gaps_json, time_json},
+    read::Record,
+};
 pub use self::{
     course::{Course, Delivery, Outage, Step, Timed, course},
+    coverage::{Gap, GapCause},
     format::{Change, End, HEADER, Life, VERSION, header},
     print::{event_json, problem_json},
     read::{Event, Past, Text, Told, What},

@@ -12,7 +12,7 @@ pub mod log;
 mod pending;
 pub mod wire;
 
-pub(crate) use self::pending::Pending;
+pub(crate) use self::pending::{FollowUp, Pending};
 pub use self::{
     dedup::{Decision, Reason, SkipReason, decide},
     intent::Intent,

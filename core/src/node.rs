@@ -26,6 +26,7 @@ mod pipeline;
 mod recorder;
 mod regroup;
 mod reload;
+mod replay;
 mod resume;
 mod silences;
 mod state;
@@ -128,9 +129,13 @@ impl Node {
     /// When the monotonic clock goes back, which breaks the runtime's part of the contract.
     pub fn handle(&mut self, now: Now, input: Input) {
         assert!(now.instant >= self.now.instant, "the monotonic clock went back");
+        self.remember_pause(now);
         let before = core::mem::replace(&mut self.now, now).wall;
         match self.downtime.wake_up(now.wall).filter(|_| !self.ending.has_begun()) {
-            Some(true) => self.resume_alerts(now, before, before),
+            Some(true) => {
+                let has_changed = self.resume_alerts(now, before, before);
+                self.remember_extension(now, has_changed);
+            }
             Some(false) => self.note_running(now),
             None => {}
         }
@@ -254,6 +259,8 @@ impl Node {
         let mut trail = self.watchers.trail.clone();
         trail.outlook.pending = self.nflog.share_pending();
         trail.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
+        trail.outlook.is_recording =
+            self.watchers.history.as_ref().is_some_and(|it| it.is_recording());
         Arc::new(View {
             config: self.config.clone(),
             alerts: self.alerts.snapshot(),

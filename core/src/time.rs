@@ -77,6 +77,11 @@ impl Timestamp {
         Self(ns)
     }
 
+    /// Makes a timestamp from microseconds since 1970.
+    pub const fn from_micros(us: i64) -> Self {
+        Self::from_nanos(us.saturating_mul(1000))
+    }
+
     /// Makes the timestamp of whole seconds and nanoseconds after the epoch, clamped to the range.
     pub const fn from_parts(secs: i64, nanos: u32) -> Self {
         let ns = secs as i128 * 1_000_000_000 + nanos as i128;

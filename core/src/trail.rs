@@ -137,12 +137,14 @@ pub struct Trail {
     pub(crate) outlook: Outlook,
 }
 
-/// The state that a forecast needs besides the public fields of a view.
+/// The state that forecasts and history queries need besides the public fields of a view.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Outlook {
     pub(crate) pending: Sorted<Key, Pending>,
     /// `--dispatch.flush-on-unmute`.
     pub(crate) flushes_on_unmute: bool,
+    /// Whether history is being written.
+    pub(crate) is_recording: bool,
 }
 
 impl Trail {

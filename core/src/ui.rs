@@ -237,7 +237,7 @@ impl Page {
         match self {
             Self::Why(_) => Some(days(1)),
             Self::Days(_, count) => Some(days(*count)),
-            Self::Past(choice) => Some(choice.span(now, offset).0),
+            Self::Past(choice) => Some(choice.needed_since(now, offset)),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@ mod gauges;
 mod glance;
 mod gossip;
 mod list;
+pub mod noise;
 pub mod why;
 
 use alloc::{borrow::Cow, sync::Arc, vec::Vec};

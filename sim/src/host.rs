@@ -14,6 +14,7 @@ use campana_core::{
     drive,
     event::Event,
     foresee::unsendable,
+    history,
     id::{AppendId, CallId, SendId},
     metrics::Traffic,
     nflog,
@@ -58,6 +59,8 @@ pub struct HostSpec {
     /// Where it is set, the node looks at so few things in each piece of its long work, and between
     /// two pieces time passes in which others have their turn.
     pub helping: Option<usize>,
+    /// Whether it records history.
+    pub keeps_history: bool,
 }
 
 impl HostSpec {
@@ -76,6 +79,7 @@ impl HostSpec {
             originals: Vec::new(),
             gossips: false,
             helping: None,
+            keeps_history: false,
         }
     }
 
@@ -166,6 +170,8 @@ pub(crate) struct Asked {
 #[derive(Debug)]
 pub(crate) struct Host {
     pub(crate) disk: Disk,
+    /// The history files by name, if it keeps any.
+    pub(crate) history: Option<BTreeMap<String, Vec<u8>>>,
     pub(crate) site: Site,
     pub(crate) traffic: Traffic,
     pub(crate) inbox: VecDeque<Input>,
@@ -215,6 +221,7 @@ impl Host {
         let originals = spec.originals.iter().map(in_zone).collect();
         Ok(Self {
             disk,
+            history: spec.keeps_history.then(BTreeMap::new),
             traffic: Traffic::new(u32::try_from(site.get_max()).unwrap_or(u32::MAX)),
             site,
             inbox: VecDeque::new(),
@@ -301,7 +308,10 @@ impl Host {
                 Step::Remove(name) => self.disk.remove(&name),
             }
         }
-        Ok(recovery.saved)
+        let look =
+            |(name, bytes): (&String, &Vec<u8>)| history::look(name, bytes.len() as u64, bytes);
+        let history = self.history.as_ref().map(|files| files.iter().filter_map(look).collect());
+        Ok(Saved { history, ..recovery.saved })
     }
 
     /// Ends the program without a warning: everything in memory and on its way is gone.
@@ -321,7 +331,16 @@ impl Host {
         for file in self.disk.all().iter().filter(|file| file.name != CONFIG_FILE) {
             self.disk.remove(&file.name);
         }
+        self.history.iter_mut().for_each(BTreeMap::clear);
         self.confirmed = Confirmed::default();
+    }
+
+    /// Appends to a file if it is one of history.
+    pub(crate) fn record(&mut self, path: &str, bytes: &[u8]) {
+        let name = path.rsplit('/').next().filter(|name| history::number_of(name).is_some());
+        if let Some((files, name)) = self.history.as_mut().zip(name) {
+            files.entry(name.to_owned()).or_default().extend_from_slice(bytes);
+        }
     }
 
     /// Returns the host's clocks at a time of the world.

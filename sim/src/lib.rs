@@ -44,6 +44,7 @@ mod streams;
 pub mod swarm;
 pub mod timing;
 mod trace;
+pub mod workload;
 mod world;
 
 pub use self::{

@@ -209,6 +209,10 @@ impl World {
                     give_way: || (),
                     foresee: forecast::look,
                 };
+                let query = match &host.history {
+                    Some(files) => query.with_history(files.clone().into_iter().collect()),
+                    None => query,
+                };
                 Ok(query.answer(&host.site, &node.view(), wall, &side))
             }
             Action::Call(call) => {
@@ -466,7 +470,10 @@ impl World {
     fn take_lightly(&mut self, host: HostId, run: u32, output: &Output, at: Instant) {
         let input = match output {
             Output::Grpc(send, ..) => Input::Sent(*send, Ok(Default::default())),
-            Output::Record(record, ..) => Input::Recorded(*record, Ok(())),
+            Output::Record(record, path, bytes) => {
+                self.host_mut(host).record(path.as_deref().unwrap_or_default(), bytes);
+                Input::Recorded(*record, Ok(()))
+            }
             _ => return,
         };
         self.heap.push(at, Thing::Input { host, run, input: Box::new(input) });

@@ -14,6 +14,8 @@ export const past = {
     assert.ok((await lane("NodeDown").locator("use.m").count()) >= 1, "a mark for who was told");
     await lane("BackupMissing").locator("rect.hush").first().waitFor({ state: "attached" });
     assert.match(await text(page, ".sums"), /Notifications/);
+    assert.match(await text(page, "[aria-labelledby=noise] table"), /NodeDown/);
+    await see(page, "No history from");
     await inspect(page);
     // The key leads to what one receiver was told.
     await page.click(".key a:has-text('platform')");
@@ -31,7 +33,7 @@ export const past = {
     await page.fill("#from", "2020-01-01T00:00");
     await page.fill("#to", "2020-01-02T00:00");
     await page.click(".range .pop button");
-    await see(page, "Nothing happened.");
+    await see(page, "No alert is recorded in this period.");
     await close();
   },
 
@@ -52,7 +54,7 @@ export const past = {
     await page.locator(".diffs li").first().waitFor();
     await inspect(page);
     await page.click("#tabs a:has-text('New')");
-    await see(page, "There are none.");
+    await see(page, "No differences of this kind.");
     assert.ok(look);
     await close();
   },

@@ -3,6 +3,8 @@
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::{num::NonZeroU32, ops::Range, time::Duration};
 
+use serde::{Deserialize, Serialize};
+
 use super::{Alert, AlertBatch, PostedRef, batch::ABREAST, limit::NameLimit};
 use crate::{
     cow,
@@ -36,8 +38,8 @@ pub struct Entry {
 }
 
 /// The state of an alert whose updates may have been missed while the process did not run. The next
-/// post resets it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// post resets it. History stores it, so its fields must not change.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Restored {
     /// Whether the alert was firing at a restart or pause and has not been posted since.
     pub(crate) is_unconfirmed: bool,

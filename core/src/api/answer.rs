@@ -53,7 +53,7 @@ impl Query {
                 return (ready(view, *has_body).handler(self.handler), None);
             }
             Ask::Status => Response::json(200, status(site, view)),
-            Ask::History(question) => question.answer(self.past.clone().unwrap_or_default(), now),
+            Ask::History(question) => question.answer(self.history_files(view, now), view, now),
             Ask::Health => Response::json(200, health::health(view, now)),
             Ask::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
             Ask::Alerts(filter) => {

@@ -5,10 +5,17 @@ use core::time::Duration;
 
 use super::{query::Params, response::Response};
 use crate::{
-    history::{Asked, Event, KINDS, Past, Problem, bundle, event_json, problem_json},
+    history::{
+        self, Asked, Event, FileSpan, KINDS, Past, Problem, bundle, event_json, gaps_json,
+        problem_json,
+    },
     label::{Regex, quote::quote},
     limits::HISTORY_EVENTS_MAX,
-    time::{Timestamp, duration, rfc3339::parse_api},
+    time::{Timestamp, duration, rfc3339::parse_api, zone::LocalZone},
+    view::{
+        View,
+        noise::{self, Clock, Report},
+    },
     wire::json::{Escape, Json},
 };
 
@@ -26,6 +33,7 @@ pub(super) enum Form {
     Problems,
     /// The files themselves.
     Files,
+    Report,
 }
 
 /// A question about the past.
@@ -35,6 +43,9 @@ pub(super) struct Question {
     since: Moment,
     until: Option<Moment>,
     asked: Asked,
+    /// The time zone of a report's nights, and whether the report is wanted as CSV.
+    zone: LocalZone,
+    is_csv: bool,
 }
 
 impl Moment {
@@ -44,7 +55,7 @@ impl Moment {
         }
         duration::parse_prometheus(text).map(Self::Ago).map_err(|_| {
             let text = format!(
-                "{name} in query must be a span such as 24h, or a time such as \
+                "{name} in query must be a duration such as 24h, or a timestamp such as \
                  2026-01-31T18:00:00Z: {}",
                 quote(text)
             );
@@ -62,15 +73,19 @@ impl Moment {
 
 /// Writes the newest events that are asked for, and which files could not be read. Each file can be
 /// read alone, and most questions need only the last ones.
-fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked) {
+fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked, until: Timestamp) {
+    let (mut spans, total) = (Vec::new(), files.len());
     let skip = asked.skip;
     let wanted = skip.saturating_add(asked.limit);
     let mut unread = Vec::new();
     let mut found: Vec<(Past, Vec<Event>)> = Vec::new();
     let mut count = 0;
+    let mut read = 0;
     for file in files.into_iter().rev() {
+        read += 1;
         let mut past = Past::read_about(Vec::from([file]), &asked);
         unread.append(&mut past.problems);
+        spans.append(&mut past.spans);
         let left = Asked { skip: 0, limit: wanted - count, ..asked.clone() };
         let events: Vec<Event> = past.select(&left).into_iter().copied().collect();
         count += events.len();
@@ -81,6 +96,7 @@ fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked) {
             break;
         }
     }
+    spans.reverse();
     // The newest ones, which are skipped, come last.
     let shown = count.saturating_sub(skip);
     let all = found.iter().rev().flat_map(|(past, events)| events.iter().map(move |it| (past, it)));
@@ -88,12 +104,20 @@ fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked) {
         json.key("events");
         json.list(all.take(shown), |json, (past, it)| event_json(json, past, it));
         json.texts("unread", unread.iter().map(|problem| &**problem));
+        write_gaps(json, &spans, read == total, (asked.since, until));
     });
 }
 
+/// Writes the gaps of a period. Unless `spans` are those of all files, the limit was reached, and
+/// the response only goes back to the first of them.
+fn write_gaps(json: &mut Json, spans: &[FileSpan], is_all: bool, period: (Timestamp, Timestamp)) {
+    let first = spans.first().filter(|_| !is_all).map_or(period.0, |file| file.began);
+    gaps_json(json, &history::gaps(spans, period.0.max(first), period.1));
+}
+
 /// Returns the latest problems that are asked for. Those that began in some of the files stand in
-/// them whole, so most questions need only the last ones.
-fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Problem>) {
+/// them whole, so most questions need only the last ones. Also returns whether all were read.
+fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Problem>, bool) {
     let wanted = asked.skip.saturating_add(asked.limit);
     // What few alerts did is found soonest in one go.
     let mut count = if asked.is_about_some() { files.len() } else { 1 };
@@ -108,13 +132,13 @@ fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Prob
         let began = past.events.first().map_or(i64::MAX, |event| event.at);
         if is_all {
             let problems = past.problems(asked);
-            return (past, problems);
+            return (past, problems, true);
         }
         let all = Asked { skip: 0, limit: wanted, ..asked.clone() };
         let mut problems = past.problems(&all);
         if problems.len() == wanted && problems.last().is_none_or(|it| it.starts_at > began) {
             problems.drain(..asked.skip);
-            return (past, problems);
+            return (past, problems, false);
         }
         count *= 4;
     }
@@ -133,7 +157,8 @@ impl Question {
                 Response::error(422, 601, &text)
             }),
         };
-        let since = last(params, "since").unwrap_or_else(|| "24h".into());
+        let since = last(params, "since")
+            .unwrap_or_else(|| if form == Form::Report { "7d" } else { "24h" }.into());
         let until = last(params, "until");
         let receiver = last(params, "receiver").map(|pattern| {
             Regex::anchored(&pattern).map_err(|e| {
@@ -148,13 +173,31 @@ impl Question {
         }
         let fingerprint = last(params, "fingerprint").map(|text| {
             u64::from_str_radix(&text, 16).map_err(|_| {
-                let text = format!("fingerprint in query is none: {}", quote(&text));
+                let text =
+                    format!("fingerprint in query must be 16 hexadecimal digits: {}", quote(&text));
                 Response::error(422, 601, &text)
             })
         });
         let words = last(params, "q").unwrap_or_default().to_lowercase();
+        let of_report = |name| last(params, name).filter(|_| form == Form::Report);
+        let zone = of_report("timezone").unwrap_or_default();
+        let zone = LocalZone::parse(&zone).ok_or_else(|| {
+            let text =
+                format!("timezone in query must be a name such as Asia/Tokyo: {}", quote(&zone));
+            Response::error(422, 601, &text)
+        })?;
+        let is_csv = match of_report("format").as_deref() {
+            None | Some("json") => false,
+            Some("csv") => true,
+            Some(other) => {
+                let text = format!("format in query must be json or csv: {}", quote(other));
+                return Err(Response::error(422, 601, &text));
+            }
+        };
         Ok(Self {
             form,
+            zone,
+            is_csv,
             since: Moment::read("since", &since)?,
             until: until.map(|text| Moment::read("until", &text)).transpose()?,
             asked: Asked {
@@ -172,11 +215,39 @@ impl Question {
 
     /// Returns since when files are needed.
     pub(super) fn since(&self, now: Timestamp) -> Timestamp {
-        self.since.resolve(now)
+        let (since, until) = (self.since.resolve(now), self.end(now));
+        if self.form == Form::Report { noise::needed_since(since, until) } else { since }
+    }
+
+    /// Returns the end of the period, which is never in the future.
+    fn end(&self, now: Timestamp) -> Timestamp {
+        self.until.map_or(now, |until| until.resolve(now).min(now))
+    }
+
+    fn report(&self, files: Vec<(String, Vec<u8>)>, view: &View, now: Timestamp) -> Response {
+        let period = (self.since.resolve(now), self.end(now));
+        let past = Past::read_about(files, &Asked { until: Some(period.1), ..Asked::default() });
+        let report =
+            Report::new(&past, period, &Clock::Zone(self.zone.clone()), Some(&view.config));
+        let response = if self.is_csv {
+            let response = Response::empty(200).header("Content-Type", "text/csv; charset=utf-8");
+            Response { body: report.csv().into_bytes(), ..response }
+        } else {
+            Response::json(200, report.json())
+        };
+        Response { compressible: true, ..response }
     }
 
     /// Answers from the files of that time.
-    pub(super) fn answer(&self, files: Vec<(String, Vec<u8>)>, now: Timestamp) -> Response {
+    pub(super) fn answer(
+        &self,
+        files: Vec<(String, Vec<u8>)>,
+        view: &View,
+        now: Timestamp,
+    ) -> Response {
+        if self.form == Form::Report {
+            return self.report(files, view, now);
+        }
         if self.form == Form::Files {
             let response = Response::empty(200).header("Content-Type", "application/octet-stream");
             return Response { body: bundle::pack(&files), compressible: true, ..response };
@@ -186,14 +257,15 @@ impl Question {
         let asked = Asked { since, until, ..self.asked.clone() };
         let mut json = Json::new(Escape::Separators);
         if self.form == Form::Problems {
-            let (past, problems) = problems(files, &asked);
+            let (past, problems, is_all) = problems(files, &asked);
             json.object(|json| {
                 json.key("problems");
                 json.list(problems, |json, it| problem_json(json, &past, &it));
                 json.texts("unread", past.problems.iter().map(|problem| &**problem));
+                write_gaps(json, &past.spans, is_all, (since, self.end(now)));
             });
         } else {
-            events(&mut json, files, asked);
+            events(&mut json, files, asked, self.end(now));
         }
         Response { compressible: true, ..Response::json(200, json.text) }
     }

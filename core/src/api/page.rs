@@ -43,7 +43,7 @@ pub(super) fn render(
     let beside = Beside {
         offset,
         remembers: !site.storage.is_empty(),
-        files: query.past.clone().unwrap_or_default(),
+        files: query.history_files(view, now),
         foresee: Some(&|id| foresee(view, now, Ahead::Alert(id))),
     };
     let rendered = page.render_with(about, view, now, beside);

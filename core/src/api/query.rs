@@ -10,12 +10,13 @@ use alloc::{
 use super::{Site, head::parse_query, history::Question, response::Response};
 use crate::{
     event::Event,
+    history::detail::mark_live,
     label::{Matcher, Mode, Regex, parse},
     limits::FILTERS_MAX,
     silence::{Draft, States},
     time::Timestamp,
     ui::{Asset, Page},
-    view::AlertFilter,
+    view::{AlertFilter, View},
 };
 
 /// A read of the node's state, to be answered over a view.
@@ -51,6 +52,15 @@ impl Query {
     pub fn with_history(mut self, files: Vec<(String, Vec<u8>)>) -> Self {
         self.past = Some(files);
         self
+    }
+
+    /// Returns those files, marked as current if the server is recording.
+    pub(super) fn history_files(&self, view: &View, now: Timestamp) -> Vec<(String, Vec<u8>)> {
+        let mut files = self.past.clone().unwrap_or_default();
+        if view.trail.outlook.is_recording {
+            mark_live(&mut files, now);
+        }
+        files
     }
 }
 

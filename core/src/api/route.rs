@@ -234,6 +234,9 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
         "/api/v2/history/files" => {
             ("/api/v2/history/files", &[("GET", Operation::History(Form::Files))])
         }
+        "/api/v2/history/report" => {
+            ("/api/v2/history/report", &[("GET", Operation::History(Form::Report))])
+        }
         HEALTH => (HEALTH, &[("GET", Operation::Health)]),
         TEST => (TEST, &[("POST", Operation::TestReceiver)]),
         "/api/v2/what-if" => ("/api/v2/what-if", &[("POST", Operation::AskWhatIf)]),

@@ -1,132 +1,213 @@
 //! The table of flags: the one place that knows their names, defaults and help.
 
-use super::command::{
-    Command, Flag,
-    Kind::{self, Choice, Duration, Integer, Number, Switch, Text},
-};
+use alloc::string::{String, ToString as _};
 
-const fn flag(name: &'static str, kind: Kind, default: &'static str, help: &'static str) -> Flag {
-    Flag::new(name, kind, default, help)
+use self::InHistory::{Recorded, Unrecorded};
+use super::{
+    Options,
+    command::{
+        Command, Flag,
+        Kind::{self, Choice, Duration, Integer, Number, Switch, Text},
+    },
+};
+use crate::time::duration::format_go_span;
+
+/// Whether a flag affects which notifications are sent, and when.
+#[derive(Clone, Copy)]
+pub(super) enum InHistory {
+    /// It does. History records its value, which the function returns, and a replay runs with it.
+    /// The value must have no spaces and no secrets.
+    Recorded(fn(&Options) -> String),
+    /// It does not, or history records its effect instead: the state that was read from the disk,
+    /// the accepted silences, failed requests, the wait for the cluster, and peers' notifications.
+    Unrecorded,
+}
+
+/// A row of the table.
+#[derive(Clone, Copy)]
+pub(super) struct Row {
+    pub(super) flag: Flag,
+    pub(super) in_history: InHistory,
+}
+
+impl Row {
+    const fn of(self, placeholder: &'static str) -> Self {
+        Self { flag: self.flag.of(placeholder), ..self }
+    }
+
+    const fn repeated(self) -> Self {
+        Self { flag: self.flag.repeated(), ..self }
+    }
+}
+
+const fn flag(
+    name: &'static str,
+    kind: Kind,
+    default: &'static str,
+    in_history: InHistory,
+    help: &'static str,
+) -> Row {
+    Row { flag: Flag::new(name, kind, default, help), in_history }
 }
 
 /// A flag of Alertmanager that means nothing here.
-const fn ignored(name: &'static str, kind: Kind, default: &'static str) -> Flag {
-    Flag::new(name, kind, default, "Accepted, without effect.").hidden()
+const fn ignored(name: &'static str, kind: Kind, default: &'static str) -> Row {
+    let flag = Flag::new(name, kind, default, "Accepted, without effect.").hidden();
+    Row { flag, in_history: Unrecorded }
 }
 
 /// The address Alertmanager gossips on by default.
 pub(super) const CLUSTER_ADDRESS: &str = "0.0.0.0:9094";
 
 /// Every flag, in the order of the help.
-pub(super) const FLAGS: &[Flag] = &[
-    flag("config.file", Text, "", "Configuration file.").of("FILE"),
-    flag("storage.path", Text, "data/", "Directory for data; made where it is missing."),
+pub(super) const TABLE: &[Row] = &[
+    flag("config.file", Text, "", Unrecorded, "Configuration file.").of("FILE"),
+    flag(
+        "storage.path",
+        Text,
+        "data/",
+        Unrecorded,
+        "Data directory. It is created if it does not exist.",
+    ),
     flag(
         "storage.sync",
         Choice(&["mixed", "always", "interval", "never"]),
         "mixed",
-        "When changes are forced to the disk. mixed: silences and sent notifications before they \
-         are confirmed, alerts every second. always: everything before it is confirmed. interval: \
-         everything every second. never: when the system does so.",
+        Unrecorded,
+        "When changes are flushed to disk with fsync. mixed: silences and sent notifications \
+         before they are acknowledged, alerts every second. always: everything before it is \
+         acknowledged. interval: everything every second. never: when the operating system \
+         decides.",
     ),
     flag(
         "storage.journal",
         Switch,
         "true",
-        "Write changes to a journal as they come. Without it only what the last checkpoint holds \
-         survives a crash.",
+        Unrecorded,
+        "Write every change to a journal. Without it, a crash loses all changes since the last \
+         checkpoint.",
     ),
     flag(
         "storage.repair",
         Switch,
         "false",
-        "Set damaged data files aside and start with what can be read.",
+        Unrecorded,
+        "Move damaged data files aside and start with the data that is readable.",
     ),
     flag(
         "storage.export",
         Text,
         "",
-        "Write silences and notification log to this directory in Alertmanager's format, and end.",
+        Unrecorded,
+        "Export silences and the notification log to this directory in Alertmanager's format, \
+         then exit.",
     )
     .of("DIRECTORY"),
     flag(
         "data.retention",
         Duration,
         "120h",
-        "How long notifications and expired silences are kept. 0: 24h, since less would \
-         repeat notifications.",
+        Recorded(|it| format_go_span(it.data_retention)),
+        "How long to retain the notification log and expired silences. 0 means 24h, since less \
+         would repeat notifications.",
     ),
     flag(
         "data.maintenance-interval",
         Duration,
         "15m",
-        "Time between two rounds of garbage collection and checkpoint. 0: the default.",
+        Recorded(|it| format_go_span(it.maintenance_interval)),
+        "Interval of garbage collection and checkpoints. 0: the default.",
     ),
     flag(
         "history.retention",
         Duration,
         "14d",
-        "How long it is kept what happened and who was notified. 0: no history.",
+        Unrecorded,
+        "How long to retain alert and notification history. 0: no history.",
     ),
     flag(
         "history.size-max",
         Text,
         "200MB",
-        "Most disk space for history; the oldest goes first. 0: no history.",
+        Unrecorded,
+        "Maximum disk space for history; the oldest files are deleted first. 0: no history.",
     )
     .of("SIZE"),
     flag(
         "silences.max-silences",
         Integer,
         "0",
-        "Most silences, expired ones included. 0: no limit.",
+        Unrecorded,
+        "Maximum number of silences, including expired ones. 0: no limit.",
     ),
     flag(
         "silences.max-silence-size-bytes",
         Integer,
         "0",
-        "Most bytes of one silence in its binary form. 0: no limit.",
+        Unrecorded,
+        "Maximum encoded size of one silence in bytes. 0: no limit.",
     ),
-    flag("log.silences", Switch, "false", "Log when silences are created, updated or expired."),
-    flag("alerts.gc-interval", Duration, "30m", "Time between two purges of resolved alerts."),
+    flag(
+        "log.silences",
+        Switch,
+        "false",
+        Unrecorded,
+        "Log when silences are created, updated or expired.",
+    ),
+    flag(
+        "alerts.gc-interval",
+        Duration,
+        "30m",
+        Recorded(|it| format_go_span(it.alerts_gc_interval)),
+        "Interval at which resolved alerts are removed from memory.",
+    ),
     flag(
         "alerts.per-alertname-limit",
         Integer,
         "0",
-        "Most alerts with the same alertname. More are rejected. 0: no limit.",
+        Recorded(|it| it.alerts_per_alertname_limit.to_string()),
+        "Maximum number of alerts with the same alertname. More are rejected. 0: no limit.",
     ),
     flag(
         "dispatch.maintenance-interval",
         Duration,
         "30s",
+        Unrecorded,
         "Accepted, without effect: empty groups are removed at once.",
     ),
     flag(
         "dispatch.start-delay",
         Duration,
         "0s",
-        "Least time from start to the first notification. Best set to Prometheus' resend delay.",
+        Recorded(|it| format_go_span(it.dispatch_start_delay)),
+        "Minimum time from startup to the first notification. Set it to Prometheus' resend \
+         delay.",
     ),
     flag(
         "dispatch.flush-on-unmute",
         Switch,
         "true",
-        "Send what a silence held back as soon as it ends. Off: with the group's next notification, \
-         as in Alertmanager.",
+        Recorded(|it| it.dispatch_flush_on_unmute.to_string()),
+        "Notify as soon as a silence expires. If off, its alerts wait for the group's next \
+         flush, as in Alertmanager.",
     ),
     flag(
         "dispatch.warm-up",
         Duration,
         "15s",
-        "How long after a start older alerts that an inhibit rule could mute wait for its source.",
+        Recorded(|it| format_go_span(it.dispatch_warm_up)),
+        "How long after startup an older alert that an inhibit rule could mute waits for the \
+         inhibiting alert.",
     ),
     flag(
         "notify.deny-egress",
         Text,
         "",
-        "Addresses that notifications must not go to: ranges like 10.0.0.0/8, addresses, or the \
-         words metadata, loopback, private, separated by commas. With any of them, metadata \
-         (link-local and the metadata services of clouds) is denied too. May be repeated.",
+        Unrecorded,
+        "Addresses that notifications must not be sent to, separated by commas: CIDR ranges \
+         such as 10.0.0.0/8, addresses, or the words metadata, loopback, private. Any value \
+         also denies metadata (link-local addresses and cloud metadata services). May be \
+         repeated.",
     )
     .of("RANGES")
     .repeated(),
@@ -134,7 +215,8 @@ pub(super) const FLAGS: &[Flag] = &[
         "notify.allow-egress",
         Text,
         "",
-        "Exceptions to --notify.deny-egress, written like it. May be repeated.",
+        Unrecorded,
+        "Exceptions to --notify.deny-egress, in the same format. May be repeated.",
     )
     .of("RANGES")
     .repeated(),
@@ -142,23 +224,33 @@ pub(super) const FLAGS: &[Flag] = &[
         "web.systemd-socket",
         Switch,
         "false",
-        "Listen on the sockets handed over by systemd, and not on --web.listen-address.",
+        Unrecorded,
+        "Use systemd socket activation instead of --web.listen-address.",
     ),
-    flag("web.listen-address", Text, ":9093", "Address to listen on. May be repeated.").repeated(),
-    flag("web.config.file", Text, "", "File with TLS and authentication settings of the web side.")
-        .of("FILE"),
+    flag("web.listen-address", Text, ":9093", Unrecorded, "Address to listen on. May be repeated.")
+        .repeated(),
+    flag(
+        "web.config.file",
+        Text,
+        "",
+        Unrecorded,
+        "File with the TLS and authentication settings of the API and the web UI.",
+    )
+    .of("FILE"),
     flag(
         "web.external-url",
         Text,
         "",
-        "URL under which users reach this server, http or https, for links back to it. Its path is \
-         the default of --web.route-prefix.",
+        Unrecorded,
+        "HTTP or HTTPS URL at which users reach this server, for links to it. Its path is the \
+         default of --web.route-prefix.",
     )
     .of("URL"),
     flag(
         "web.route-prefix",
         Text,
         "",
+        Unrecorded,
         "Prefix of all routes. Defaults to the path of --web.external-url.",
     )
     .of("PATH"),
@@ -166,18 +258,19 @@ pub(super) const FLAGS: &[Flag] = &[
         "web.cors.origin",
         Text,
         "",
-        "Regular expression for the origins whose pages may use the API in a browser, besides the \
-         server's own. It must match the whole origin, such as https://(a|b)\\.example\\.org. Empty: \
-         none.",
+        Unrecorded,
+        "Regular expression for the other origins that may use the API from a browser (CORS). \
+         It must match the whole origin, such as https://(a|b)\\.example\\.org. Empty: none.",
     )
     .of("REGEX"),
     flag(
         "web.get-concurrency",
         Integer,
         "0",
-        "Most GET requests served at once. 0: the number of cores, and at least 8.",
+        Unrecorded,
+        "Maximum number of concurrent GET requests. 0: the number of cores, and at least 8.",
     ),
-    flag("web.timeout", Duration, "0s", "Longest time a request may take. 0: no limit."),
+    flag("web.timeout", Duration, "0s", Unrecorded, "Timeout of HTTP requests. 0: no limit."),
     ignored("web.ui-path", Text, ""),
     ignored("api.connect.unary-concurrency", Integer, "0"),
     ignored("api.connect.stream-concurrency", Integer, "0"),
@@ -191,87 +284,159 @@ pub(super) const FLAGS: &[Flag] = &[
         "auto-gomemlimit",
         Switch,
         "false",
+        Unrecorded,
         "Limit the memory of Go's runtime. Accepted, without effect.",
     ),
     flag(
         "auto-gomemlimit.ratio",
         Number,
         "0.9",
+        Unrecorded,
         "Share of memory for --auto-gomemlimit. Checked, without effect.",
     ),
     flag(
         "auto-gomemlimit.refresh-interval",
         Duration,
         "0s",
-        "How often --auto-gomemlimit looks again. Checked, without effect.",
+        Unrecorded,
+        "Refresh interval of --auto-gomemlimit. Checked, without effect.",
     ),
     flag(
         "cluster.listen-address",
         Text,
         CLUSTER_ADDRESS,
+        Unrecorded,
         "Address to gossip on. Empty: no clustering.",
     ),
-    flag("cluster.advertise-address", Text, "", "Address told to peers.").of("ADDRESS"),
-    flag("cluster.peer-name", Text, "", "Unique name among the peers. Empty: a random one.")
-        .of("NAME"),
-    flag("cluster.peer", Text, "", "Peer to join at start. May be repeated.")
+    flag("cluster.advertise-address", Text, "", Unrecorded, "Address to advertise to peers.")
+        .of("ADDRESS"),
+    flag(
+        "cluster.peer-name",
+        Text,
+        "",
+        Unrecorded,
+        "Unique name among the peers. Empty: a random one.",
+    )
+    .of("NAME"),
+    flag("cluster.peer", Text, "", Unrecorded, "Peer to join at startup. May be repeated.")
         .of("ADDRESS")
         .repeated(),
     flag(
         "cluster.peer-timeout",
         Duration,
         "15s",
-        "Head start of each peer before this one to notify. At least 200ms.",
+        Unrecorded,
+        "Notification delay per position in the cluster. At least 200ms.",
     ),
-    flag("cluster.peers-resolve-timeout", Duration, "15s", "Time to resolve the peers' names."),
-    flag("cluster.gossip-interval", Duration, "200ms", "Time between two gossip messages. 0: none."),
+    flag(
+        "cluster.peers-resolve-timeout",
+        Duration,
+        "15s",
+        Unrecorded,
+        "Timeout for resolving the peers' DNS names.",
+    ),
+    flag(
+        "cluster.gossip-interval",
+        Duration,
+        "200ms",
+        Unrecorded,
+        "Interval between gossip messages. 0: none.",
+    ),
     flag(
         "cluster.pushpull-interval",
         Duration,
         "1m0s",
-        "Time between two full exchanges of state. 0: none but at the start.",
+        Unrecorded,
+        "Interval between full state synchronizations. 0: only at startup.",
     ),
-    flag("cluster.tcp-timeout", Duration, "10s", "Deadline of stream connections to peers."),
-    flag("cluster.probe-timeout", Duration, "500ms", "Deadline of one probe of a peer."),
-    flag("cluster.probe-interval", Duration, "1s", "Time between two probes of peers. 0: none."),
+    flag(
+        "cluster.tcp-timeout",
+        Duration,
+        "10s",
+        Unrecorded,
+        "Timeout of TCP connections to peers.",
+    ),
+    flag("cluster.probe-timeout", Duration, "500ms", Unrecorded, "Timeout of one probe of a peer."),
+    flag(
+        "cluster.probe-interval",
+        Duration,
+        "1s",
+        Unrecorded,
+        "Interval between probes of peers. 0: none.",
+    ),
     flag(
         "cluster.settle-timeout",
         Duration,
         "1m0s",
-        "Maximum wait for gossip to settle at start. Extended, up to 10m in all, while the state of \
-         peers is still arriving.",
+        Unrecorded,
+        "Maximum wait for gossip to settle at startup. Extended, up to 10m in total, while the \
+         state of peers is still arriving.",
     ),
     flag(
         "cluster.reconnect-interval",
         Duration,
         "10s",
-        "Time between two attempts at a lost peer. 0: none.",
+        Unrecorded,
+        "Interval between attempts to reconnect to a lost peer. 0: none.",
     ),
-    flag("cluster.reconnect-timeout", Duration, "6h0m0s", "How long to try to reach a lost peer."),
-    flag("cluster.tls-config", Text, "", "File with TLS settings of gossip.").of("FILE"),
+    flag(
+        "cluster.reconnect-timeout",
+        Duration,
+        "6h0m0s",
+        Unrecorded,
+        "How long to try to reconnect to a lost peer.",
+    ),
+    flag("cluster.tls-config", Text, "", Unrecorded, "File with the TLS settings of gossip.")
+        .of("FILE"),
     flag(
         "cluster.allow-insecure-public-advertise-address-discovery",
         Switch,
         "false",
-        "Advertise a public address when there is no private one.",
+        Unrecorded,
+        "Advertise a public address if there is no private one.",
     ),
-    flag("cluster.label", Text, "", "Label that packets and streams of gossip must carry.")
-        .of("LABEL"),
-    flag("enable-feature", Text, "", "Features to switch on, separated by commas. See below.")
-        .of("LIST"),
+    flag(
+        "cluster.label",
+        Text,
+        "",
+        Unrecorded,
+        "Label that gossip packets and streams must carry.",
+    )
+    .of("LABEL"),
+    flag(
+        "enable-feature",
+        Text,
+        "",
+        Recorded(|it| it.features.names().join(",")),
+        "Features to enable, separated by commas. See below.",
+    )
+    .of("LIST"),
     flag(
         "log.level",
         Choice(&["debug", "info", "warn", "error"]),
         "info",
-        "Least level to log. One of: debug, info, warn, error.",
+        Unrecorded,
+        "Minimum level to log. One of: debug, info, warn, error.",
     ),
     flag(
         "log.format",
         Choice(&["logfmt", "json"]),
         "logfmt",
+        Unrecorded,
         "Format of log lines. One of: logfmt, json.",
     ),
 ];
+
+/// The flags of [`TABLE`].
+pub(super) const FLAGS: &[Flag] = &{
+    let mut flags = [TABLE[0].flag; TABLE.len()];
+    let mut index = 0;
+    while index < flags.len() {
+        flags[index] = TABLE[index].flag;
+        index += 1;
+    }
+    flags
+};
 
 /// The server's command line.
 pub(super) const SERVER: Command =
@@ -285,7 +450,7 @@ pub const FEATURES: &[(&str, &str)] = &[
     ("classic-mode", "classic matcher syntax and label names"),
     ("utf8-strict-mode", "UTF-8 matcher syntax only"),
     ("auto-gomemlimit", "accepted, without effect"),
-    ("event-recorder", "records events where event_recorder says"),
+    ("event-recorder", "records events to the outputs of event_recorder"),
     ("muted-alerts-in-nflog", "accepted, without effect"),
 ];
 

@@ -14,17 +14,13 @@ use super::{
 };
 use crate::{
     config::Config,
-    history::{Course, Past, Told, What},
+    history::{Course, GapCause, Past, Told, What},
     label::Labels,
     limits::SAME_TIME,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
-
-fn at(us: i64) -> Timestamp {
-    Timestamp::from_nanos(us.saturating_mul(1000))
-}
 
 /// Tells whether a notification was taken by the receiver.
 fn is_taken(told: &Told) -> bool {
@@ -34,7 +30,8 @@ fn is_taken(told: &Told) -> bool {
 /// Says so where other members of a cluster told some of it: their places are not known.
 pub fn note_peers(comparison: &mut Comparison, course: &Course) {
     if course.had_peers {
-        let text = "other members of the cluster told some of it; here one member tells everything";
+        let text =
+            "other cluster members sent some notifications; in both runs one member sends all";
         comparison.notes.push(text.into());
     }
 }
@@ -77,8 +74,8 @@ pub(super) fn compare_tallies(
         let Some(difference) = differ(&was, &is) else { continue };
         comparison.changed.push(Changed {
             labels: labels.clone(),
-            starts_at: at(starts_at),
-            why: why(new, labels, at(starts_at), &is, unsendable),
+            starts_at: Timestamp::from_micros(starts_at),
+            why: why(new, labels, Timestamp::from_micros(starts_at), &is, unsendable),
             difference,
             before: names(&was, &is),
             after: names(&is, &was),
@@ -155,10 +152,10 @@ fn why(
         } else if let Some((receiver, integration)) = failed {
             format!("{receiver} {integration} cannot render or address a notification")
         } else if !received.keys().any(|slot| is_its(slot)) {
-            format!("it is muted, or over before {} would be told", route.receiver)
+            format!("it is muted, or resolves before {} would be notified", route.receiver)
         } else {
             let wait = format_prometheus(route.group_wait);
-            format!("{} tells {} after {wait}", route.key, route.receiver)
+            format!("{} notifies {} after {wait}", route.key, route.receiver)
         };
         reasons.push(reason);
     }
@@ -216,6 +213,10 @@ pub fn verify(
     (since, until): (Timestamp, Timestamp),
     slack: Duration,
 ) -> Verdict {
+    // The response to a request may have come after the last record before a gap.
+    let gaps = then.gaps(since, until).into_iter().filter(|gap| gap.cause != GapCause::Stopped);
+    let unknown: Vec<_> =
+        gaps.map(|gap| (gap.from - slack).as_micros()..=gap.from.as_micros()).collect();
     let slack = i64::try_from(slack.as_micros()).unwrap_or(i64::MAX);
     let (since, until) = (since.as_micros(), until.as_micros());
     let mut then = notices(then, since + slack, until - slack);
@@ -238,13 +239,18 @@ pub fn verify(
             verdict.same += 1;
         }
     }
+    now.retain(|notice| !unknown.iter().any(|span| span.contains(&notice.at)));
     let inner = |it: &&Notice| (since + slack..=until - slack).contains(&it.at) && !it.is_found;
     let mut differences: Vec<(i64, String)> = Vec::new();
-    for (list, what) in [(&then, "only then"), (&now, "only in the replay")] {
+    for (list, what) in [(&then, "only in history"), (&now, "only in the replay")] {
         differences.extend(list.iter().filter(inner).map(|it| {
             let alerts: Vec<&str> = it.alerts.iter().map(|it| &**it).collect();
-            let text =
-                format!("{} {what}: {} {}", utc_millis(at(it.at)), it.who, alerts.join(", "));
+            let text = format!(
+                "{} {what}: {} {}",
+                utc_millis(Timestamp::from_micros(it.at)),
+                it.who,
+                alerts.join(", ")
+            );
             (it.at, text)
         }));
     }

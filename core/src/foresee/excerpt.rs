@@ -15,11 +15,13 @@ use core::time::Duration;
 use super::past::Replay;
 use crate::{
     alert::Alert,
-    cli::Options,
     client::secret::MASK,
     config::shareable,
     history::{
-        Change, End, Event, Life, Past, Text, Told, What, Words, Writer, course, file_name, header,
+        Change, End, Event, GapCause, Life, Past, Record, Text, Told, What, Words, Writer,
+        detail::{self, Detail, Outcome},
+        file_name, header,
+        script::{Purpose, Script, TICK},
     },
     label::Labels,
     node::group_state,
@@ -32,23 +34,29 @@ use crate::{
 ///
 /// # Errors
 /// A recorded configuration cannot be read.
-pub fn excerpt(
-    past: &Past,
-    since: Timestamp,
-    options: &Options,
-) -> Result<Vec<(String, Vec<u8>)>, String> {
-    let since = at(since.as_micros());
-    let first = past.events.iter().position(|event| event.at >= since.as_micros());
-    let first = first.unwrap_or(past.events.len());
-    let mut copy = Copier { past, files: Vec::new(), configs: BTreeMap::new() };
-    if first > 0 {
-        copy.open(since, &past.events[..first], state_at(past, since, options)?.as_ref())?;
+pub fn excerpt(past: &Past, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, String> {
+    let since = Timestamp::from_micros(since.as_micros());
+    // Nothing happens in a pause, and what became due in it is needed.
+    let mut pauses = past.spans.iter().flat_map(|file| &file.pauses);
+    let pause = pauses.find(|(from, to)| (*from..=*to).contains(&since));
+    let since = pause.map_or(since, |(from, _)| *from - 4 * TICK);
+    let mut copy = Copier::new(past, since);
+    let first = past.spans.iter().rposition(|file| file.began < since);
+    // A period that begins in a gap needs nothing from before it.
+    let is_covered = |file: &usize| {
+        past.spans[*file].last >= since
+            || past.break_before(file + 1).is_none()
+                && (file + 1 < past.spans.len() || past.is_live())
+    };
+    if let Some(file) = first.filter(is_covered) {
+        let earlier = past.events.iter().skip(past.begun[file].first);
+        let earlier: Vec<Event> = earlier.take_while(|it| it.time() < since).copied().collect();
+        copy.open(since, &earlier, state_at(past, since)?)?;
+        copy.file(file, earlier.len())?;
     }
-    for (index, event) in past.events.iter().enumerate().skip(first) {
-        if past.begun.iter().any(|begun| begun.first == index) {
-            copy.files.push((event.at, Writer::default()));
-        }
-        copy.event(event)?;
+    for file in first.map_or(0, |file| file + 1)..past.spans.len() {
+        copy.files.push((past.spans[file].began.as_micros(), Writer::default()));
+        copy.file(file, 0)?;
     }
     let files = copy.files.into_iter().zip(1..).map(|((began, mut writer), number)| {
         (file_name(number), [header(began), writer.take()].concat())
@@ -56,19 +64,15 @@ pub fn excerpt(
     Ok(files.collect())
 }
 
-fn at(us: i64) -> Timestamp {
-    Timestamp::from_nanos(us.saturating_mul(1000))
-}
-
 /// Replays history up to a time. Returns `None` if no complete state was recorded before it.
-fn state_at(past: &Past, time: Timestamp, options: &Options) -> Result<Option<View>, String> {
-    let course = course(past, time, Timestamp::MAX).filter(|course| course.begins < time);
-    let Some(mut course) = course else { return Ok(None) };
-    course.steps.retain(|step| step.at < time);
-    course.lasts = time.since(course.begins);
-    let mut replay = Replay::begin_shared(Arc::new(course), None, options)?;
+fn state_at(past: &Past, time: Timestamp) -> Result<Option<(View, detail::State)>, String> {
+    let script = Script::new(past, (time, Timestamp::MAX), Purpose::Repeat);
+    let Some(mut script) = script.filter(|it| it.course.begins < time) else { return Ok(None) };
+    script.steps.retain(|step| step.at < time);
+    script.course.lasts = time.since(script.course.begins);
+    let mut replay = Replay::of(Arc::new(script), None)?;
     replay.play(Duration::ZERO, usize::MAX)?;
-    Ok(Some(replay.view()))
+    Ok(replay.state().map(|state| (replay.view(), state)))
 }
 
 struct Copier<'a> {
@@ -77,9 +81,63 @@ struct Copier<'a> {
     files: Vec<(i64, Writer)>,
     /// The shareable form of each recorded configuration.
     configs: BTreeMap<String, String>,
+    since: Timestamp,
+    /// The hashes of the alerts that the excerpt has events of.
+    hashes: BTreeSet<u64>,
 }
 
-impl Copier<'_> {
+impl<'a> Copier<'a> {
+    fn new(past: &'a Past, since: Timestamp) -> Self {
+        let events = past.events.iter().filter(|event| event.time() >= since);
+        let hashes = events.filter_map(|event| match event.what {
+            What::Fires { alert, .. } | What::Ends { alert, .. } => {
+                Some(past.alerts[alert as usize].0.nflog_hash())
+            }
+            _ => None,
+        });
+        Self { past, files: Vec::new(), configs: BTreeMap::new(), since, hashes: hashes.collect() }
+    }
+
+    /// Copies the records of a file, except for its `skipped` first events and earlier details.
+    fn file(&mut self, file: usize, skipped: usize) -> Result<(), String> {
+        let (past, span) = (self.past, &self.past.spans[file]);
+        for (index, record) in past.records(file) {
+            match record {
+                Record::Event(event) if index >= skipped && event.time() >= self.since => {
+                    self.event(event)?;
+                }
+                Record::Detail(at, detail) if at >= self.since => self.detail(at, detail),
+                Record::Event(_) | Record::Detail(..) => {}
+            }
+        }
+        // The new files have neither damage nor holes in their numbers.
+        let cause = past.break_before(file).map(|(_, cause)| cause);
+        if skipped == 0 && matches!(cause, Some(GapCause::Damaged | GapCause::Unwritten)) {
+            self.writer().detail(span.began, &Detail::AfterGap);
+        }
+        self.writer().detail(span.last, &Detail::Alive);
+        Ok(())
+    }
+
+    fn detail(&mut self, now: Timestamp, detail: &Detail) {
+        let mut detail = detail.clone();
+        if let Detail::State(state) = &mut detail {
+            // The disk also has alerts that resolved long ago.
+            let open = detail::open_alerts(&state.nflog);
+            state.alerts.retain(|it| self.hashes.contains(&it.hash) || open.contains(&it.hash));
+            self.hashes.extend(state.alerts.iter().map(|alert| alert.hash));
+            state.reduce_log(&self.hashes, false);
+            let stored: BTreeSet<u64> = state.alerts.iter().map(|alert| alert.hash).collect();
+            for (index, (labels, _)) in (0..).zip(&self.past.alerts) {
+                if stored.contains(&labels.nflog_hash()) {
+                    let (alert, hash) = recorded_alert(self.past, index, Text::default(), now);
+                    self.writer().alert(&alert, hash);
+                }
+            }
+        }
+        self.writer().detail(now, &detail);
+    }
+
     fn writer(&mut self) -> &mut Writer {
         &mut self.files.last_mut().expect("a file begins before its first event").1
     }
@@ -89,18 +147,14 @@ impl Copier<'_> {
         &mut self,
         now: Timestamp,
         earlier: &[Event],
-        state: Option<&View>,
+        state: Option<(View, detail::State)>,
     ) -> Result<(), String> {
         let past = self.past;
-        let (mut run, mut config, mut is_down) = (Default::default(), None, false);
+        let (mut run, mut config) = (Default::default(), None);
         let mut members = BTreeSet::new();
         for event in earlier {
             match event.what {
-                What::Run(_, _, Life::Stops) => is_down = true,
-                What::Run(version, flags, _) => {
-                    (run, is_down) = ([version, flags], false);
-                    members.clear();
-                }
+                What::Run(version, flags, _) => run = [version, flags],
                 What::Config(hash, text) => config = Some((hash, text)),
                 What::Member(name, true) => _ = members.insert(past.text(name)),
                 What::Member(name, false) => _ = members.remove(&past.text(name)),
@@ -115,17 +169,17 @@ impl Copier<'_> {
         }
         let writer = self.writer();
         members.iter().for_each(|name| writer.member(now, name, true));
-        if let Some(view) = state {
-            write_state(writer, now, view);
-        }
-        if is_down {
-            writer.run(now, &version, "", Life::Stops);
+        if let Some((view, state)) = state {
+            write_state(writer, now, &view);
+            self.hashes.extend(state.alerts.iter().map(|alert| alert.hash));
+            self.detail(now, &Detail::State(state));
         }
         Ok(())
     }
 
     fn event(&mut self, event: &Event) -> Result<(), String> {
-        let (past, now) = (self.past, at(event.at));
+        let (past, now) = (self.past, event.time());
+        let at = Timestamp::from_micros;
         let writer = self.writer();
         writer.late(Duration::from_micros(event.late));
         match event.what {
@@ -135,6 +189,7 @@ impl Copier<'_> {
                 writer.reworded(now, hash, &alert.annotations);
             }
             What::Ends { alert, ended_at, how } => {
+                // Its start, if it matters, is in a detail before it.
                 let (alert, hash) = recorded_alert(past, alert, Text::default(), at(ended_at));
                 match how {
                     End::Again => writer.ends_again(now, &alert, hash),
@@ -187,7 +242,7 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
     let entries = view.alerts.iter().map(|(_, entry)| entry);
     let entries: Vec<_> =
         entries.filter(|it| it.groups > 0 || !it.alert.is_resolved(now)).collect();
-    for entry in &entries {
+    for entry in entries.iter().filter(|it| !it.alert.is_resolved(now)) {
         writer.fires(now, &clean_alert(entry.alert.clone()), entry.nflog_hash, true);
     }
     // The key of an entry has the labels of its group, which may have ended long ago.
@@ -202,10 +257,6 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
         writer.group(now, mark, &state);
     }
     writer.whole(now);
-    // Their resolved notifications are still to come.
-    for entry in entries.iter().filter(|it| it.alert.is_resolved(now)) {
-        writer.ends(now, entry.nflog_hash, entry.alert.ends_at.at, true);
-    }
 }
 
 fn write_notification(writer: &mut Writer, now: Timestamp, past: &Past, told: &Told) {
@@ -224,6 +275,9 @@ fn write_notification(writer: &mut Writer, now: Timestamp, past: &Past, told: &T
         attempts: told.attempts,
         took_us: told.took_us,
     };
+    if told.outcome != Outcome::default() {
+        writer.detail(now, &Detail::Outcome(told.outcome));
+    }
     writer.told(now, &words, alerts.into_iter());
 }
 

@@ -1,9 +1,10 @@
-//! The past once more: what happened to a server runs through a configuration, on virtual time and
-//! with receivers that answer as they did.
+//! Replays recorded history through a configuration, on virtual time and with receivers that
+//! respond as they did.
+
+mod world;
 
 use alloc::{
-    boxed::Box,
-    collections::{BTreeMap, BTreeSet, VecDeque},
+    collections::{BTreeSet, VecDeque},
     format,
     string::{String, ToString as _},
     sync::Arc,
@@ -11,174 +12,37 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Run, World, doing, print_of, smoothly, undisturbed, unsendable};
+use self::world::{Findings, Then};
+use super::{Run, undisturbed};
 use crate::{
-    alert::AlertBatch,
-    api::Call,
-    cli::{self, Invocation, Options},
-    client::{Answer, Exchange, Secret, secret::TemplateUrl},
-    config::{Config, is_undefined_template},
+    alert::Alert,
+    cli::Options,
+    config::Config,
     event::Level,
-    history::{Course, Delivery, Outage, Past, Step},
-    id::CallId,
+    history::{
+        Course, Past, Step,
+        detail::State,
+        script::{Action, Purpose, Restart, Script, TICK},
+    },
     limits::{HISTORY_FILE_LASTS, REPLAY_STOPS},
-    node::{Done, Input, Node, Output, Start, Work, load_config},
-    notify::{Kind, WebhookConfig},
+    node::{Input, Node, Start, load_config},
+    persist::Saved,
     rng::Seed,
     template,
-    time::{Instant, Now, Timestamp},
-    trail::Who,
+    time::{Instant, Now, Stamp, Timestamp},
     view::View,
-    wire::json::write_string,
 };
 
-/// An integration whose answers matter: its receiver, and itself, such as `webhook[0]`.
+/// A receiver and one of its integrations, such as `webhook[0]`.
 pub(super) type Slot = (String, String);
 
-/// Receivers that answer as they did, and a disk that keeps history only.
-#[derive(Debug, Default)]
-struct Then {
-    files: BTreeMap<String, Vec<u8>>,
-    slots: Vec<Slot>,
-    outages: Vec<Outage>,
-    /// The deliveries whose length matters, by the places of their slots, in the order of time.
-    deliveries: BTreeMap<usize, Vec<Delivery>>,
-    /// What is answered later: when, and in which order it was asked.
-    answers: BTreeMap<(Instant, u64), Input>,
-    asked: u64,
-    /// How many bytes of history were written.
-    written: u64,
-    /// The configuration whose real integrations must be able to send each notification.
-    real: Option<Arc<Config>>,
-    /// Whether template files of `real` are missing.
-    lacks_templates: bool,
-    findings: Findings,
-}
+/// When a replay begins, by the monotonic clock: late enough for all earlier times of its state.
+const FIRST: Instant = Instant::from_nanos(1 << 58);
 
-/// The first error of each integration that could not render or address a notification.
-#[derive(Debug, Default)]
-pub(super) struct Findings {
-    /// The notification failed.
-    pub(super) unsendable: BTreeMap<Slot, String>,
-    /// It counts as sent, since a missing template file may explain the error.
-    pub(super) unchecked: BTreeMap<Slot, String>,
-}
-
-/// More than times are rounded by in history.
-const TICK: Duration = Duration::from_micros(4);
-
-/// More than passes between the time of a turn and the beginning of what it sends.
-const MOMENT: Duration = Duration::from_millis(5);
-
-/// What stands in the place of the addresses of integrations whose answers matter.
-const HOST: &str = "http://then.invalid/";
-
-/// Returns the integrations of a course whose answers matter.
-fn slots(course: &Course) -> Vec<Slot> {
-    let failed = course.outages.iter().map(|it| (&it.receiver, &it.integration));
-    let lasted = course.deliveries.iter().map(|it| (&it.receiver, &it.integration));
-    let slots: BTreeSet<Slot> =
-        failed.chain(lasted).map(|(receiver, it)| (receiver.clone(), it.clone())).collect();
-    slots.into_iter().collect()
-}
-
-impl Then {
-    fn new(course: &Course) -> Self {
-        let slots = slots(course);
-        let mut deliveries: BTreeMap<usize, Vec<Delivery>> = BTreeMap::new();
-        for delivery in &course.deliveries {
-            let is_its = |(receiver, integration): &Slot| {
-                *receiver == delivery.receiver && *integration == delivery.integration
-            };
-            if let Some(slot) = slots.iter().position(is_its) {
-                deliveries.entry(slot).or_default().push(delivery.clone());
-            }
-        }
-        let outages = course.outages.clone();
-        Self { slots, outages, deliveries, ..Self::default() }
-    }
-
-    /// Answers a notification: with which status, and when.
-    fn answer_to(&self, now: Timestamp, exchange: &Exchange) -> (u16, Timestamp) {
-        let place = exchange.url.expose().strip_prefix(HOST);
-        let place = place.and_then(|place| place.parse::<usize>().ok());
-        let Some(place) = place.filter(|place| *place < self.slots.len()) else {
-            return (200, now);
-        };
-        let (receiver, integration) = &self.slots[place];
-        let fails = self.outages.iter().any(|it| {
-            it.receiver == *receiver
-                && it.integration == *integration
-                && (it.from..it.until).contains(&now)
-        });
-        if fails {
-            return (503, now);
-        }
-        let all = self.deliveries.get(&place).map_or(&[][..], |all| &**all);
-        let first = all.partition_point(|it| it.until <= now);
-        let mut then = all[first..].iter().filter(|it| it.from <= now + MOMENT);
-        let is_it = |it: &&Delivery| {
-            let mut key = String::from("\"groupKey\":");
-            write_string(&mut key, &it.group_key);
-            exchange.body.windows(key.len()).any(|part| part == key.as_bytes())
-        };
-        (200, then.find(is_it).map_or(now, |it| it.until))
-    }
-}
-
-impl World for Then {
-    fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
-        match output {
-            Output::Record(id, path, bytes) => {
-                let path = String::from(path.as_deref().unwrap_or_default());
-                self.written += bytes.len() as u64;
-                self.files.entry(path).or_default().extend_from_slice(&bytes);
-                Some(Input::Recorded(id, Ok(())))
-            }
-            Output::Send(id, exchange, _) => {
-                let (status, at) = self.answer_to(now.wall, &exchange);
-                let answer = Input::Sent(id, Ok(Answer { status, ..Answer::default() }));
-                if at <= now.wall {
-                    return Some(answer);
-                }
-                self.asked += 1;
-                self.answers.insert((now.instant + at.since(now.wall), self.asked), answer);
-                None
-            }
-            Output::Work(id, work) => Some(Input::Worked(id, self.work(work))),
-            Output::Log(_) => None,
-            output => smoothly(output),
-        }
-    }
-
-    fn work(&mut self, work: Work) -> Done {
-        let Work::Step(step) = work else { return work.run() };
-        if let Some(error) = self.real.as_ref().and_then(|real| unsendable::error(real, &step)) {
-            let who = Who { name: step.job.integration.name, index: step.job.integration.index };
-            let slot = (step.job.notification.receiver.to_string(), who.to_string());
-            if !(self.lacks_templates && is_undefined_template(&error)) {
-                self.findings.unsendable.entry(slot).or_insert_with(|| error.clone());
-                return unsendable::refuse(*step, error);
-            }
-            self.findings.unchecked.entry(slot).or_insert(error);
-        }
-        Work::Step(step).run()
-    }
-
-    fn next(&self) -> Option<Instant> {
-        self.answers.first_key_value().map(|((at, _), _)| *at)
-    }
-
-    fn answer(&mut self, now: Instant) -> Option<Input> {
-        let first = self.answers.first_entry().filter(|first| first.key().0 <= now)?;
-        Some(first.remove())
-    }
-}
-
-/// Reads a configuration of which only matters who is told what: files that it names are elsewhere.
+/// Reads a configuration for its routing only: the files that it names are on another host.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The configuration is invalid.
 pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
     let mut config = load_config(text, options).map_err(|e| e.to_string())?;
     if config.templates.is_none() {
@@ -187,140 +51,117 @@ pub fn read_config(text: &[u8], options: &Options) -> Result<Config, String> {
     Ok(config)
 }
 
-/// Takes over the flags of then.
-fn go_by(options: &mut Options, flags: &str) {
-    let flags = flags.split_whitespace().filter(|word| word.starts_with("--")).map(String::from);
-    let argv: Vec<String> = [String::from("campana")].into_iter().chain(flags).collect();
-    let mut no_file = |_: &str| Err(String::from("flags of history name no files"));
-    // Flags that a later version knows change nothing here.
-    if let Ok(Invocation::Run(then)) = cli::parse(&argv, &mut no_file) {
-        options.dispatch_flush_on_unmute = then.dispatch_flush_on_unmute;
-        options.alerts_per_alertname_limit = then.alerts_per_alertname_limit;
-    }
+/// Reads a recorded configuration under the recorded [flags](Course::flags).
+///
+/// # Errors
+/// The configuration is invalid.
+pub fn read_recorded_config(text: &str, flags: &str) -> Result<Config, String> {
+    let options =
+        Options { config_file: Some("recorded.yml".into()), ..Options::of_recorded(flags) };
+    read_config(text.as_bytes(), &options)
 }
 
-/// Lets integrations take what they are told, but those whose answers matter.
-fn as_then(config: Config, slots: &[Slot]) -> Config {
-    doing(config, |receiver, integration| {
-        let who = Who { name: integration.name, index: integration.index }.to_string();
-        let Some(place) = slots.iter().position(|it| it.0 == *receiver && it.1 == who) else {
-            return print_of(integration);
-        };
-        let send_resolved = integration.send_resolved;
-        let url = TemplateUrl(Secret::new(format!("{HOST}{place}")));
-        // Nobody reads what it says of alerts.
-        let max_alerts = 1;
-        let webhook = WebhookConfig { send_resolved, url, max_alerts, ..WebhookConfig::default() };
-        Kind::Webhook(Box::new(webhook))
-    })
+/// Returns the options of a recorded process for its replay.
+fn options_of(restart: &Restart) -> Options {
+    let recorded = Options::of_recorded(&restart.flags);
+    let mut options = undisturbed(&recorded);
+    options.maintenance_interval = recorded.maintenance_interval;
+    let age = match &restart.running {
+        Some((running, _)) => restart.wall.since(running.started_at),
+        None if restart.is_start => Duration::ZERO,
+        None => Duration::MAX,
+    };
+    options.dispatch_warm_up = recorded.dispatch_warm_up.saturating_sub(age);
+    options.dispatch_start_delay = recorded.dispatch_start_delay.saturating_sub(age);
+    // History has only the alerts that were accepted.
+    options.alerts_per_alertname_limit = 0;
+    options.log_level = Level::Error;
+    options.history_retention = HISTORY_FILE_LASTS * 3650;
+    options.history_size_max = u64::MAX;
+    options
 }
 
-/// A course on its way through a configuration, or through those that were in force.
+/// A replay in progress, through one configuration or through the recorded ones.
 #[derive(Debug)]
 pub struct Replay {
     run: Run<Then>,
-    course: Arc<Course>,
+    script: Arc<Script>,
     /// The first step that has not happened.
     next: usize,
-    config: Arc<Config>,
-    options: Arc<Options>,
-    /// Whether one configuration is in force all the time.
-    is_fixed: bool,
+    /// The configuration that replaces the recorded ones.
+    fixed: Option<Config>,
+    /// The recorded flags of the current process.
+    flags: String,
+    /// Whether the process is stopped or paused.
     is_down: bool,
     is_over: bool,
 }
 
-/// When a replay begins, by the clock that nobody sets.
-const FIRST: Instant = Instant::from_nanos(0);
+/// Makes the node of a recorded process.
+fn start_node(
+    now: Now,
+    (restart, saved): (&Restart, Saved),
+    fixed: Option<&Config>,
+    world: &Then,
+) -> Result<Node, String> {
+    let options = options_of(restart);
+    let config = match fixed {
+        Some(config) => config.clone().in_zone(&options.local_zone()),
+        None => read_recorded_config(&restart.config, &restart.flags)?,
+    };
+    let start = Start {
+        options: Arc::new(options),
+        config: Arc::new(world.adapt(config)),
+        external_url: Arc::default(),
+        hostname: Arc::default(),
+        gossip: None,
+        saved: Saved { history: Some(Vec::new()), ..saved },
+        seed: Seed::from_number(0),
+    };
+    let mut node = Node::new(now, start);
+    node.replay_start(now, restart);
+    Ok(node)
+}
 
 impl Replay {
-    /// Begins a course.
+    /// Begins a course. It runs with its recorded flags, whatever the options say.
     ///
     /// # Errors
-    /// What is wrong with the configuration of then.
+    /// The recorded configuration is invalid.
     pub fn begin(
         course: Course,
         config: Option<Config>,
-        options: &Options,
+        _options: &Options,
     ) -> Result<Self, String> {
-        Self::begin_shared(Arc::new(course), config, options)
+        Self::of(Arc::new(course.into()), config)
     }
 
-    /// Begins a course with a configuration whose notifications fail if they could not be rendered
+    /// Begins a script with a configuration whose notifications fail if they could not be rendered
     /// or addressed.
-    pub(super) fn begin_checked(
-        course: Arc<Course>,
+    pub(super) fn checked(
+        script: Arc<Script>,
         config: Arc<Config>,
         lacks_templates: bool,
-        options: &Options,
     ) -> Result<Self, String> {
-        let mut replay = Self::prepare(course, Some((*config).clone()), options)?;
+        let mut replay = Self::of(script, Some((*config).clone()))?;
         (replay.run.world.real, replay.run.world.lacks_templates) = (Some(config), lacks_templates);
-        replay.run.settle();
         Ok(replay)
     }
 
-    /// As [`begin`](Self::begin), with a course that several replays share.
-    pub(super) fn begin_shared(
-        course: Arc<Course>,
-        config: Option<Config>,
-        options: &Options,
-    ) -> Result<Self, String> {
-        let mut replay = Self::prepare(course, config, options)?;
-        replay.run.settle();
-        Ok(replay)
+    /// Begins a script. The node has its first turn when the replay is played.
+    pub(super) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, String> {
+        let (world, first) = (Then::new(&script), &script.first);
+        let now = Now { instant: FIRST, wall: first.wall };
+        let node = start_node(now, (first, first.saved.clone()), fixed.as_ref(), &world)?;
+        let run = Run { node, world, now, inputs: VecDeque::from([Input::Timeout]) };
+        let flags = first.flags.clone();
+        Ok(Self { run, script, next: 0, fixed, flags, is_down: false, is_over: false })
     }
 
-    /// Makes a replay whose node has not had a turn yet.
-    fn prepare(
-        course: Arc<Course>,
-        config: Option<Config>,
-        options: &Options,
-    ) -> Result<Self, String> {
-        let warm_up = options.dispatch_warm_up;
-        let mut options = undisturbed(options);
-        go_by(&mut options, &course.flags);
-        let zone = course.local_zone();
-        options.set_local_zone(&zone);
-        if course.warms_up {
-            options.dispatch_warm_up = warm_up;
-        }
-        options.log_level = Level::Error;
-        options.history_retention = HISTORY_FILE_LASTS * 3650;
-        options.history_size_max = u64::MAX;
-        let options = Arc::new(options);
-        let is_fixed = config.is_some();
-        let config = match config {
-            Some(config) => config.in_zone(&zone),
-            None => read_config(course.config.as_bytes(), &options)?,
-        };
-        let world = Then::new(&course);
-        let config = Arc::new(as_then(config, &world.slots));
-        let mut saved = course.saved.clone();
-        saved.history = Some(Vec::new());
-        let start = Start {
-            options: options.clone(),
-            config: config.clone(),
-            external_url: Arc::default(),
-            hostname: Arc::default(),
-            gossip: None,
-            saved,
-            seed: Seed::from_number(0),
-        };
-        let now = Now { instant: FIRST, wall: course.begins };
-        let mut node = Node::new(now, start);
-        if !course.warms_up {
-            node.continue_groups(now, &course.saved.groups);
-        }
-        let run = Run { node, world, now, inputs: VecDeque::new() };
-        let (is_down, is_over) = (false, false);
-        Ok(Self { run, course, next: 0, config, options, is_fixed, is_down, is_over })
-    }
-
-    /// Goes on for so many stops. Tells whether the end is reached.
+    /// Continues for at most so many stops. Returns whether the end is reached.
     ///
     /// # Errors
-    /// What is wrong with a configuration of then.
+    /// A recorded configuration is invalid.
     pub fn go_on(&mut self, stops: usize) -> Result<bool, String> {
         let is_reached = self.play(Duration::ZERO, stops)?;
         if is_reached {
@@ -329,50 +170,63 @@ impl Replay {
         Ok(is_reached)
     }
 
-    /// Plays for at most so many stops, until `tail` after the end of the course. Returns whether
-    /// that time is reached.
+    /// Plays for at most so many stops, until `tail` after the end of the script. The node runs in
+    /// that time even if the recorded server did not. Returns whether that time is reached.
     pub(super) fn play(&mut self, tail: Duration, mut stops: usize) -> Result<bool, String> {
-        while let Some(first) = self.course.steps.get(self.next) {
-            let (now, begins) = (first.at, self.course.begins);
-            // What has one time was taken in one turn.
-            let turn = self.course.steps[self.next..].iter().take_while(|it| it.at == now);
-            let (count, late) = turn.fold((0, Duration::ZERO), |(count, late), timed| {
-                (count + 1, late.max(timed.late))
-            });
-            let at = FIRST + now.since(begins);
+        let script = self.script.clone();
+        if !self.run.inputs.is_empty() {
+            self.run.settle();
+        }
+        while let Some(first) = script.steps.get(self.next) {
+            // Steps with the same time were taken in one turn.
+            let rest = &script.steps[self.next..];
+            let turn = &rest[..rest.iter().take_while(|it| it.at == first.at).count()];
+            let late = turn.iter().map(|it| it.late).max().unwrap_or_default();
+            let at = FIRST + first.at.since(script.course.begins);
             let before = if late.is_zero() { at } else { at.before(late + TICK) };
             if !self.is_down && !self.run.play_for(before, &mut stops) {
                 return Ok(false);
             }
             self.run.set(at);
-            for place in self.next..self.next + count {
-                self.take(place)?;
-            }
-            self.next += count;
+            turn.iter().try_for_each(|step| self.take(&step.action))?;
+            self.next += turn.len();
             if !self.is_down {
                 self.run.settle();
             }
             let Some(left) = stops.checked_sub(1) else { return Ok(false) };
             stops = left;
         }
-        if !self.run.inputs.is_empty() {
-            // They came in the turn in which the server stopped.
-            self.run.settle();
+        let end = FIRST + script.course.lasts;
+        if core::mem::take(&mut self.is_down) {
+            self.run.set(end);
+            self.is_down = tail.is_zero();
         }
-        Ok(self.run.play_for(FIRST + self.course.lasts + tail, &mut stops))
+        Ok(self.is_down || self.run.play_for(end + tail, &mut stops))
     }
 
-    /// Shuts the node down, so that its history is complete.
+    /// Ends the replay, so that its history is complete.
     pub(super) fn stop(&mut self) {
-        if !self.is_over {
-            self.is_over = true;
-            self.run.input(Input::Shutdown);
+        if !core::mem::replace(&mut self.is_over, true) && !self.is_down {
+            self.halt();
         }
+    }
+
+    /// Lets the node finish what is due now and write its history, and gives it no more turns.
+    fn halt(&mut self) {
+        self.run.settle();
+        self.run.node.flush_history(self.run.now);
+        self.run.settle();
+        self.is_down = true;
     }
 
     /// Returns the state of the node at the time that the replay has reached.
     pub(super) fn view(&self) -> View {
         View { at: self.run.now, ..(*self.run.node.view()).clone() }
+    }
+
+    /// Returns the state with which a history file would begin at that time.
+    pub(super) fn state(&self) -> Option<State> {
+        self.run.node.history_state(self.run.now)
     }
 
     /// Removes and returns the oldest history file that is complete.
@@ -392,67 +246,163 @@ impl Replay {
         &self.run.world.findings
     }
 
-    fn take(&mut self, place: usize) -> Result<(), String> {
-        let Self { run, course, .. } = self;
-        match &course.steps[place].step {
-            Step::Alert(alert) => {
-                let mut batch = AlertBatch::new();
-                let times = (Some(alert.starts_at), Some(alert.ends_at));
-                let generator_url = &alert.generator_url;
-                batch.push_labels(&alert.labels, &alert.annotations, generator_url, times);
-                run.inputs.push_back(Input::Call(CallId(1), Call::PostAlerts(batch)));
+    fn take(&mut self, action: &Action) -> Result<(), String> {
+        let Run { node, world, now, .. } = &mut self.run;
+        let times = |alert: &Alert| (Some(alert.starts_at), Some(alert.ends_at));
+        match action {
+            Action::Step(Step::Alert(alert)) => node.replay_post(*now, alert, times(alert)),
+            Action::Step(Step::Silence(silence)) => node.take_silence(*now, silence.clone()),
+            Action::Step(Step::Config(_)) | Action::Reloaded(..) if self.fixed.is_some() => {}
+            Action::Step(Step::Config(text)) => {
+                node.apply(*now, Arc::new(world.adapt(read_recorded_config(text, &self.flags)?)));
             }
-            Step::Silence(silence) => run.node.take_silence(run.now, silence.clone()),
-            Step::Config(text) if !self.is_fixed => {
-                let config = read_config(text.as_bytes(), &self.options)?;
-                self.config = Arc::new(as_then(config, &run.world.slots));
-                run.node.apply(run.now, self.config.clone());
+            Action::Reloaded(receivers, is_masked) => {
+                node.replay_reload(*now, receivers, *is_masked)
             }
-            Step::Config(_) => {}
-            Step::Clock(by) => {
-                let wall = run.now.wall.as_nanos() + by.saturating_mul(1000);
-                run.now.wall = Timestamp::from_nanos(wall);
+            Action::Step(Step::Clock(by)) => {
+                now.wall = Timestamp::from_nanos(now.wall.as_nanos() + by.saturating_mul(1000));
             }
-            Step::Stop => self.is_down = true,
-            Step::Start => self.is_down = false,
+            Action::Step(Step::Stop) | Action::Pause if self.is_down => {}
+            Action::Step(Step::Stop) | Action::Pause => self.halt(),
+            Action::Step(Step::Start) | Action::Resume => self.is_down = false,
+            Action::Expire(alert) => node.replay_expiry(*now, alert),
+            Action::Rejoin(alert) => {
+                node.replay_post(*now, alert, times(alert));
+                // Under another configuration the post may have no effect.
+                if self.fixed.is_none() {
+                    node.replay_rejoin(*now, alert);
+                }
+            }
+            Action::Annotate(alert) => node.replay_annotations(alert),
+            Action::Repost(repost) => {
+                let (alert, (start, end)) = (&repost.0, repost.1.times);
+                node.replay_post(*now, alert, (start.map(Stamp::utc), end.map(Stamp::utc)));
+            }
+            Action::Extend(alerts, has_changed) => {
+                node.replay_extension(*now, alerts);
+                if *has_changed {
+                    node.save_extension(*now);
+                }
+            }
+            // The server knew it, so it would not have made a group for it.
+            Action::Repeat(alert) if node.find_alert(alert).is_none() && self.fixed.is_none() => {}
+            Action::Repeat(alert) => node.replay_post(*now, alert, times(alert)),
+            Action::Recover(_) if self.is_down => {}
+            Action::Recover(failure) => node.replay_recovery(*now, failure),
+            Action::Settled => node.replay_settled(*now),
+            // A comparison continues after the last record.
+            Action::Stopping if self.script.purpose == Purpose::Compare => {}
+            Action::Stopping => node.handle(*now, Input::Shutdown),
+            Action::Restart(restart) => return self.restart(restart),
         }
+        Ok(())
+    }
+
+    fn restart(&mut self, restart: &Restart) -> Result<(), String> {
+        let Run { node, world, now, inputs } = &mut self.run;
+        let saved = if restart.is_complete && self.script.purpose == Purpose::Repeat {
+            restart.saved.clone()
+        } else {
+            node.replay_restart(*now, restart)
+        };
+        now.wall = restart.wall;
+        world.end_process();
+        inputs.clear();
+        *node = start_node(*now, (restart, saved), self.fixed.as_ref(), world)?;
+        self.flags.clone_from(&restart.flags);
+        self.is_down = false;
         Ok(())
     }
 
     /// Returns how much is done, from 0 to 1.
     pub fn done(&self) -> f64 {
-        let whole = self.course.lasts.as_secs_f64().max(1.0);
+        let whole = self.script.course.lasts.as_secs_f64().max(1.0);
         (self.run.now.instant.since(FIRST).as_secs_f64() / whole).min(1.0)
     }
 
-    /// Returns what was told so far, as history has it.
+    /// Returns the history of the replay so far.
     pub fn end(self) -> Past {
         Past::read(self.run.world.files.into_iter().collect())
     }
+
+    fn finish(mut self, mut watch: impl FnMut(f64)) -> Result<Past, String> {
+        while !self.go_on(REPLAY_STOPS)? {
+            watch(self.done());
+        }
+        Ok(self.end())
+    }
 }
 
-/// Runs a whole course. `watch` hears how much is done, from 0 to 1.
+/// Runs a whole course. `watch` gets how much is done, from 0 to 1. A course lacks some of the
+/// recorded state; [`repeat`] is exact.
 ///
 /// # Errors
-/// What is wrong with a configuration of then.
+/// A recorded configuration is invalid.
 pub fn replay(
     course: &Course,
     config: Option<Config>,
     options: &Options,
-    mut watch: impl FnMut(f64),
+    watch: impl FnMut(f64),
 ) -> Result<Past, String> {
-    let mut replay = Replay::begin(course.clone(), config, options)?;
-    while !replay.go_on(REPLAY_STOPS)? {
-        watch(replay.done());
+    Replay::begin(course.clone(), config, options)?.finish(watch)
+}
+
+/// The result of [`repeat`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Repeated {
+    /// The history of the replay.
+    pub past: Past,
+    /// The part of the period that was replayed.
+    pub span: (Timestamp, Timestamp),
+    /// The recorded circumstances that a replay cannot reproduce exactly.
+    pub caveats: Vec<String>,
+}
+
+/// Replays a period of history with the recorded configurations, flags and restarts. `watch` gets
+/// how much is done, from 0 to 1.
+///
+/// # Errors
+/// History has no record of the period, or a recorded configuration is invalid.
+pub fn repeat(
+    past: &Past,
+    (since, until): (Timestamp, Timestamp),
+    watch: impl FnMut(f64),
+) -> Result<Repeated, String> {
+    let script = Script::new(past, (since, until), Purpose::Repeat);
+    let script = script.filter(|it| it.course.begins <= until && since <= it.course.ends);
+    let script = script.ok_or("history has no record of this period")?;
+    let span = (script.course.begins.max(since), script.course.ends);
+    let mut caveats = Vec::new();
+    if script.course.had_peers {
+        caveats.push("the server was in a cluster, and the replay runs without its peers".into());
     }
-    Ok(replay.end())
+    let failures = script.failures.iter().filter(|it| !it.is_final && it.until >= since);
+    let failing: BTreeSet<_> = failures.map(|it| (&it.receiver, &it.integration)).collect();
+    caveats.extend(failing.into_iter().map(|(receiver, integration)| {
+        format!(
+            "{receiver} {integration} failed at times; backoff is random, so notifications to \
+             {receiver} may differ"
+        )
+    }));
+    let invalid = |error| format!("a recorded configuration is invalid: {error}");
+    let past =
+        Replay::of(Arc::new(script), None).and_then(|it| it.finish(watch)).map_err(invalid)?;
+    Ok(Repeated { past, span, caveats })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
-        foresee::compare::verify, history::course, label::Labels, persist::Saved, time::Stamp,
+        alert::AlertBatch,
+        api::Call,
+        client::Answer,
+        foresee::{World, compare::verify},
+        history::course,
+        id::CallId,
+        label::Labels,
+        node::Output,
     };
 
     /// Receivers that take their time, and a disk.

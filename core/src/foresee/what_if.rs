@@ -9,14 +9,16 @@ use core::time::Duration;
 use self::budget::Budget;
 use super::{
     compare::{Comparison, compare_tallies, note_peers},
-    past::{Replay, read_config},
+    past::{Replay, read_config, read_recorded_config},
     pending,
     tally::Tally,
 };
 use crate::{
-    cli::Options,
     config::Config,
-    history::{Course, Past, course},
+    history::{
+        Past,
+        script::{Purpose, Script},
+    },
     limits::REPLAY_STOPS,
     node::{Part, Parted, WhatIf},
     time::Timestamp,
@@ -36,10 +38,8 @@ pub struct Candidate {
 pub struct Period {
     /// Its start.
     pub since: Timestamp,
-    /// Its end.
+    /// Its end. History ends at its last record unless the server was still recording.
     pub until: Timestamp,
-    /// Whether the server was still recording at the end. If not, history ends at its last record.
-    pub is_live: bool,
 }
 
 /// The result of a [`Job`].
@@ -57,7 +57,7 @@ pub struct Report {
 /// Two replays of one period: with the recorded configurations, and with a candidate.
 #[derive(Debug)]
 pub struct Job {
-    course: Arc<Course>,
+    script: Arc<Script>,
     config: Arc<Config>,
     sides: [(Replay, Tally); 2],
     /// How long both continue after the last record; `None` until both have reached it.
@@ -71,13 +71,8 @@ impl Job {
     ///
     /// # Errors
     /// There is no history, or a recorded configuration is invalid.
-    pub fn new(
-        past: &Past,
-        candidate: Candidate,
-        period: Period,
-        options: &Options,
-    ) -> Result<Self, String> {
-        Self::prepare(past, candidate, period, options, |_, _| Ok(()))
+    pub fn new(past: &Past, candidate: Candidate, period: Period) -> Result<Self, String> {
+        Self::prepare(past, candidate, period, |_, _| Ok(()))
     }
 
     /// As [`new`](Self::new); `check` can refuse the candidate before a replay begins.
@@ -85,36 +80,33 @@ impl Job {
         past: &Past,
         candidate: Candidate,
         period: Period,
-        options: &Options,
-        check: fn(&Course, &Config) -> Result<(), String>,
+        check: fn(&Script, &Config) -> Result<(), String>,
     ) -> Result<Self, String> {
-        let mut course = course(past, period.since, period.until)
-            .ok_or_else(|| String::from("there is no history of this time yet"))?;
-        if period.is_live {
+        let mut script = Script::new(past, (period.since, period.until), Purpose::Compare)
+            .ok_or_else(|| String::from("there is no history of this period yet"))?;
+        let course = &mut script.course;
+        if past.is_live() {
             course.lasts += period.until.since(course.ends);
             course.ends = period.until;
         }
         // Nothing is known after the last record; receivers work then.
-        course.outages.iter_mut().for_each(|it| it.until = it.until.min(course.ends));
-        let (recorded, note) = recorded::measure(past, &course, period);
-        let mut notes = Vec::from([note]);
+        script.failures.iter_mut().for_each(|it| it.until = it.until.min(course.ends));
+        let (recorded, mut notes) = recorded::measure(past, course, period);
         notes.extend(past.problems.iter().cloned());
         let config = Arc::new(candidate.config.in_zone(&course.local_zone()));
-        let old = read_config(course.config.as_bytes(), options).map_err(unreadable)?;
-        check(&course, &config)?;
+        let old = read_recorded_config(&course.config, &course.flags).map_err(unreadable)?;
         let tally = |config: &Config| {
             let mut tally = Tally::new(period.since.max(course.begins), course.ends);
-            tally.add_earlier(&course, config);
+            tally.add_earlier(course, config);
             tally
         };
         let (old_tally, new_tally) = (tally(&old), tally(&config));
-        let course = Arc::new(course);
-        let before = Replay::begin_shared(course.clone(), None, options).map_err(unreadable)?;
-        let lacks_templates = candidate.lacks_templates;
-        let after =
-            Replay::begin_checked(course.clone(), config.clone(), lacks_templates, options)?;
+        check(&script, &config)?;
+        let script = Arc::new(script);
+        let before = Replay::of(script.clone(), None).map_err(unreadable)?;
+        let after = Replay::checked(script.clone(), config.clone(), candidate.lacks_templates)?;
         let sides = [(before, old_tally), (after, new_tally)];
-        Ok(Self { course, config, sides, tail: None, recorded, notes })
+        Ok(Self { script, config, sides, tail: None, recorded, notes })
     }
 
     /// Does a part of the work, and returns the report if that was the last one.
@@ -166,18 +158,20 @@ impl Job {
             notes.push(format!("{name} is not checked, as template files were not read: {error}"));
             unchecked.push(name);
         }
-        let outages = self.course.outages.iter();
+        let outages = self.script.course.outages.iter();
         let failing: BTreeSet<_> = outages.map(|it| (&it.receiver, &it.integration)).collect();
         for (receiver, integration) in failing {
-            notes.push(format!("{receiver} {integration} was down at times, and is in both runs"));
+            notes.push(format!(
+                "{receiver} {integration} was down at times; both runs have these outages"
+            ));
         }
-        note_peers(&mut comparison, &self.course);
+        note_peers(&mut comparison, &self.script.course);
         Report { comparison, recorded: self.recorded, unchecked }
     }
 }
 
 fn unreadable(error: impl core::fmt::Display) -> String {
-    format!("a configuration of then cannot be read: {error}")
+    format!("a recorded configuration is invalid: {error}")
 }
 
 /// Returns how long a replay takes to send its pending notifications.
@@ -209,9 +203,9 @@ impl Limited {
         // A request must not make the server read files.
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
         let budget = Budget::new(asked.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
-        let period = Period { since: asked.since, until: asked.until, is_live: true };
+        let period = Period { since: asked.since, until: asked.until };
         let past = Past::read(asked.files);
-        let job = Job::prepare(&past, candidate, period, &asked.options, Budget::check_state)?;
+        let job = Job::prepare(&past, candidate, period, Budget::check_state)?;
         Ok(Self { job, budget })
     }
 

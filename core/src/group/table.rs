@@ -395,11 +395,11 @@ impl Groups {
         self.timers.set(id, if flushes > 0 { now } else { group.next_flush });
     }
 
-    /// Undoes the effects of a restart on a group: it flushes at `at` and no earlier.
-    pub(crate) fn continue_at(&mut self, id: GroupId, at: Instant) {
-        let Some(group) = self.table.get_mut(id.0) else { return };
-        (group.next_flush, group.phase) = (at, Phase::Same);
-        self.timers.set(id, at);
+    /// Sets a group's [phase](Group::other_phase), for a replay.
+    pub(crate) fn set_other_phase(&mut self, id: GroupId, phase: Option<Option<Instant>>) {
+        if let Some(group) = self.table.get_mut(id.0) {
+            group.phase = phase.map_or(Phase::Same, |it| it.map_or(Phase::Restored, Phase::Other));
+        }
     }
 
     /// Returns a group for change.

@@ -1,17 +1,17 @@
 //! From what was written to what can be played again: see [`foresee`](crate::foresee).
 
-use alloc::{collections::BTreeMap, string::String, vec::Vec};
+use alloc::{string::String, vec::Vec};
 use core::time::Duration;
 
 use super::{
-    format::{End, Life},
-    read::{Past, Text, What},
+    read::Past,
+    script::{Purpose, Script},
 };
 use crate::{
     alert::Alert,
     persist::Saved,
     silence::Silence,
-    time::{Stamp, Timestamp, zone::LocalZone},
+    time::{Timestamp, zone::LocalZone},
 };
 
 /// Something that happened to a server, as it is played again.
@@ -102,183 +102,18 @@ pub struct Course {
 impl Course {
     /// Returns the local time zone of the server when the course begins.
     pub fn local_zone(&self) -> LocalZone {
-        let text = self.flags.split_whitespace().find_map(|word| word.strip_prefix("TZ="));
-        text.and_then(LocalZone::parse).unwrap_or_default()
+        local_zone(&self.flags)
     }
 }
 
-/// More than passes between the beginning of a delivery and its first attempt.
-const MOMENT: Duration = Duration::from_millis(20);
-
-/// How long an alert goes on that nobody ends: its real end is a step of its own.
-const LONG: Duration = Duration::from_secs(10 * 366 * 86_400);
-
-fn at(us: i64) -> Timestamp {
-    Timestamp::from_nanos(us.saturating_mul(1000))
+/// Returns the recorded time zone of a server, given its [flags](Course::flags).
+pub(crate) fn local_zone(flags: &str) -> LocalZone {
+    let text = flags.split_whitespace().find_map(|word| word.strip_prefix("TZ="));
+    text.and_then(LocalZone::parse).unwrap_or_default()
 }
 
 /// Makes a course of a past. It begins at the last moment before `since` of which everything is
 /// known, or the first one after it, and ends with `until`. `None` if there is no such moment.
 pub fn course(past: &Past, since: Timestamp, until: Timestamp) -> Option<Course> {
-    let whole = |event: &&super::Event| matches!(event.what, What::Whole(_));
-    let before = past.events.iter().rposition(|it| whole(&it) && it.at <= since.as_micros());
-    let first = before.or_else(|| past.events.iter().position(|it| whole(&it)))?;
-    let mut firing: BTreeMap<u32, Alert> = BTreeMap::new();
-    let mut silences: BTreeMap<&str, &Silence> = BTreeMap::new();
-    let mut config = Text::default();
-    let alert = |alert: u32, words: Text, starts_at: i64| {
-        let (labels, generator) = &past.alerts[alert as usize];
-        Alert {
-            labels: labels.clone(),
-            annotations: past.words(words),
-            generator_url: past.text(*generator).into(),
-            starts_at: Stamp::utc(at(starts_at)),
-            ends_at: Stamp::utc(at(starts_at) + LONG),
-            updated_at: at(starts_at),
-            timeout: false,
-        }
-    };
-    let What::Whole(file) = past.events[first].what else { return None };
-    let begun = past.begun[file as usize].clone();
-    let (mut warms_up, mut flags) = (false, Text::default());
-    for event in &past.events[begun.first..first] {
-        match event.what {
-            What::Fires { alert: id, words, starts_at, .. } => {
-                firing.insert(id, alert(id, words, starts_at));
-            }
-            What::Ends { alert, .. } => {
-                firing.remove(&alert);
-            }
-            What::Silence(place, _) => {
-                let silence = &past.silences[place as usize];
-                silences.insert(&silence.id.0, silence);
-            }
-            What::Config(_, text) => config = text,
-            What::Run(_, text, life) => {
-                (warms_up, flags) = (life == Life::Starts, text);
-            }
-            What::Told(_) | What::Member(..) | What::Clock(_) | What::Whole(_) => {}
-        }
-    }
-    let start = at(past.events[first].at);
-    let mut course = Course {
-        begins: start,
-        ends: until.min(past.events.last().map_or(until, |last| at(last.at))),
-        saved: Saved {
-            alerts: firing.values().cloned().collect(),
-            silences: silences.into_values().cloned().collect(),
-            nflog: begun.nflog,
-            groups: begun.groups,
-            ..Saved::default()
-        },
-        config: past.text(config).into_owned(),
-        flags: past.text(flags).into_owned(),
-        warms_up,
-        ..Course::default()
-    };
-    // When alerts came and went.
-    let is_change = |event: &&super::Event| {
-        matches!(event.what, What::Fires { is_known: false, .. } | What::Ends { .. })
-    };
-    let mut changes: Vec<i64> = past.events.iter().filter(is_change).map(|it| it.at).collect();
-    changes.sort_unstable();
-    let mut failing: BTreeMap<(String, String), Timestamp> = BTreeMap::new();
-    // How far the clock was set so far, and when last, as if nobody had.
-    let (mut set, mut set_at) = (0, start);
-    for event in &past.events[first + 1..] {
-        let now = at(event.at);
-        if now > until {
-            continue;
-        }
-        let (when, step) = match event.what {
-            What::Fires { is_known: true, .. } | What::Silence(_, true) | What::Whole(_) => {
-                continue;
-            }
-            What::Fires { alert: id, words, starts_at, .. } => {
-                let alert = alert(id, words, starts_at);
-                firing.insert(id, alert.clone());
-                (now, Step::Alert(alert))
-            }
-            What::Ends { alert: id, ended_at, how } => {
-                let alert = match firing.remove(&id) {
-                    Some(alert) => alert,
-                    None if how == End::Again => alert(id, Text::default(), ended_at),
-                    None => continue,
-                };
-                // Who falls silent has ended before anybody notices.
-                let when = if how == End::Silent { at(ended_at).max(start) } else { now };
-                let ends_at = Stamp::utc(at(ended_at));
-                // Who only says when it ends begins then, and may still end it earlier.
-                let starts_at = Stamp::utc(alert.starts_at.at.min(ends_at.at));
-                (when, Step::Alert(Alert { starts_at, ends_at, ..alert }))
-            }
-            What::Silence(place, false) => {
-                (now, Step::Silence(past.silences[place as usize].clone()))
-            }
-            What::Config(_, text) => {
-                // Each file says it once more.
-                let is_same = past.text(text) == past.text(config);
-                config = text;
-                if is_same {
-                    continue;
-                }
-                (now, Step::Config(past.text(text).into_owned()))
-            }
-            What::Run(_, _, Life::Starts) => (now, Step::Start),
-            What::Run(_, _, Life::Stops) => (now, Step::Stop),
-            What::Run(_, _, Life::GoesOn) => continue,
-            What::Clock(by) => {
-                set += by;
-                set_at = at(now.as_micros() - set);
-                (now, Step::Clock(by))
-            }
-            What::Member(_, is_there) => {
-                course.had_peers |= is_there;
-                continue;
-            }
-            What::Told(place) => {
-                let told = &past.told[place as usize];
-                let slot = (
-                    past.text(told.receiver).into_owned(),
-                    past.text(told.integration).into_owned(),
-                );
-                // The first attempt was made a moment after its delivery began.
-                let took = Duration::from_micros(told.took_us) + MOMENT;
-                let is_plain = told.error.is_empty() && told.attempts == 1;
-                let from = now - Duration::from_micros(told.took_us);
-                let next = changes.partition_point(|at| *at < from.as_micros());
-                if is_plain && changes.get(next).is_some_and(|at| *at < event.at) {
-                    let (receiver, integration) = slot.clone();
-                    let group_key = past.text(told.group_key).into_owned();
-                    let until = now;
-                    course.deliveries.push(Delivery {
-                        receiver,
-                        integration,
-                        group_key,
-                        from,
-                        until,
-                    });
-                }
-                if !told.error.is_empty() {
-                    failing.entry(slot).or_insert(now - took);
-                } else if let Some(from) =
-                    failing.remove(&slot).or_else(|| (told.attempts > 1).then(|| now - took))
-                {
-                    let (receiver, integration) = slot;
-                    course.outages.push(Outage { receiver, integration, from, until: now });
-                }
-                continue;
-            }
-        };
-        let late = if when == now { Duration::from_micros(event.late) } else { Duration::ZERO };
-        // What ended in the time that a clock passed over ended when it was set.
-        let when = at(when.as_micros() - set).max(set_at);
-        course.steps.push(Timed { at: when, late, step });
-    }
-    for ((receiver, integration), from) in failing {
-        course.outages.push(Outage { receiver, integration, from, until });
-    }
-    course.lasts = at(course.ends.as_micros() - set).since(start);
-    course.steps.sort_by_key(|timed| timed.at);
-    Some(course)
+    Script::new(past, (since, until), Purpose::Compare).map(Script::into_course)
 }

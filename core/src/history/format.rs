@@ -31,6 +31,9 @@ pub(super) mod tag {
     pub(in crate::history) const CLOCK: u8 = 17;
     /// From here on a record tells its length, so that earlier versions can pass over it.
     pub(in crate::history) const OTHERS: u8 = 32;
+    pub(in crate::history) const DETAIL: u8 = OTHERS;
+    /// A detail that queries skip.
+    pub(in crate::history) const REPLAY_DETAIL: u8 = 33;
 }
 
 /// What a program does.
@@ -134,6 +137,13 @@ pub(super) fn next_block<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     }
     *rest = after;
     Some(records)
+}
+
+/// Returns whether the rest of a file after its last valid block is an incomplete block, which is
+/// what a crash leaves, or nothing.
+pub(super) fn is_torn(rest: &[u8]) -> bool {
+    let length = rest.first_chunk::<4>().map_or(0, |it| u32::from_le_bytes(*it) as usize);
+    rest.len() < BLOCK + length
 }
 
 /// Appends a number: seven bits a byte, the lowest first.

@@ -1,21 +1,37 @@
 //! History as JSON.
 
-use alloc::{format, string::String};
+use alloc::format;
 
 use super::{
+    coverage::Gap,
     format::End,
     read::{Event, Past, What},
     search::Problem,
 };
 use crate::{
-    time::{Stamp, Timestamp, rfc3339::write_millis},
+    time::{Timestamp, rfc3339::utc_millis},
     wire::json::Json,
 };
 
+/// Writes a time under a key.
+pub(crate) fn time_json(json: &mut Json, key: &str, at: Timestamp) {
+    json.text(key, &utc_millis(at));
+}
+
 fn time(json: &mut Json, key: &str, us: i64) {
-    let mut text = String::new();
-    write_millis(&mut text, Stamp::utc(Timestamp::from_nanos(us.saturating_mul(1000))));
-    json.text(key, &text);
+    time_json(json, key, Timestamp::from_micros(us));
+}
+
+/// Writes the field `gaps`.
+pub(crate) fn gaps_json(json: &mut Json, gaps: &[Gap]) {
+    json.key("gaps");
+    json.list(gaps, |json, gap| {
+        json.object(|json| {
+            time_json(json, "from", gap.from);
+            time_json(json, "until", gap.until);
+            json.text("cause", gap.cause.name());
+        });
+    });
 }
 
 fn alert(json: &mut Json, past: &Past, alert: u32) {
@@ -34,6 +50,9 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
                 alert(json, past, id);
                 json.map("annotations", past.words(words).iter());
                 time(json, "startsAt", starts_at);
+                if past.is_update(event) {
+                    json.truth("update", true);
+                }
             }
             What::Ends { alert: id, ended_at, how } => {
                 alert(json, past, id);
@@ -46,6 +65,9 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
                 json.text("integration", &past.text(told.integration));
                 json.text("groupKey", &past.text(told.group_key));
                 json.truth("delivered", told.error.is_empty());
+                if told.is_by_peer() {
+                    json.truth("peer", true);
+                }
                 if told.error.is_empty() {
                     json.text("reason", &past.text(told.reason));
                 } else {

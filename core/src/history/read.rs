@@ -1,10 +1,14 @@
 //! Reading history: files become one list of events, and tables of what they speak of.
 
-use alloc::{borrow::Cow, format, string::String, vec::Vec};
+use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec};
+use core::time::Duration;
 
 use super::{
     choice::Choice,
-    format::{End, Life, Reader, began, next_block, tag},
+    coverage::FileSpan,
+    detail::{Detail, Outcome, State},
+    format::{End, Life, Reader, began, is_torn, next_block, tag},
+    number_of,
     search::Asked,
 };
 use crate::{
@@ -32,6 +36,11 @@ impl Text {
     pub const fn is_empty(self) -> bool {
         self.number == 0
     }
+
+    /// Returns the index of its file.
+    pub(super) const fn file(self) -> u32 {
+        self.file
+    }
 }
 
 /// A notification.
@@ -53,6 +62,20 @@ pub struct Told {
     pub took_us: u64,
     /// Where its alerts begin in [`Past::told_alerts`], and where they end.
     alerts: (u32, u32),
+    pub(crate) outcome: Outcome,
+}
+
+impl Told {
+    /// Returns whether another cluster member sent it. Only what the notification log proves is
+    /// known of such a notification.
+    pub const fn is_by_peer(&self) -> bool {
+        self.attempts == 0 && self.error.is_empty()
+    }
+
+    /// Returns how long it took from when it became due, earlier flushes included.
+    pub fn delay(&self) -> Duration {
+        Duration::from_micros(self.outcome.waited_us.max(self.took_us))
+    }
 }
 
 /// What happened.
@@ -107,6 +130,20 @@ pub struct Event {
     pub what: What,
 }
 
+impl Event {
+    /// Returns when it happened.
+    pub const fn time(&self) -> Timestamp {
+        Timestamp::from_micros(self.at)
+    }
+}
+
+/// An event or a detail.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Record<'a> {
+    Event(&'a Event),
+    Detail(Timestamp, &'a Detail),
+}
+
 /// The tables of one file.
 #[derive(Debug, Default)]
 struct Tables {
@@ -116,6 +153,20 @@ struct Tables {
     sets: Vec<(usize, usize)>,
     set_pairs: Vec<u32>,
     alerts: Vec<u32>,
+    /// Whether each of the alerts fires, at the record that is being read.
+    fires: Vec<bool>,
+    /// The details, each with the number of events of this file before it, and its time.
+    details: Vec<(usize, Timestamp, Detail)>,
+    /// The outcome of the next notification.
+    outcome: Outcome,
+}
+
+impl Tables {
+    /// Sets whether an alert, given by its number, fires. Returns whether it did before.
+    fn set_fires(&mut self, number: u32, fires: bool) -> bool {
+        self.fires.resize(self.alerts.len(), false);
+        core::mem::replace(&mut self.fires[number as usize - 1], fires)
+    }
 }
 
 /// What was known when a file began.
@@ -146,6 +197,10 @@ pub struct Past {
     pub begun: Vec<Begun>,
     /// What could not be read, by the names of the files.
     pub problems: Vec<String>,
+    /// The period of each file.
+    pub(crate) spans: Vec<FileSpan>,
+    /// The events that only change annotations: time, alert and annotations.
+    updates: BTreeSet<(i64, u32, u32)>,
     told_alerts: Vec<(u32, bool)>,
     by_labels: Map<u64, u32>,
     /// Whether what was known when a file began is kept: only who plays it again needs that.
@@ -165,7 +220,9 @@ impl Past {
     pub fn read_about(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> Self {
         if let Some(until) = asked.until {
             let until = until.as_micros();
-            files.retain(|(_, bytes)| began(bytes).map_or(true, |began| began <= until));
+            // The first later file shows whether there is a gap before it.
+            let later = files.iter().rposition(|(_, it)| began(it).is_ok_and(|at| at <= until));
+            files.truncate(later.map_or(1, |last| last + 2));
         }
         Self::default().with(files, Choice::new(asked))
     }
@@ -203,6 +260,51 @@ impl Past {
         &self.told_alerts[told.alerts.0 as usize..told.alerts.1 as usize]
     }
 
+    /// Returns whether an event only changes the annotations of an alert that is firing already.
+    pub fn is_update(&self, event: &Event) -> bool {
+        matches!(event.what, What::Fires { alert, words, .. }
+            if self.updates.contains(&(event.at, alert, words.number)))
+    }
+
+    fn events_of(&self, file: usize) -> &[Event] {
+        let end = self.begun.get(file + 1).map_or(self.events.len(), |next| next.first);
+        &self.events[self.begun[file].first..end]
+    }
+
+    /// Returns the records of a file in their order, each with the number of events before it.
+    pub(crate) fn records(&self, file: usize) -> impl Iterator<Item = (usize, Record<'_>)> {
+        let mut events = self.events_of(file).iter().enumerate().peekable();
+        let mut details = self.tables[file].details.iter().peekable();
+        core::iter::from_fn(move || {
+            let next = events.peek().map_or(usize::MAX, |(index, _)| *index);
+            match details.next_if(|(index, ..)| *index <= next) {
+                Some((index, at, detail)) => Some((*index, Record::Detail(*at, detail))),
+                None => events.next().map(|(index, event)| (index, Record::Event(event))),
+            }
+        })
+    }
+
+    /// Returns the events that state how things were when a file began, and the rest of that state.
+    pub(crate) fn opening(&self, file: usize) -> (&[Event], Option<&State>) {
+        let events = self.events_of(file);
+        let mut details = self.tables[file].details.iter();
+        if let Some((count, _, Detail::State(state))) =
+            details.find(|it| matches!(it.2, Detail::State(_)))
+        {
+            return (&events[..*count], Some(state));
+        }
+        let is_opening = |event: &&Event| {
+            event.time() == self.spans[file].began
+                && match event.what {
+                    What::Run(_, _, life) => life != Life::Stops,
+                    What::Fires { is_known, .. } | What::Silence(_, is_known) => is_known,
+                    What::Config(..) | What::Member(..) | What::Whole(_) => true,
+                    What::Ends { .. } | What::Told(_) | What::Clock(_) => false,
+                }
+        };
+        (&events[..events.iter().take_while(is_opening).count()], None)
+    }
+
     fn each_pair(&self, file: usize, set: u32, mut take: impl FnMut(&[u8], &[u8])) {
         let Some(tables) = self.tables.get(file) else { return };
         let bytes = &self.files[file];
@@ -217,10 +319,12 @@ impl Past {
     }
 
     fn file(&mut self, name: &str, bytes: Vec<u8>, choice: &mut Option<Choice<'_>>) {
-        if let Err(error) = began(&bytes) {
-            self.problems.push(format!("{name}: {error}"));
-            return;
-        }
+        let began = match began(&bytes) {
+            Ok(began) => Timestamp::from_micros(began),
+            Err(error) => return self.problems.push(format!("{name}: {error}")),
+        };
+        let known_problems = self.problems.len();
+        self.spans.push(FileSpan::new(name.rsplit('/').next().and_then(number_of), began));
         if let Some(choice) = choice {
             choice.begin_file();
         }
@@ -244,17 +348,27 @@ impl Past {
                 break;
             }
         }
-        // A torn end is what every crash leaves.
-        let is_torn = |rest: &[u8]| {
-            let length = rest.first_chunk::<4>().map_or(0, |it| u32::from_le_bytes(*it) as usize);
-            rest.len() < super::format::BLOCK + length
-        };
-        if !rest.is_empty() && !is_torn(rest) {
+        if !is_torn(rest) && self.problems.len() == known_problems {
             let offset = bytes.len() - rest.len();
             self.problems
                 .push(format!("{name}: it is damaged at offset {offset}; the rest is left out"));
         }
         self.files[file] = bytes;
+        self.spans[file].is_damaged = self.problems.len() > known_problems;
+    }
+
+    fn detail(&mut self, at: Timestamp, detail: Detail) {
+        let file = self.tables.len() - 1;
+        let (span, tables) = (&mut self.spans[file], &mut self.tables[file]);
+        match detail {
+            Detail::Alive => return,
+            Detail::AfterGap => return span.is_after_gap = true,
+            Detail::Outcome(outcome) => return tables.outcome = outcome,
+            Detail::Live(until) => return (span.is_live, span.last) = (true, span.last.max(until)),
+            Detail::Paused(us) => span.pauses.push((at - Duration::from_micros(us), at)),
+            _ => {}
+        }
+        tables.details.push((self.events.len() - self.begun[file].first, at, detail));
     }
 
     fn record(
@@ -277,10 +391,12 @@ impl Past {
             let alert = (number as usize).checked_sub(1).and_then(|place| alerts.get(place));
             alert.copied().filter(|alert| *alert != OTHER)
         };
-        let at = |us: i64| Timestamp::from_nanos(us.saturating_mul(1000));
+        let (at, span) = (Timestamp::from_micros, &mut self.spans[file]);
         let what = match reader.byte() {
             tag::TIME => {
-                *time += reader.signed();
+                *time = time.saturating_add(reader.signed());
+                // A peer's notification has its own, earlier time.
+                span.last = span.last.max(at(*time));
                 return;
             }
             tag::LATE => {
@@ -344,20 +460,25 @@ impl Past {
                 return;
             }
             tag::FIRES => {
-                let (alert, words) = (reader.index(), reader.index());
+                let (number, words) = (reader.index(), reader.index());
                 let (age, is_known) = (reader.signed(), reader.byte() != 0);
-                let Some(alert) = known(&tables.alerts, alert) else { return };
+                let Some(alert) = known(&tables.alerts, number) else { return };
+                if tables.set_fires(number, true) {
+                    self.updates.insert((*time, alert, words));
+                }
                 What::Fires { alert, words: text(words), starts_at: *time - age, is_known }
             }
             tag::ENDS => {
-                let (alert, age, how) = (reader.index(), reader.signed(), reader.byte());
-                let Some(alert) = known(&tables.alerts, alert) else { return };
+                let (number, age, how) = (reader.index(), reader.signed(), reader.byte());
+                let Some(alert) = known(&tables.alerts, number) else { return };
+                tables.set_fires(number, false);
                 What::Ends { alert, ended_at: *time - age, how: End::of(how) }
             }
             tag::TOLD => {
                 let [receiver, integration, group_key, reason, error] =
                     core::array::from_fn(|_| text(reader.index()));
                 let (attempts, took_us) = (reader.index(), reader.number());
+                let outcome = core::mem::take(&mut tables.outcome);
                 let from = self.told_alerts.len() as u32;
                 for _ in 0..reader.number() {
                     let alert = reader.number();
@@ -381,6 +502,7 @@ impl Past {
                     attempts,
                     took_us,
                     alerts,
+                    outcome,
                 });
                 What::Told(self.told.len() as u32 - 1)
             }
@@ -397,6 +519,10 @@ impl Past {
                 let life = Life::of(reader.byte());
                 // What stands beside it was so before.
                 self.restated_at = (life == Life::GoesOn).then_some(*time);
+                match life {
+                    Life::Stops => span.has_stopped = true,
+                    life => span.life = life,
+                }
                 What::Run(version, flags, life)
             }
             tag::GROUP => {
@@ -449,10 +575,18 @@ impl Past {
                 self.begun[file].nflog.push((key, entry));
                 return;
             }
-            tag::CLOCK => What::Clock(reader.signed()),
+            tag::CLOCK => {
+                span.last = at(*time);
+                What::Clock(reader.signed())
+            }
             tag::WHOLE => What::Whole(file as u32),
-            tag::OTHERS.. => {
-                reader.bytes();
+            tag @ tag::OTHERS.. => {
+                let bytes = reader.bytes();
+                let is_wanted = tag == tag::DETAIL || tag == tag::REPLAY_DETAIL && self.keeps_begun;
+                // A later version may have details that this one does not know.
+                if is_wanted && let Ok(detail) = postcard::from_bytes(bytes) {
+                    self.detail(at(*time), detail);
+                }
                 return;
             }
             _ => {

@@ -164,6 +164,14 @@ impl Past {
         let newest = self.events.iter().rev().filter(is_wanted).skip(asked.skip).take(asked.limit);
         let mut found: Vec<&Event> = newest.collect();
         found.reverse();
+        // A peer's notification is recorded when its log entry arrives, which is later.
+        for index in 0..found.len() {
+            let event = found[index];
+            if matches!(event.what, What::Told(it) if self.told[it as usize].is_by_peer()) {
+                let later = found[..index].iter().rev().take_while(|it| it.at > event.at).count();
+                found[index - later..=index].rotate_right(1);
+            }
+        }
         found
     }
 
@@ -171,62 +179,7 @@ impl Past {
     pub fn problems(&self, asked: &Asked) -> Vec<Problem> {
         let chosen = self.chosen(asked);
         let (since, until) = asked.span();
-        let mut open: Vec<Option<u32>> = alloc::vec![None; self.alerts.len()];
-        let mut all: Vec<Problem> = Vec::new();
-        let mut restated: BTreeSet<u32> = BTreeSet::new();
-        for event in self.events.iter().take_while(|event| event.at <= until) {
-            match event.what {
-                What::Fires { alert, words, starts_at, is_known } if chosen[alert as usize] => {
-                    if is_known {
-                        restated.insert(alert);
-                    }
-                    match open[alert as usize] {
-                        Some(place) => all[place as usize].words = words,
-                        None => {
-                            open[alert as usize] = Some(all.len() as u32);
-                            all.push(Problem {
-                                alert,
-                                words,
-                                starts_at,
-                                ended_at: None,
-                                told: Vec::new(),
-                                failed: 0,
-                                silences: Vec::new(),
-                            });
-                        }
-                    }
-                }
-                What::Ends { alert, ended_at, .. } => {
-                    if let Some(place) = open[alert as usize].take() {
-                        all[place as usize].ended_at = Some(ended_at);
-                    }
-                }
-                What::Told(place) => {
-                    let told = &self.told[place as usize];
-                    for (alert, _) in self.told_alerts(told) {
-                        let Some(problem) = open[*alert as usize] else { continue };
-                        let problem = &mut all[problem as usize];
-                        if told.error.is_empty() {
-                            problem.told.push(place);
-                        } else {
-                            problem.failed += 1;
-                        }
-                    }
-                }
-                // What the file before had as firing, and this one does not know, ended unnoticed.
-                What::Whole(_) => {
-                    for (alert, place) in open.iter_mut().enumerate() {
-                        if !restated.contains(&(alert as u32))
-                            && let Some(place) = place.take()
-                        {
-                            all[place as usize].ended_at = Some(event.at);
-                        }
-                    }
-                    restated.clear();
-                }
-                _ => {}
-            }
-        }
+        let mut all = self.episodes(&chosen, until);
         all.retain(|problem| {
             let receivers = || problem.told.iter().map(|told| &self.told[*told as usize]);
             problem.ended_at.is_none_or(|ended| ended >= since)
@@ -242,6 +195,85 @@ impl Past {
         chosen
     }
 
+    /// Returns each time that one of the chosen alerts fired, up to a time.
+    fn episodes(&self, chosen: &[bool], until: i64) -> Vec<Problem> {
+        let mut all: Vec<Problem> = Vec::new();
+        // The index of the latest episode of each alert.
+        let mut latest: Vec<Option<usize>> = alloc::vec![None; self.alerts.len()];
+        let mut restated: BTreeSet<u32> = BTreeSet::new();
+        // The alerts that resolved in the gap before the current file, which began at that time.
+        let (mut vanished, mut file_began) = (BTreeSet::new(), 0);
+        let last_before = |file: u32| {
+            let span = self.spans.get((file as usize).checked_sub(1)?)?;
+            Some(span.last.as_micros())
+        };
+        for event in self.events.iter().filter(|event| event.at <= until) {
+            match event.what {
+                What::Fires { alert, words, starts_at, is_known } if chosen[alert as usize] => {
+                    if is_known {
+                        restated.insert(alert);
+                    }
+                    let open = latest[alert as usize].filter(|it| all[*it].ended_at.is_none());
+                    if let Some(open) = open.map(|it| &mut all[it]) {
+                        let last = last_before(words.file()).unwrap_or(i64::MAX);
+                        if !(is_known && last < starts_at && starts_at <= event.at) {
+                            open.words = words;
+                            continue;
+                        }
+                        // It resolved and fired again in the gap.
+                        open.ended_at = Some(last);
+                    }
+                    latest[alert as usize] = Some(all.len());
+                    all.push(Problem {
+                        alert,
+                        words,
+                        // An alert that is posted with only an end starts then.
+                        starts_at: starts_at.min(event.at),
+                        ended_at: None,
+                        told: Vec::new(),
+                        failed: 0,
+                        silences: Vec::new(),
+                    });
+                }
+                What::Ends { alert, ended_at, .. } => {
+                    let Some(problem) = latest[alert as usize].map(|it| &mut all[it]) else {
+                        continue;
+                    };
+                    if problem.ended_at.is_none()
+                        || event.at == file_began && vanished.remove(&alert)
+                    {
+                        problem.ended_at = Some(ended_at.max(problem.starts_at));
+                    }
+                }
+                What::Told(place) => {
+                    let told = &self.told[place as usize];
+                    for (alert, _) in self.told_alerts(told) {
+                        let Some(index) = latest[*alert as usize] else { continue };
+                        if told.error.is_empty() {
+                            all[index].told.push(place);
+                        } else {
+                            all[index].failed += 1;
+                        }
+                    }
+                }
+                // An alert that this file does not begin with fired until the last record at least.
+                What::Whole(file) => {
+                    (vanished, file_began) = (BTreeSet::new(), event.at);
+                    for index in latest.iter().flatten() {
+                        let problem = &mut all[*index];
+                        if problem.ended_at.is_none() && !restated.contains(&problem.alert) {
+                            problem.ended_at = Some(last_before(file).unwrap_or(event.at));
+                            vanished.insert(problem.alert);
+                        }
+                    }
+                    restated.clear();
+                }
+                _ => {}
+            }
+        }
+        all
+    }
+
     /// Finds the silences of some problems.
     fn add_silences(&self, problems: &mut [Problem]) {
         // Of each silence the last form counts.
@@ -254,7 +286,8 @@ impl Past {
             let until = problem.ended_at.unwrap_or(i64::MAX);
             let muted = last.values().copied().filter(|place| {
                 let silence = &self.silences[*place as usize];
-                silence.starts_at.as_micros() < until
+                silence.starts_at < silence.ends_at
+                    && silence.starts_at.as_micros() < until
                     && silence.ends_at.as_micros() > problem.starts_at
                     && silence.matches(labels)
             });

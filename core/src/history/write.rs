@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::{ops::Range, time::Duration};
 
 use super::{
+    detail::Detail,
     format::{Change, End, Life, block, put, put_bytes, put_signed, tag},
     recent::Recent,
 };
@@ -79,6 +80,8 @@ pub struct Writer {
     alerts: Vec<Known>,
     /// The numbers of alerts, by the notification log's hashes.
     by_hash: Map<u64, u32>,
+    /// The notifications of a cluster that are known, so that a copied log entry is not a new one.
+    notifications: Map<u64, ()>,
     /// The time of the last record, in microseconds.
     time: i64,
     /// What the next record comes late by, in microseconds.
@@ -104,6 +107,7 @@ impl Default for Writer {
             spare: Vec::new(),
             alerts: Vec::new(),
             by_hash: Map::default(),
+            notifications: Map::default(),
             time: 0,
             late: 0,
         }
@@ -128,11 +132,8 @@ impl Writer {
     pub fn fires(&mut self, now: Timestamp, alert: &Alert, hash: u64, is_known: bool) {
         let number = self.alert(alert, hash);
         let starts_at = alert.starts_at.at.as_micros();
-        match self.alerts[number as usize - 1].fires {
-            Some(known) if starts_at <= known => return,
-            // It has ended in between, and nobody noticed when.
-            Some(_) => self.end(now, number, alert.starts_at.at, End::Silent),
-            None => {}
+        if self.alerts[number as usize - 1].fires.is_some() {
+            return;
         }
         let hash = xxh64(alert.annotations.as_bytes());
         let words = (hash, self.annotations(&alert.annotations, hash));
@@ -178,8 +179,22 @@ impl Writer {
     pub fn ends_again(&mut self, now: Timestamp, alert: &Alert, hash: u64) {
         let number = self.alert(alert, hash);
         if self.alerts[number as usize - 1].fires.is_none() {
+            if alert.starts_at.at != alert.ends_at.at {
+                self.detail(now, &Detail::Began(alert.starts_at.at));
+            }
             self.end(now, number, alert.ends_at.at, End::Again);
         }
+    }
+
+    /// Notes a post that resolves a known alert, or changes the times of a resolved one. The latter
+    /// may have an effect under another configuration.
+    pub(crate) fn resolves(&mut self, now: Timestamp, alert: &Alert, hash: u64) {
+        let number = self.by_hash.get(&hash);
+        if number.is_some_and(|number| self.alerts[*number as usize - 1].fires.is_some()) {
+            return self.ends(now, hash, alert.ends_at.at, true);
+        }
+        self.detail(now, &Detail::Repeated);
+        self.ends_again(now, alert, hash);
     }
 
     fn end(&mut self, now: Timestamp, number: u32, ended_at: Timestamp, how: End) {
@@ -302,14 +317,29 @@ impl Writer {
         self.late = u64::try_from(late.as_micros()).unwrap_or(0);
     }
 
-    /// Begins a record, with its time if that has changed.
-    fn begin(&mut self, tag: u8, now: Timestamp) {
+    /// Writes a record that earlier versions skip.
+    pub(crate) fn detail(&mut self, now: Timestamp, detail: &Detail) {
+        self.set_time(now);
+        detail.write(&mut self.records);
+    }
+
+    /// Remembers a notification by a hash. Returns whether it is new to this file.
+    pub(crate) fn is_new_notification(&mut self, identity: u64) -> bool {
+        self.notifications.insert(identity, ()).is_none()
+    }
+
+    fn set_time(&mut self, now: Timestamp) {
         let now = now.as_micros();
         if now != self.time {
             self.records.push(tag::TIME);
             put_signed(&mut self.records, now - self.time);
             self.time = now;
         }
+    }
+
+    /// Begins the record of an event.
+    fn begin(&mut self, tag: u8, now: Timestamp) {
+        self.set_time(now);
         if self.late > 0 {
             self.records.push(tag::LATE);
             put(&mut self.records, self.late);

@@ -13,4 +13,15 @@ pub(crate) struct Pending {
     pub(crate) owed: Arc<[u64]>,
     /// The alerts whose state an attempt may have changed at the receiver.
     pub(crate) sent: Arc<[u64]>,
+    /// What follows its delivery. Only forecasts read this, and it is not stored.
+    pub(crate) follow_up: FollowUp,
+}
+
+/// Why a group flushes again as soon as a notification is delivered.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct FollowUp {
+    /// A flush found news while the delivery was open.
+    pub(crate) news: bool,
+    /// It has a resolved alert as firing.
+    pub(crate) resolution: bool,
 }

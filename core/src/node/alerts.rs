@@ -39,11 +39,17 @@ impl Node {
                 }
             };
             let fires = times.1.at > now.wall;
+            let old = known.and_then(|id| self.alerts.get(id));
+            let was_resolved = old.is_some_and(|it| it.alert.is_resolved(now.wall));
             // Whether a known alert fires again, or is posted for the first time since the start.
-            let old = known.and_then(|id| self.alerts.get(id)).filter(|_| fires);
-            let (refires, is_first) = old.map_or((false, false), |it| {
-                (it.alert.is_resolved(now.wall), it.restored.is_unconfirmed)
-            });
+            let refires = fires && was_resolved;
+            let is_first = fires && old.is_some_and(|it| it.restored.is_unconfirmed);
+            // The start of an alert that was posted before in this run of the process.
+            let renewed = old.filter(|it| it.alert.updated_at >= self.downtime.resumed_at);
+            let renewed_start = renewed.map(|it| it.alert.starts_at.at);
+            if was_resolved {
+                self.remember_expiry(now, known);
+            }
             if fires && !repeated.is_empty() && (refires || known.is_none()) {
                 core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
             }
@@ -54,6 +60,9 @@ impl Node {
                     waits |= self.disk.holds_up(id);
                     if change == Change::Life {
                         self.remember_alert(now, id);
+                    }
+                    if fires && !refires && (renewed_start.is_none() || change == Change::Life) {
+                        self.remember_post(now, id, &posted, renewed_start);
                     }
                     match posted.starts_at {
                         Some(start) if refires => self.check_refired_episode(now, id, start.at),
@@ -80,10 +89,12 @@ impl Node {
                 Ok(Upserted::New(id)) => {
                     self.disk.note_alert(now.instant, id, Change::Life);
                     waits = true;
-                    self.remember_alert(now, id);
-                    // One that has ended already may be older than this process, and makes its
-                    // group wait.
-                    self.remember_end_again(now, id);
+                    if fires {
+                        self.remember_alert(now, id);
+                    } else {
+                        // It may be older than this process, and makes its group wait.
+                        self.remember_end_again(now, id);
+                    }
                     if is_recorded {
                         self.report(now, &Happened::Created(id));
                     }
@@ -192,7 +203,7 @@ impl Node {
         }
     }
 
-    fn rejoin(&mut self, now: Now, id: AlertId) {
+    pub(super) fn rejoin(&mut self, now: Now, id: AlertId) {
         self.alerts.get_mut(id).expect("it was just posted").is_unheard = false;
         self.remember_end_again(now, id);
         self.place(now, id);

@@ -190,7 +190,7 @@ impl Node {
                     options.environment.clone(),
                 ),
                 recorder,
-                history: History::new(&options, saved.history.clone()).map(Box::new),
+                history: History::new(now.instant, &options, &saved).map(Box::new),
             },
             drills: Default::default(),
             what_ifs: Default::default(),

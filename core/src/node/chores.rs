@@ -15,6 +15,7 @@ use core::ops::Range;
 use super::{Node, Records, dispatcher::Dispatcher};
 use crate::{
     cluster::Source,
+    history::detail::Detail,
     id::{GroupId, WorkId},
     limits::{CHORE_HELPING, GOSSIP_INLINE_BYTES_MAX},
     nflog,
@@ -198,6 +199,7 @@ impl Node {
                 }
                 if opens {
                     self.notifier.settle(now.instant);
+                    self.remember_detail(now, Detail::Settled);
                 }
                 None
             }

@@ -21,7 +21,7 @@ use crate::{
 pub(super) const RUNNING_MARK: GroupMark = GroupMark(0);
 
 /// As [`RUNNING_MARK`], in the checkpoint of a shutdown only: nothing was lost up to `next_flush`.
-const SHUTDOWN_MARK: GroupMark = GroupMark(1);
+pub(super) const SHUTDOWN_MARK: GroupMark = GroupMark(1);
 
 /// A wake-up that is this late means a pause.
 const PAUSE_MIN: Duration = Duration::from_secs(2);
@@ -39,10 +39,10 @@ pub(super) struct Downtime {
     last_expiry: i64,
     warm_up: Duration,
     /// When the process started, or its last pause ended.
-    resumed_at: Timestamp,
+    pub(super) resumed_at: Timestamp,
     /// Where the stored state ends, if the last run did not store it at a shutdown. That run may
     /// have gone on with a failed disk, and sent resolutions that the log does not have.
-    unrecorded_since: Option<Timestamp>,
+    pub(super) unrecorded_since: Option<Timestamp>,
 }
 
 /// Returns how long an alert is valid without another post, if its sender renews it.

@@ -7,6 +7,7 @@ use super::{Node, Output, happened::Happened};
 use crate::{
     api::Reply,
     event::Event,
+    history::detail::Detail,
     limits::{EVENT_DRAIN, LEAVE_WAIT, SHUTDOWN_GRACE, SPAN_DRAIN},
     time::{Deadline, Instant, Now, Reason, earliest},
 };
@@ -113,6 +114,7 @@ impl Node {
             return;
         }
         self.cut_regrouping(now);
+        self.remember_detail(now, Detail::Stopping);
         self.notifier.stop();
         self.pump(now);
         for call in self.reloads.give_up() {

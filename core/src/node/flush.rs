@@ -144,7 +144,12 @@ impl Node {
                 Some(Report::Decided(id, decision)) => {
                     self.report(now, &Happened::Decided(id, decision))
                 }
-                Some(Report::Delayed(id, wait)) => self.report(now, &Happened::Delayed(id, wait)),
+                Some(Report::Delayed(id, wait)) => {
+                    self.report(now, &Happened::Delayed(id, wait));
+                    if wait.is_receiver() {
+                        self.remember_throttled(now, id);
+                    }
+                }
                 Some(Report::Settled(key)) => self.report(now, &Happened::Settled(&key)),
                 Some(Report::Abandoned(abandoned)) => self.abandon(now, &abandoned),
                 Some(Report::Claim(claim)) => self.gossip_claim(now, &claim),
@@ -193,7 +198,10 @@ impl Node {
 
     fn carry_out(&mut self, now: Now, effect: Effect) {
         match effect {
-            Effect::Attempted(attempted) => self.report(now, &Happened::Attempted(&attempted)),
+            Effect::Attempted(attempted) => {
+                self.report(now, &Happened::Attempted(&attempted));
+                self.remember_attempt(now, &attempted);
+            }
             Effect::Cancel(id) => {
                 self.report(now, &Happened::Canceled(id));
                 self.outputs.push_back(Output::Cancel(id));

@@ -100,10 +100,11 @@ impl Node {
             // A full exchange brings many known entries for each new one.
             return;
         }
+        let replaced_at = self.nflog.get(&key).map(|it| it.timestamp);
         let copy = self.watchers.history.is_some().then(|| entry.clone());
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
-            copy.inspect(|copy| self.remember_peer(now, &key, copy));
+            copy.into_iter().for_each(|copy| self.remember_peer(now, &key, copy, replaced_at));
             self.notifier.on_peer_entry(now.instant, &key);
             self.relay_log(now, &key, source);
         }

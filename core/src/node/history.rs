@@ -5,39 +5,30 @@
 //! back with bytes for the disk. No more than one computation and one write are under way.
 
 mod packing;
+mod peer;
+mod record;
 
-use alloc::{
-    boxed::Box,
-    collections::VecDeque,
-    format,
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use self::packing::{Note, Noted, Opening, Report};
+use self::packing::{Note, Noted, Opening};
 pub use self::packing::{Packed, Packing};
-use super::notifier::Abandoned;
 use super::{Node, Output, Work};
 use crate::{
     cli::Options,
-    delivery::{End, Errand, Finished},
     event::Event,
-    group::Landed,
-    history::{Life, Writer, file_name},
-    id::{AlertId, Counter, RecordId, WorkId},
+    history::{
+        Life, Writer,
+        detail::{Detail, State},
+        file_name,
+    },
+    id::{Counter, RecordId, WorkId},
     limits::{
         HISTORY_FILE_BYTES, HISTORY_FILE_LASTS, HISTORY_NOTES, HISTORY_PAUSE, HISTORY_STATE_MAX,
         HISTORY_WAIT,
     },
-    metrics::FailureReason,
-    nflog,
-    notify::Told,
-    persist::HistoryFile,
-    silence,
+    persist::{HistoryFile, Saved},
     time::{Deadline, Instant, Now, Reason, Timestamp},
-    trail::Who,
     view,
 };
 
@@ -52,19 +43,9 @@ const LIGHT: usize = 8;
 
 const NOTES_PER_PIECE: usize = 256;
 
-/// Returns the flags that matter to who is told what, where they are not as usual.
-fn flags(options: &Options) -> String {
-    let usual = Options::default();
-    let mut flags = Vec::new();
-    flags.extend(options.local_zone().text().map(|zone| format!("TZ={zone}")));
-    if options.dispatch_flush_on_unmute != usual.dispatch_flush_on_unmute {
-        flags.push("--no-dispatch.flush-on-unmute".to_string());
-    }
-    if options.alerts_per_alertname_limit > 0 {
-        flags.push(format!("--alerts.per-alertname-limit={}", options.alerts_per_alertname_limit));
-    }
-    flags.join(" ")
-}
+/// After so long without a record, the next turn records that the server is running. That narrows
+/// the gap of a crash, and wakes no idle server.
+const ALIVE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The history of a node.
 #[derive(Debug)]
@@ -101,6 +82,14 @@ pub(super) struct History {
     has_begun: bool,
     /// Whether a new file is to begin.
     is_due: bool,
+    /// Whether notes were dropped since the last file began.
+    has_gap: bool,
+    /// When the last note was taken.
+    noted_at: Instant,
+    /// How long the attempt took that ended last.
+    last_attempt: Duration,
+    /// What the node was restored from, until the first file begins.
+    restored: Option<Box<Saved>>,
 }
 
 /// Where the writer is.
@@ -113,12 +102,22 @@ enum Packer {
 
 impl History {
     /// Makes the history of a node; `None` where none is kept.
-    pub(super) fn new(options: &Options, found: Option<Vec<HistoryFile>>) -> Option<Self> {
-        let files = found.filter(|_| !options.history_retention.is_zero())?;
+    pub(super) fn new(now: Instant, options: &Options, saved: &Saved) -> Option<Self> {
+        let files = saved.history.clone().filter(|_| !options.history_retention.is_zero())?;
         if options.history_size_max == 0 {
             return None;
         }
         let written = files.last().map_or(0, |file| file.number);
+        let restored =
+            (saved.alerts.len().max(saved.nflog.len()) <= HISTORY_STATE_MAX).then(|| {
+                Box::new(Saved {
+                    alerts: saved.alerts.clone(),
+                    nflog: saved.nflog.clone(),
+                    groups: saved.groups.clone(),
+                    is_replayed: saved.is_replayed,
+                    ..Saved::default()
+                })
+            });
         Some(Self {
             notes: Vec::new(),
             weight: 0,
@@ -139,6 +138,10 @@ impl History {
             news: 0,
             has_begun: false,
             is_due: true,
+            has_gap: false,
+            noted_at: now,
+            last_attempt: Duration::ZERO,
+            restored,
         })
     }
 
@@ -162,6 +165,15 @@ impl History {
         Some(Deadline { at, reason: Reason::Event })
     }
 
+    /// Returns whether notes reach the files.
+    pub(super) const fn is_recording(&self) -> bool {
+        !self.has_gap
+    }
+
+    fn note_detail(&mut self, now: Now, detail: Detail) {
+        self.note(now, Noted::Detail(Box::new(detail)));
+    }
+
     /// Notes something, unless nothing is written.
     fn note(&mut self, now: Now, what: Noted) {
         self.note_late(now, Duration::ZERO, what);
@@ -180,6 +192,7 @@ impl History {
     }
 
     fn push(&mut self, now: Instant, note: Note) {
+        self.noted_at = now;
         if self.paused_until.is_none() {
             self.due.get_or_insert(now + HISTORY_WAIT);
             self.weight += note.what.weight();
@@ -204,6 +217,7 @@ impl History {
     /// Writes nothing for a while.
     fn pause(&mut self, now: Instant) {
         self.paused_until = Some(now + HISTORY_PAUSE);
+        self.has_gap = true;
         self.take_notes();
         self.packed.clear();
     }
@@ -265,7 +279,7 @@ impl History {
     pub(super) fn size(&self) -> view::disk::History {
         let since = self.files.front().map_or(0, |first| first.began);
         view::disk::History {
-            since: Timestamp::from_nanos(since.saturating_mul(1000)),
+            since: Timestamp::from_micros(since),
             bytes: self.files.iter().map(|file| file.bytes).sum(),
             bytes_max: self.size_max,
         }
@@ -287,160 +301,6 @@ fn ahead(now: Now) -> i64 {
 }
 
 impl Node {
-    /// Returns for how long a group's turn has been due that comes after what is taken now.
-    fn lateness(&self, now: Now) -> Duration {
-        self.groups.next_at().map_or(Duration::ZERO, |at| now.instant.since(at))
-    }
-
-    /// Notes that an alert was posted, and fires or has ended.
-    pub(super) fn remember_alert(&mut self, now: Now, id: AlertId) {
-        let late = self.lateness(now);
-        let Some(history) = &mut self.watchers.history else { return };
-        let Some(entry) = self.alerts.get(id) else { return };
-        let (alert, hash) = (&entry.alert, entry.nflog_hash);
-        let what = if alert.is_resolved(now.wall) {
-            Noted::Ends { hash, at: alert.ends_at.at, is_said: true }
-        } else {
-            Noted::Fires { alert: alert.clone(), hash }
-        };
-        history.note_late(now, late, what);
-    }
-
-    /// Notes that the end of an alert was posted once more, where that makes a difference.
-    pub(super) fn remember_end_again(&mut self, now: Now, id: AlertId) {
-        let late = self.lateness(now);
-        let Some(history) = &mut self.watchers.history else { return };
-        let Some(entry) = self.alerts.get(id) else { return };
-        if entry.alert.is_resolved(now.wall) {
-            let what = Noted::EndsAgain { alert: entry.alert.clone(), hash: entry.nflog_hash };
-            history.note_late(now, late, what);
-        }
-    }
-
-    /// Notes the ends that were posted once more while their group was told: they stay in it, and
-    /// are told again.
-    pub(super) fn remember_kept(&mut self, now: Now, landed: &Landed) {
-        let Some(history) = &mut self.watchers.history else { return };
-        if !landed.flight.errors.is_empty() || landed.flight.held {
-            return;
-        }
-        for (id, posted_at) in &landed.flight.resolved {
-            let Some(entry) = self.alerts.get(*id) else { continue };
-            let alert = &entry.alert;
-            if alert.updated_at != *posted_at && alert.is_resolved(now.wall) {
-                let what = Noted::EndsAgain { alert: alert.clone(), hash: entry.nflog_hash };
-                let note = Note { at: alert.updated_at, late: Duration::ZERO, what };
-                history.push(now.instant, note);
-            }
-        }
-    }
-
-    /// Notes which alerts have ended, as a flush finds it.
-    pub(super) fn remember_ends(&mut self, now: Now, ended: &[(AlertId, Timestamp)]) {
-        let Some(history) = &mut self.watchers.history else { return };
-        for (id, _) in ended {
-            let Some(entry) = self.alerts.get(*id) else { continue };
-            let alert = &entry.alert;
-            let is_said = alert.ends_at.at <= alert.updated_at;
-            let what = Noted::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_said };
-            history.note(now, what);
-        }
-    }
-
-    /// Notes what somebody was told, or could not be told.
-    pub(super) fn remember_told(&mut self, now: Now, finished: &Finished) {
-        let Some(history) = &mut self.watchers.history else { return };
-        let (reason, error) = match &finished.end {
-            End::Delivered(reason) if finished.attempts > 0 => (reason.as_str(), ""),
-            // What gave way to something newer counts if it was tried: the receiver was away then.
-            End::Failed { cause, error, .. }
-                if *cause != FailureReason::ContextCanceled || finished.attempts > 0 =>
-            {
-                ("", &**error)
-            }
-            End::Delivered(_) | End::Failed { .. } | End::Skipped(_) => return,
-        };
-        let plan = &finished.plan;
-        if plan.errand == Errand::Test {
-            return;
-        }
-        let integration = Who { name: plan.integration.name, index: plan.integration.index };
-        let report = Report {
-            receiver: plan.notification.receiver.clone(),
-            integration: integration.to_string(),
-            group_key: plan.notification.group_key.clone(),
-            reason,
-            error: error.into(),
-            attempts: finished.attempts,
-            took: finished.took,
-            alerts: plan.notification.alerts.clone(),
-            sends_resolved: plan.integration.send_resolved,
-        };
-        history.note(now, Noted::Told(report.into()));
-    }
-
-    /// Records alerts that were given up, as a failed notification.
-    pub(super) fn remember_abandoned(&mut self, now: Now, abandoned: &Abandoned) {
-        let Some(history) = &mut self.watchers.history else { return };
-        let report = Report {
-            receiver: abandoned.key.receiver.clone(),
-            integration: super::watch::who_of(&abandoned.key).to_string(),
-            group_key: abandoned.key.group_key.clone(),
-            reason: "",
-            error: abandoned.error(),
-            attempts: 0,
-            took: Duration::ZERO,
-            alerts: abandoned
-                .alerts
-                .iter()
-                .map(|it| Told { resolved: false, ..it.clone() })
-                .collect(),
-            sends_resolved: false,
-        };
-        history.note(now, Noted::Told(report.into()));
-    }
-
-    /// Notes what another member of the cluster told.
-    pub(super) fn remember_peer(&mut self, now: Now, key: &nflog::Key, entry: &nflog::Entry) {
-        if let Some(history) = &mut self.watchers.history {
-            history.note(now, Noted::PeerTold((key.clone(), entry.clone()).into()));
-        }
-    }
-
-    /// Notes a silence as it is now.
-    pub(super) fn remember_silence(&mut self, now: Now, id: &silence::Id) {
-        let late = self.lateness(now);
-        let Some(history) = &mut self.watchers.history else { return };
-        if let Some(silence) = self.silences.table().get(&id.0) {
-            history.note_late(now, late, Noted::Silence(silence.clone()));
-        }
-    }
-
-    /// Notes the configuration in force.
-    pub(super) fn remember_config(&mut self, now: Now) {
-        if let Some(history) = &mut self.watchers.history {
-            history.note(now, Noted::Config(self.config.clone()));
-        }
-    }
-
-    /// Notes members of the cluster that came or went.
-    pub(super) fn remember_member(&mut self, now: Now, event: &Event) {
-        let Some(history) = &mut self.watchers.history else { return };
-        let (peer, is_there) = match event {
-            Event::PeerJoined { peer, .. } => (peer, true),
-            Event::PeerLeft { peer, .. } => (peer, false),
-            _ => return,
-        };
-        history.note(now, Noted::Member { name: peer.clone(), is_there });
-    }
-
-    /// Notes that the program ends.
-    pub(super) fn remember_end(&mut self, now: Now) {
-        if let Some(history) = &mut self.watchers.history {
-            history.note(now, Noted::Stops);
-        }
-    }
-
     /// Gives history's room to what matters more, when that cannot be written.
     pub(super) fn spare_disk(&mut self, now: Now) {
         let Some(history) = &mut self.watchers.history else { return };
@@ -463,6 +323,9 @@ impl Node {
             history.paused_until = None;
             history.is_due = true;
         }
+        if now.instant >= history.noted_at + ALIVE_INTERVAL && !is_ending {
+            history.note_detail(now, Detail::Alive);
+        }
         self.write_packed(now);
         self.pack_notes(now, is_ending);
     }
@@ -481,8 +344,8 @@ impl Node {
         let writer = core::mem::take(writer);
         let is_light = !begins && history.weight <= LIGHT;
         let mut notes = history.take_notes();
-        if !history.has_begun {
-            // What there is to say is in the first file from its beginning.
+        if !history.has_begun || history.has_gap {
+            // The new file begins with their result, and the last one must not seem to go on.
             notes.clear();
         }
         let opening = begins.then(|| self.open_history(now));
@@ -494,29 +357,45 @@ impl Node {
         self.outputs.push_back(Output::Work(id, Work::PackHistory(job.into())));
     }
 
-    /// Returns what is known now, for a new file.
+    /// Returns what a new file begins with.
     fn open_history(&mut self, now: Now) -> Opening {
-        // Of a very large server only those that come or go are there.
-        let (has_alerts, has_told) =
-            (self.alerts.len() <= HISTORY_STATE_MAX, self.nflog().len() <= HISTORY_STATE_MAX);
-        let mut life = Life::Starts;
+        let (mut life, mut restored, mut is_after_gap) = (Life::Starts, None, false);
         if let Some(history) = &mut self.watchers.history {
             if core::mem::replace(&mut history.has_begun, true) {
                 life = Life::GoesOn;
             }
             history.is_due = false;
             history.ahead = ahead(now);
+            (restored, is_after_gap) =
+                (history.restored.take(), core::mem::take(&mut history.has_gap));
         }
+        Opening { life, restored, is_after_gap, ..self.opening(now) }
+    }
+
+    /// Returns the state with which a file of this running process would begin now.
+    pub(crate) fn history_state(&self, now: Now) -> Option<State> {
+        self.opening(now).state()
+    }
+
+    fn opening(&self, now: Now) -> Opening {
+        // A very large server records only the alerts that fire or resolve later.
+        let (has_alerts, has_told) =
+            (self.alerts.len() <= HISTORY_STATE_MAX, self.nflog().len() <= HISTORY_STATE_MAX);
         let members = self.cluster.iter().flat_map(|cluster| cluster.members());
         Opening {
             now,
-            life,
-            flags: flags(&self.options),
+            life: Life::GoesOn,
+            flags: self.options.recorded_flags(),
             config: self.config.clone(),
             members: members.map(|peer| peer.name).collect(),
             silences: self.silences.table(),
             alerts: has_alerts.then(|| self.alerts.snapshot()),
-            told: has_told.then(|| (self.nflog().clone(), self.groups.snapshot())),
+            told: has_told.then(|| (self.nflog.clone(), self.groups.snapshot())),
+            restored: None,
+            awaits_cluster: !self.notifier.is_settled(),
+            is_after_gap: false,
+            started_at: self.started_at,
+            crashed_after: self.downtime.unrecorded_since,
         }
     }
 

@@ -124,24 +124,28 @@ impl Node {
         let Some(journal) = self.disk.begin_checkpoint() else { return false };
         self.retry_tokens();
         let id = WorkId(self.ids.work.next());
+        let work = Work::EncodeCheckpoint(Box::new(self.state_to_save(self.now, journal)));
+        self.outputs.push_back(Output::Work(id, work));
+        true
+    }
+
+    /// Returns the state for a checkpoint to which the journal file of that number adds.
+    pub(crate) fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
         let image = Image {
             journal,
-            groups: self.downtime.marks(self.now.wall, self.ending.has_begun()),
+            groups: self.downtime.marks(now.wall, self.ending.has_begun()),
             alerts: self.alerts.snapshot(),
             silences: self.silences.table(),
             nflog: self.nflog().clone(),
             intents: Default::default(),
             health: self.watchers.health.table(),
         };
-        let checkpoint = Checkpoint {
+        Checkpoint {
             image,
             log: self.nflog.clone(),
             groups: self.groups.snapshot(),
             config: self.config.clone(),
-            now: self.now,
-        };
-        let work = Work::EncodeCheckpoint(Box::new(checkpoint));
-        self.outputs.push_back(Output::Work(id, work));
-        true
+            now,
+        }
     }
 }

@@ -27,7 +27,7 @@ use crate::{
     id::DeliveryId,
     limits::DOUBTS_GONE_MAX,
     nflog::{
-        self, Entry, Intent, Key, Pending, Value,
+        self, Entry, FollowUp, Intent, Key, Pending, Value,
         belief::{self, ToldAt},
     },
     notify::service::DEFERRED,
@@ -174,8 +174,16 @@ impl NotificationLog {
             .map_or(owed.is_empty() && sent.is_empty(), |old| old.owed == owed && old.sent == sent);
         if !is_same {
             let since = old.filter(|old| !old.owed.is_empty()).map_or(now, |old| old.since);
-            self.put_pending(key, Pending { since, owed, sent });
+            let follow_up = old.map(|old| old.follow_up).unwrap_or_default();
+            self.put_pending(key, Pending { since, owed, sent, follow_up });
             self.changes.push_back((key.clone(), Change::Pending(attempt.map(|(id, _)| id))));
+        }
+    }
+
+    /// Records what follows the delivery of a pending notification.
+    pub(super) fn set_follow_up(&mut self, key: &Key, follow_up: FollowUp) {
+        if let Some(pending) = self.pending.get(key).filter(|it| it.follow_up != follow_up) {
+            self.put_pending(key, Pending { follow_up, ..pending.clone() });
         }
     }
 
@@ -280,7 +288,10 @@ impl NotificationLog {
         let unseen = old.filter(|_| !is_seen).cloned();
         if let Some(pending) = self.pending.remove(key).filter(|it| it.owed != plan.hashes.firing) {
             let owed = data::without(&pending.owed, &plan.hashes.firing);
-            self.put_pending(key, Pending { since: now, owed, sent: Arc::default() });
+            self.put_pending(
+                key,
+                Pending { since: now, owed, sent: Arc::default(), follow_up: FollowUp::default() },
+            );
         }
         self.changes.push_back((key.clone(), Change::Shared));
         match unseen {
@@ -354,7 +365,10 @@ impl NotificationLog {
         if let Some(old) = self.pending.get(key) {
             let owed = data::without(&old.owed, &firing);
             let since = if owed.len() == old.owed.len() { old.since } else { now };
-            self.put_pending(key, Pending { since, owed, sent: data::without(&old.sent, &firing) });
+            self.put_pending(
+                key,
+                Pending { since, owed, sent: data::without(&old.sent, &firing), ..*old },
+            );
         }
         self.changes.push_back((key.clone(), change));
         true

@@ -44,7 +44,7 @@ use crate::{
     id::{DeliveryId, FlightId, GroupId},
     limits::FLUSH_TIME_MIN,
     map::Map,
-    nflog::{self, Key},
+    nflog::{self, FollowUp, Key},
     notify::{Integration, Notification, Told},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
@@ -150,6 +150,12 @@ struct Open {
     resolution_follows: bool,
 }
 
+impl Open {
+    const fn follow_up(&self) -> FollowUp {
+        FollowUp { news: self.flush_again.is_some(), resolution: self.resolution_follows }
+    }
+}
+
 impl Notifier {
     pub(super) fn new(
         now: Now,
@@ -189,6 +195,11 @@ impl Notifier {
         self.warm_up_ends
     }
 
+    /// Lets a replay continue the warm-up of a process that started earlier.
+    pub(super) const fn continue_warm_up(&mut self, started_at: Timestamp) {
+        self.started_at = started_at;
+    }
+
     /// Records up to when this node knew the log before a restart or pause.
     pub(super) const fn resume(&mut self, log_known_until: Timestamp) {
         self.log_known_until = log_known_until;
@@ -197,6 +208,29 @@ impl Notifier {
     /// Holds all notifications until [`settle`](Self::settle).
     pub(super) const fn await_cluster(&mut self) {
         self.ready_at = None;
+    }
+
+    /// Returns whether notifications do not wait for the state of the peers.
+    pub(super) const fn is_settled(&self) -> bool {
+        self.ready_at.is_some()
+    }
+
+    /// Ends the backoff of the delivery of a key, or of all to its integration. Poll afterwards.
+    pub(super) fn retry_now(&mut self, key: &Key, all_groups: bool) {
+        let is_meant = |it: &Key| {
+            (&it.receiver, &it.integration, it.index)
+                == (&key.receiver, &key.integration, key.index)
+        };
+        let ids: Vec<DeliveryId> = if all_groups {
+            let plan = |id| self.deliveries.plan(id);
+            self.deliveries
+                .ids()
+                .filter(|id| plan(*id).is_some_and(|it| is_meant(&it.log_key)))
+                .collect()
+        } else {
+            self.open.get(key).map(|open| open.id).into_iter().collect()
+        };
+        ids.into_iter().for_each(|id| self.deliveries.decide_now(id));
     }
 
     /// Ends the wait for the state of the peers.
@@ -270,7 +304,9 @@ impl Notifier {
         self.submit(cx, flush, integration);
         let key = integration.log_key(&flush.notification.group_key, &flush.notification.receiver);
         if let Some(open) = self.open.get_mut(&key) {
-            open.is_fresh = false;
+            let follow_up = cx.log.pending(&key).map(|it| it.follow_up).unwrap_or_default();
+            (open.is_fresh, open.resolution_follows) = (false, follow_up.resolution);
+            open.flush_again = flush.group.filter(|_| follow_up.news);
         }
     }
 
@@ -487,6 +523,7 @@ impl Notifier {
             }
         } else {
             cx.log.end_attempts(now.wall, plan, finished.is_unsure, cx.has_peers());
+            cx.log.set_follow_up(&plan.log_key, FollowUp::default());
         }
         if let End::Failed { cause, .. } = finished.end {
             cx.log.keep_alive(now.wall, plan);

@@ -290,6 +290,7 @@ impl Node {
         self.notifier.configure_fallbacks(now.instant, &self.config);
         self.configure_tracing();
         self.configure_recorder(now);
+        self.remember_config(now);
     }
 
     /// Lets the new groups continue from the notifications under the `old` configuration. With
@@ -357,6 +358,7 @@ impl Node {
         };
         let changed =
             self.config.receivers.iter().filter(is_changed).map(|it| it.name.clone()).collect();
+        self.remember_reload(now, &changed);
         // New groups have their resolved alerts back already.
         self.begin_chore(now, Chore::LookAfter { changed, next: 0, recalls: !is_regrouped });
     }
@@ -365,7 +367,6 @@ impl Node {
     pub(super) fn announce_config(&mut self, now: Now) {
         let config = self.config.clone();
         self.report(now, &Happened::Configured(&config));
-        self.remember_config(now);
     }
 
     /// Finds out which alerts mute others, where the rules are not those of before.

@@ -1,6 +1,6 @@
 //! When each group flushes next, as the journal and checkpoints keep it for the next run.
 
-use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
+use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{Node, notification_log::NotificationLog};
@@ -51,7 +51,7 @@ pub(crate) fn state(now: Now, group: &Group, tree: &Tree) -> (GroupMark, GroupSt
 }
 
 /// Names a group for the next run.
-fn mark(route: &Route, labels: &Labels) -> GroupMark {
+pub(super) fn mark(route: &Route, labels: &Labels) -> GroupMark {
     let parts = [route.key.as_bytes(), route.receiver.as_bytes(), labels.as_bytes()];
     let mut sums = [0; 24];
     for (sum, part) in sums.chunks_exact_mut(8).zip(parts) {
@@ -75,18 +75,26 @@ impl Node {
     }
 
     /// Extends the alerts that were firing when the process stopped running, at a start or after a
-    /// pause. Log entries from after `log_known_until` are newer than those alerts.
+    /// pause. Log entries from after `log_known_until` are newer than those alerts. Returns whether
+    /// any end changed.
     pub(super) fn resume_alerts(
         &mut self,
         now: Now,
         stopped_at: Timestamp,
         log_known_until: Timestamp,
-    ) {
+    ) -> bool {
         self.notifier.resume(log_known_until);
-        if self.downtime.resume(now.wall, stopped_at, &mut self.alerts) {
-            // The journal has the old ends, which would count as expired at the next start.
-            self.disk.hasten_checkpoint(now.instant + Duration::from_secs(1));
+        let has_changed = self.downtime.resume(now.wall, stopped_at, &mut self.alerts);
+        if has_changed {
+            self.save_extension(now);
         }
+        has_changed
+    }
+
+    /// Brings a checkpoint forward: the journal has the old ends of extended alerts, which would count
+    /// as expired at the next start.
+    pub(crate) fn save_extension(&mut self, now: Now) {
+        self.disk.hasten_checkpoint(now.instant + Duration::from_secs(1));
     }
 
     /// Returns of every group of a configuration when it flushes next, ascending.
@@ -106,19 +114,6 @@ impl Node {
         let is_known =
             |group: &Group| known.binary_search(&state(now, group, &self.config.tree)).is_ok();
         self.groups.iter().filter(|(_, group)| !is_known(group)).map(|(id, _)| id).collect()
-    }
-
-    /// Gives restored groups their exact timers, for a replay that begins where no restart was.
-    pub(crate) fn continue_groups(&mut self, now: Now, states: &[(GroupMark, GroupState)]) {
-        let states: BTreeMap<GroupMark, GroupState> = states.iter().copied().collect();
-        for (id, group) in self.groups.snapshot().iter() {
-            if let Some(state) =
-                states.get(&mark(self.config.tree.route(group.route), &group.labels))
-            {
-                self.groups
-                    .continue_at(GroupId(id), now.instant + state.next_flush.since(now.wall));
-            }
-        }
     }
 
     /// Lets the groups go on where they were when the state was saved, and notes all of them.

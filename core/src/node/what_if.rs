@@ -13,6 +13,7 @@ use alloc::{
 use super::{Node, Output, Part, Parted, WhatIf, Work};
 use crate::{
     api::{Reply, WhatIfAsk},
+    history::detail::mark_live,
     id::{Asker, CallId, ReadId, WorkId},
     limits::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
     time::{Instant, Now},
@@ -123,12 +124,15 @@ impl Node {
     }
 
     /// Reads the next file of history; after the last one the work begins.
-    fn read_for_what_if(&mut self, asked: Box<WhatIf>, files: VecDeque<(String, Arc<str>)>) {
+    fn read_for_what_if(&mut self, mut asked: Box<WhatIf>, files: VecDeque<(String, Arc<str>)>) {
         if let Some((_, path)) = files.front() {
             let id = ReadId::of(Asker::WhatIf, self.ids.read.next());
             self.outputs.push_back(Output::Read(id, path.clone()));
             self.what_ifs.phase = Phase::Reading(id, asked, files);
         } else {
+            if self.watchers.history.as_ref().is_some_and(|history| history.is_recording()) {
+                mark_live(&mut asked.files, asked.until);
+            }
             self.work_on_what_if(0.0, Work::WhatIf(asked));
         }
     }

@@ -34,6 +34,12 @@ impl LocalZone {
         days.into_iter().all(|at| offset(self, at) == offset(rule, at))
     }
 
+    /// Returns how many minutes the zone is ahead of UTC at a time.
+    pub(crate) fn offset_minutes(&self, at: super::Timestamp) -> i16 {
+        let at = jiff::Timestamp::from_second(at.parts().0).ok();
+        self.rules().zip(at).map_or(0, |(zone, at)| (zone.to_offset(at).seconds() / 60) as i16)
+    }
+
     /// Returns the rules of the zone; `None` for UTC.
     pub(crate) fn rules(&self) -> Option<&TimeZone> {
         self.0.as_ref().map(|(_, zone)| zone)

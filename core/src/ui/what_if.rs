@@ -54,21 +54,21 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         div.lead {
             h1 { "What if" }
             p.soft {
-                "Plays the alerts of the last days again under another configuration. Nobody is notified."
+                "Replays recent alerts with another configuration. No notifications are sent."
             }
         }
         @if cx.remembers { (ask(cx)) } @else {
-            p { "No history is kept, so there is nothing to play: " code { "--history.retention" } " or "
+            p { "History is off, so there is nothing to replay: " code { "--history.retention" } " or "
                 code { "--history.size-max" } " is 0." }
         }
         @match (question, choice.number) {
             (Some(question), _) => (answer(cx, choice, question)),
             (None, Some(_)) => p.empty {
-                "Only the answer to the last question is kept, and this is not it any more."
+                "This result is gone: only that of the latest comparison is kept."
             },
             (None, None) => {},
         }
-        @if let Some(kept) = kept { p.soft { "Alerts are kept since " (cx.time(kept.since)) "." } }
+        @if let Some(kept) = kept { p.soft { "History goes back to " (cx.time(kept.since)) "." } }
     };
     layout::frame(cx, Head::new(Tab::WhatIf, "What if"), &main)
 }
@@ -79,13 +79,13 @@ fn ask(cx: Context<'_>) -> Markup {
             div.field {
                 label for="config" { "Configuration to try" }
                 textarea.in.mono #config name="config" rows="4" required spellcheck="false"
-                    placeholder="The text of an alertmanager.yml" {}
+                    placeholder="Paste an alertmanager.yml" {}
                 p.only-script {
-                    input #file type="file" accept=".yml,.yaml,text/*" aria-label="Take a file";
+                    input #file type="file" accept=".yml,.yaml,text/*" aria-label="Choose a file";
                 }
             }
             div.field {
-                label for="since" { "Alerts of" }
+                label for="since" { "Period" }
                 select.in #since name="since" {
                     option value="7d" { "the last 7 days" }
                     option value="24h" { "the last 24 hours" }
@@ -102,14 +102,14 @@ fn answer(cx: Context<'_>, choice: &Choice, question: &Question) -> Markup {
     match &question.answer {
         None => html! {
             p #working role="status" {
-                "Working on it: " (format!("{:.0}", question.progress * 100.0)) " % done. "
+                "Comparing: " (format!("{:.0}", question.progress * 100.0)) " % done. "
                 a.no-script href=(cx.link("/what-if", &[("id", &question.number.to_string())])) {
-                    "Look again"
+                    "Refresh"
                 }
             }
-            progress max="1" value=(question.progress) aria-label="How much is done" {}
+            progress max="1" value=(question.progress) aria-label="Progress" {}
         },
-        Some(Err(why)) => html! { p.error role="alert" { "There is no answer: " (why) } },
+        Some(Err(why)) => html! { p.error role="alert" { "The comparison failed: " (why) } },
         Some(Ok(comparison)) => compared(cx, choice, question.number, comparison),
     }
 }
@@ -153,7 +153,7 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
             }
             span.end.soft.wideonly { (plural(it.alerts, "alert")) " in all" }
         }
-        @if shown.is_empty() { p.empty { "There are none." } } @else {
+        @if shown.is_empty() { p.empty { "No differences of this kind." } } @else {
             section.list aria-label="Differences" { ul.diffs {
                 @for changed in shown.iter().take(WHAT_IF_ITEMS_MAX.min(100)) {
                     (difference(cx, changed))
@@ -224,7 +224,7 @@ fn numbers(it: &Comparison) -> Markup {
                 thead { tr {
                     th scope="col" { "Receiver" } th.num scope="col" { "Notifications" }
                     th.num scope="col" { "At night" }
-                    th.wideonly scope="col" { span.hide { "Picture" } }
+                    th.wideonly scope="col" { span.hide { "Chart" } }
                 } }
                 tbody { @for (name, [before, after]) in &it.receivers {
                     tr {

@@ -7,6 +7,7 @@ use crate::{
     label::Labels,
     time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
     wire::json::{Escape, Json},
+    wire::text::export::for_terminal,
 };
 
 /// How many notifications a receiver got.
@@ -224,7 +225,7 @@ impl Comparison {
     pub fn text(&self, max: usize) -> String {
         let mut out = self.summary() + "\n";
         for note in &self.notes {
-            out += &format!("Note: {note}\n");
+            out += &format!("Note: {}\n", for_terminal(note));
         }
         out += "\nnotifications\tbefore\tafter\tat night\t\n";
         let line = |name: &str, [before, after]: [Counts; 2]| {
@@ -244,7 +245,7 @@ impl Comparison {
         }
         for it in self.changed.iter().take(max) {
             let what = match &it.difference {
-                Difference::Lost => format!("LOST (was told to {})", it.before.join(", ")),
+                Difference::Lost => format!("LOST (was sent to {})", it.before.join(", ")),
                 Difference::New => format!("new for {}", it.after.join(", ")),
                 Difference::Elsewhere => {
                     format!("{} instead of {}", it.after.join(", "), it.before.join(", "))
@@ -256,8 +257,9 @@ impl Comparison {
                     format!("{} later", format_prometheus(Duration::from_secs(span.as_secs())))
                 }
             };
-            out +=
-                &format!("{}  {}\n    {what}: {}\n", utc_millis(it.starts_at), it.labels, it.why);
+            let alert = format!("{}  {}", utc_millis(it.starts_at), it.labels);
+            let cause = format!("{what}: {}", it.why);
+            out += &format!("{}\n    {}\n", for_terminal(&alert), for_terminal(&cause));
         }
         if self.changed.len() > max {
             out += &format!("... and {} more\n", self.changed.len() - max);

@@ -1,6 +1,7 @@
 //! Text files as people save them: with a byte-order mark or without, in UTF-8 or in the UTF-16
 //! that some editors and shells on Windows write.
 
+pub mod export;
 pub mod invisible;
 
 use alloc::{borrow::Cow, string::String, vec::Vec};

@@ -1,16 +1,20 @@
-//! What happened: the commands `history`, `bundle` and `replay`. The past comes from the
-//! server, or from a folder or a bundle; all questions are answered here.
+//! The commands `history`, `bundle` and `replay`. History comes from the server, a data directory or
+//! a bundle, and is evaluated here.
+
+mod timeline;
 
 use std::{fs, io::Write as _, path::Path};
 
 use campana_core::{
-    cli::Options,
-    foresee::{compare::verify, excerpt::excerpt, past::replay},
-    history::{Asked, Course, End, Event, Life, Past, What, bundle, course, event_json},
-    label::{Labels, Regex},
+    foresee::{compare::verify, excerpt::excerpt, past::repeat},
+    history::{Asked, Gap, Past, bundle, event_json},
+    label::Regex,
     limits::SAME_TIME,
     time::{Stamp, Timestamp, duration, rfc3339::parse_rfc3339},
-    wire::json::{Escape, Json},
+    wire::{
+        json::{Escape, Json},
+        text::export::for_terminal,
+    },
 };
 use campana_host::history;
 
@@ -35,7 +39,7 @@ pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>,
     let span = duration::parse_prometheus(text);
     let span = span.map_err(|_| {
         format!(
-            "--{flag}: {text:?} is no span such as 24h and no time such as 2026-01-31T18:00:00Z"
+            "--{flag}: {text:?} is not a duration such as 24h or a timestamp such as 2026-01-31T18:00:00Z"
         )
     })?;
     Ok(Some(now() - span))
@@ -47,7 +51,8 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
         let mut query = Query::default();
         query.push("since", &When(Stamp::utc(since)).text());
         let bytes = Client::new(session)?.download(&format!("/history/files{query}"))?;
-        return bundle::unpack(&bytes).map_err(|e| format!("the history of the server: {e}"));
+        return bundle::unpack(&bytes)
+            .map_err(|e| format!("cannot read the server's history: {e}"));
     };
     let folder = Path::new(path);
     let files = if folder.is_dir() {
@@ -56,7 +61,7 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
         bundle::unpack(&source::read(path)?).map_err(|e| format!("{path}: {e}"))?
     };
     if files.is_empty() {
-        return Err(format!("{path}: there is no history in it"));
+        return Err(format!("{path}: it contains no history"));
     }
     Ok(files)
 }
@@ -87,128 +92,58 @@ pub(crate) fn asked(session: &Session) -> Result<Asked, Failure> {
     })
 }
 
-/// Shows what happened as a timeline.
-pub(crate) fn show(session: &Session) -> Result<(), Failure> {
-    let asked = asked(session)?;
-    let past = past(session, asked.since)?;
-    let events = past.select(&asked);
-    if session.form() == Form::Json {
-        return print(&lines(&past, &events));
-    }
-    let layout = session.text("date.format");
-    let line = |event: &&Event| {
-        let at = Timestamp::from_nanos(event.at.saturating_mul(1000));
-        let (what, more) = describe(&past, event);
-        format!("{}\t{what}\t{more}\n", When(Stamp::utc(at)).format(layout))
-    };
-    if events.is_empty() {
-        let first = past.events.first().map(|it| Timestamp::from_nanos(it.at.saturating_mul(1000)));
-        let begins = first
-            .filter(|first| *first > asked.since)
-            .map(|first| format!("; history begins at {}", When(Stamp::utc(first)).format(layout)));
-        return print(&format!("no such event is recorded{}\n", begins.unwrap_or_default()));
-    }
-    print(&align(&events.iter().map(line).collect::<String>()))
+/// Returns the gaps of a period that ends now at the latest.
+fn gaps(past: &Past, since: Timestamp, until: Option<Timestamp>) -> Vec<Gap> {
+    past.gaps(since, until.map_or_else(now, |until| until.min(now())))
 }
 
-/// Writes what happened as lines of JSON.
+/// Shows the events as a timeline.
+pub(crate) fn show(session: &Session) -> Result<(), Failure> {
+    if session.form() == Form::Json {
+        return export(session);
+    }
+    let asked = asked(session)?;
+    let past = past(session, asked.since)?;
+    let gaps = gaps(&past, asked.since, asked.until);
+    print(&align(&timeline::write(&past, &asked, &gaps, session.text("date.format"))))
+}
+
+/// Writes the events as lines of JSON, and the gaps as warnings.
 pub(crate) fn export(session: &Session) -> Result<(), Failure> {
     let asked = asked(session)?;
     let past = past(session, asked.since)?;
-    print(&lines(&past, &past.select(&asked)))
-}
-
-fn lines(past: &Past, events: &[&Event]) -> String {
+    gaps(&past, asked.since, asked.until).iter().for_each(|gap| session.warn(gap.describe()));
     let mut out = String::new();
-    for event in events {
+    for event in past.select(&asked) {
         let mut json = Json::new(Escape::Separators);
-        event_json(&mut json, past, event);
+        event_json(&mut json, &past, event);
         out += &json.text;
         out.push('\n');
     }
-    out
-}
-
-/// Returns the name of an alert and what else it is labelled with.
-fn name(labels: &Labels) -> String {
-    let others = labels.iter().filter(|(name, _)| *name != "alertname");
-    let others: Vec<String> = others.map(|(name, value)| format!("{name}={value}")).collect();
-    let name = labels.get("alertname").unwrap_or("(no name)");
-    if others.is_empty() { name.to_owned() } else { format!("{name} {}", others.join(" ")) }
-}
-
-/// Says in a word and a line what happened.
-fn describe(past: &Past, event: &Event) -> (&'static str, String) {
-    let alert = |id: u32| name(&past.alerts[id as usize].0);
-    match event.what {
-        What::Fires { alert: id, .. } => ("FIRING", alert(id)),
-        What::Ends { alert: id, how: End::Silent, .. } => {
-            ("resolved", format!("{} (its sender fell silent)", alert(id)))
-        }
-        What::Ends { alert: id, .. } => ("resolved", alert(id)),
-        What::Told(place) => {
-            let told = &past.told[place as usize];
-            let whom = format!("{} {}", past.text(told.receiver), past.text(told.integration));
-            let alerts = past.told_alerts(told);
-            let firing = alerts.iter().filter(|(_, resolved)| !resolved).count();
-            let first = alerts.first().map_or(String::new(), |(id, _)| alert(*id));
-            let more = match alerts.len() {
-                0 | 1 => first,
-                count => format!("{first} and {} more", count - 1),
-            };
-            let state = if firing == 0 { "resolved" } else { "firing" };
-            if !told.error.is_empty() {
-                return ("NOT TOLD", format!("{whom}: {state} {more}: {}", past.text(told.error)));
-            }
-            let reason = match told.attempts {
-                0 => "by another member".into(),
-                _ => past.text(told.reason),
-            };
-            ("told", format!("{whom}: {state} {more} ({reason})"))
-        }
-        What::Silence(place, _) => {
-            let silence = &past.silences[place as usize];
-            let matchers = silence.matcher_sets.iter().flat_map(|set| set.as_slice());
-            let matchers: Vec<String> = matchers.map(ToString::to_string).collect();
-            let who = &silence.created_by;
-            ("silence", format!("{} by {who}: {}", matchers.join(" "), silence.comment))
-        }
-        What::Config(hash, _) => ("configuration", format!("{hash:016x}")),
-        What::Member(name, true) => ("joined", past.text(name).into_owned()),
-        What::Member(name, false) => ("left", past.text(name).into_owned()),
-        What::Run(version, _, Life::Starts | Life::GoesOn) => {
-            ("start", past.text(version).into_owned())
-        }
-        What::Run(version, _, Life::Stops) => ("stop", past.text(version).into_owned()),
-        What::Clock(_) | What::Whole(_) => ("", String::new()),
-    }
+    print(&out)
 }
 
 /// Writes the history since a time into one file.
 pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
-    let [path] = session.values() else { return Err("into which file?".to_owned()) };
-    let files = excerpt(&past(session, since)?, since, &options())?;
+    let [path] = session.values() else { return Err("name the file to write".to_owned()) };
+    let past = past(session, since)?;
+    let files = excerpt(&past, since)?;
+    if files.is_empty() {
+        return Err("history has no record of this period; use an earlier --since".to_owned());
+    }
     let bytes = bundle::pack(&files);
-    fs::write(path, &bytes).map_err(|e| format!("{path}: {e}"))?;
+    fs::write(path, &bytes).map_err(|e| format!("cannot write {path}: {e}"))?;
     print(&format!(
-        "{path}: {} bytes. It holds labels, annotations, silences with their authors and comments, \
-         routes and the names of receivers; read it before you give it away.\n",
-        bytes.len()
+        "{path}: {} bytes. It contains labels, annotations, silences with their authors and comments, \
+         routes and receiver names; read it before you share it.\n{}",
+        bytes.len(),
+        notes(gaps(&past, since, None).iter().map(Gap::describe)),
     ))
 }
 
-/// The options that decide who is told what, as they were.
-pub(crate) fn options() -> Options {
-    Options { config_file: Some("then.yml".to_owned()), ..Options::default() }
-}
-
-pub(crate) fn course_of(
-    past: &Past,
-    since: Timestamp,
-    until: Timestamp,
-) -> Result<Course, Failure> {
-    course(past, since, until).ok_or_else(|| "the history has no beginning".to_owned())
+fn notes(notes: impl Iterator<Item = String>) -> String {
+    notes.map(|note| format!("Note: {}\n", for_terminal(&note))).collect()
 }
 
 /// Shows on a terminal how much of a replay is done, from 0 to 1.
@@ -218,28 +153,28 @@ pub(crate) fn show_progress(session: &Session, done: f64) {
     }
 }
 
-fn run(session: &Session, course: &Course) -> Result<Past, Failure> {
-    replay(course, None, &options(), |done| show_progress(session, done))
-        .map_err(|error| format!("a configuration of then cannot be read: {error}"))
-}
-
-/// Plays history again, and says whether the same was told.
+/// Replays history, and says whether the same notifications result.
 pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
-    let until = moment(session, "until")?.unwrap_or_else(now);
+    let until = moment(session, "until")?;
     let past = past(session, since)?;
-    let course = course_of(&past, since, until)?;
-    let replayed = run(session, &course)?;
-    let span = (course.begins.max(since), course.ends);
-    let verdict = verify(&past, &replayed, span, SAME_TIME);
-    let mut out = format!(
-        "{} notifications, {} of them the same in the replay\n",
-        verdict.told, verdict.same
-    );
-    verdict.differences.iter().take(SHOWN_MAX).for_each(|line| out += &format!("{line}\n"));
+    let period = (since, until.unwrap_or(Timestamp::MAX));
+    let replayed = repeat(&past, period, |done| show_progress(session, done))?;
+    let verdict = verify(&past, &replayed.past, replayed.span, SAME_TIME);
+    let noun = if verdict.told == 1 { "notification" } else { "notifications" };
+    let mut out =
+        format!("{} {noun}, {} of them the same in the replay\n", verdict.told, verdict.same);
+    for line in verdict.differences.iter().take(SHOWN_MAX) {
+        out += &format!("{}\n", for_terminal(line));
+    }
+    if !verdict.differences.is_empty() {
+        out += &notes(replayed.caveats.into_iter());
+    }
     print(&out)?;
+    gaps(&past, since, until).iter().for_each(|gap| session.warn(gap.describe()));
     match verdict.differences.len() {
         0 => Ok(()),
+        1 => Err("the replay differs in 1 notification".to_owned()),
         count => Err(format!("the replay differs in {count} notifications")),
     }
 }

@@ -7,12 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use campana_core::{
     alert::Alert,
     config::{Config, shareable},
-    foresee::past::read_config,
-    history::{Asked, Course, Past, Step, What},
+    foresee::past::read_recorded_config,
+    history::{Asked, Course, Past, Step, What, course},
     label::{Labels, Matcher},
     route::GroupBy,
     silence::Silence,
     time::{Stamp, Timestamp, zone::LocalZone},
+    wire::text::export::for_terminal,
     yaml::{Out, emit::Key},
 };
 use campana_host::files::glob;
@@ -20,7 +21,7 @@ use campana_sim::scenario::{judge::Notice, notation, play::span_text, simulated}
 use serde_json::Value;
 
 use crate::{
-    history::{asked, course_of, options, past},
+    history::{asked, past},
     model::When,
     session::{Failure, Session, now, print},
     source,
@@ -34,19 +35,25 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let asked = asked(session)?;
     let until = asked.until.unwrap_or_else(now);
     let past = past(session, asked.since)?;
-    let course = course_of(&past, asked.since, until)?;
+    let course = course(&past, asked.since, until).ok_or("history has no record of this period")?;
     let mut reloads = course.steps.iter().filter_map(|timed| match &timed.step {
         Step::Config(text) if timed.at <= asked.since => Some(text),
         _ => None,
     });
     let recorded = reloads.next_back().unwrap_or(&course.config);
-    let config = read_config(recorded.as_bytes(), &options())?;
+    let config = read_recorded_config(recorded, &course.flags)?;
     let path = session.optional("config.file");
     let text = match path {
         Some(path) => String::from_utf8_lossy(&source::read(path)?).into_owned(),
         None => shareable(recorded)?,
     };
     let mut incident = Incident::new(&course, &asked, &config)?;
+    let gaps = past.gaps(incident.begins.max(course.begins), incident.ends);
+    incident.notes.extend(gaps.iter().map(|gap| gap.describe()));
+    if course.flags.split_whitespace().any(|word| word.starts_with("--")) {
+        let flags = for_terminal(&course.flags);
+        incident.notes.push(format!("the test runs with default flags; the server had {flags}"));
+    }
     incident.shorten(&config, if path.is_some() { &text } else { "" });
     if session.switch("anonymise") {
         incident.anonymise(&config);
@@ -127,7 +134,7 @@ impl Incident {
                 Step::Start if timed.at >= since => others.push((timed.at, Happening::Restarted)),
                 Step::Config(_) if timed.at > since => {
                     let at = When(Stamp::utc(timed.at)).text();
-                    notes.push(format!("another configuration came into force at {at}"));
+                    notes.push(format!("another configuration was loaded at {at}"));
                 }
                 Step::Clock(_) | Step::Config(_) | Step::Start | Step::Stop => {}
             }
@@ -165,11 +172,11 @@ impl Incident {
         });
         let is_alert = |it: &&(Timestamp, Happening)| matches!(it.1, Happening::Fires(_));
         let Some((first, _)) = happenings.iter().find(is_alert) else {
-            return Err("no such alert fired in this time".to_owned());
+            return Err("no matching alert fired in this period".to_owned());
         };
         if happenings.len() > EVENTS_MAX {
             return Err(format!(
-                "{} events are too many for a test; matchers and a shorter span leave fewer",
+                "{} events are too many for a test; add matchers or use a later --since",
                 happenings.len()
             ));
         }
@@ -260,12 +267,12 @@ impl Incident {
             notices.extend(simulated::told(scenario)?);
         }
         let mut out = format!(
-            "# Made of history: the alerts, and what this configuration tells of them.\n\
-             # History has {told} notifications about these alerts, this test {}.\n",
+            "# Generated from history: the alerts, and the notifications of this configuration.\n\
+             # Notifications about these alerts: {told} in history, {} in this test.\n",
             notices.len()
         );
         if told != notices.len() {
-            out += "# Other alerts of the same groups, which are left out, make a difference.\n";
+            out += "# They differ because of other alerts of the same groups, or as noted below.\n";
         }
         self.notes.iter().for_each(|note| out += &format!("# Note: {note}.\n"));
         let config = path.map_or_else(|| Out::text(config), Out::text);

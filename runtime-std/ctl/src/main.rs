@@ -17,6 +17,7 @@ mod manual;
 mod model;
 mod receiver;
 mod render;
+mod report;
 mod routes;
 mod server;
 mod session;
@@ -113,6 +114,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["history", "show"] => history::show(session),
         ["history", "export"] => history::export(session),
         ["bundle"] => history::bundle(session),
+        ["report"] => report::report(session),
         ["replay"] => history::play(session),
         ["what-if"] => what_if::what_if(session),
         ["receiver", "show"] => receiver::show(session),

@@ -481,6 +481,26 @@ const WHAT_IF: Command = Command {
     ..Command::new("what-if", "Tell what another configuration would have changed.")
 };
 
+const REPORT: Command = Command {
+    more: "For each receiver and alert name: delivered notifications, those at night (22:00 to \
+           07:00), failed ones, how often alerts fired, short-lived alerts (under 5m), flapping \
+           alerts (3 times in 1h), and the change in notifications from the period before. Then the \
+           silences and routes that matched no alert.",
+    examples: &[
+        ("report", "the last week"),
+        ("report --since=7d --timezone=Asia/Tokyo --csv > noise.csv", "for a spreadsheet"),
+    ],
+    flags: &[
+        Flag::new("since", Text, "7d", "Start of the period: a duration or a timestamp.")
+            .of("TIME"),
+        UNTIL,
+        HISTORY_FILE,
+        Flag::new("timezone", Text, "", "Time zone of the night. Default: this host's.").of("NAME"),
+        Flag::new("csv", Switch, "false", "Print CSV instead of the format of --output."),
+    ],
+    ..Command::new("report", "Report noisy alerts, and unused silences and routes.")
+};
+
 const BUNDLE: Command = Command {
     more: "It holds what is needed to see the same decisions again: history, the state when it \
            began, and the configuration without the settings of its integrations.",
@@ -598,6 +618,7 @@ pub(crate) const PROGRAM: Command = Command {
         WHAT_IF,
         BUNDLE,
         REPLAY,
+        REPORT,
         TEMPLATE,
         TIMELINE,
         Command {

@@ -12,7 +12,7 @@ use campana_core::{
 use campana_host::files;
 
 use crate::{
-    history::{SHOWN_MAX, moment, options, past, show_progress},
+    history::{SHOWN_MAX, moment, past, show_progress},
     session::{Failure, Form, Session, now, print},
     source,
     tabs::align,
@@ -20,13 +20,15 @@ use crate::{
 
 /// Says what another configuration would have made of the past.
 pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
-    let [path] = session.values() else { return Err("which configuration?".to_owned()) };
+    let [path] = session.values() else {
+        return Err("name the configuration file to compare".to_owned());
+    };
     let conditions = Condition::read_all(session.text("fail-if"))?;
     let candidate = candidate(path)?;
     let since = moment(session, "since")?.unwrap_or_default();
     let past = past(session, since)?;
-    let period = Period { since, until: now(), is_live: session.optional("history").is_none() };
-    let mut job = Job::new(&past, candidate, period, &options())?;
+    let period = Period { since, until: now() };
+    let mut job = Job::new(&past, candidate, period)?;
     let report = loop {
         match job.step()? {
             Some(report) => break report,

@@ -1,8 +1,11 @@
 //! The past: recorded by both programs, asked for, compared with another configuration, played
 //! again, and turned into tests; and what is said of what comes.
 
+mod mutations;
 mod recording;
+mod report;
 mod sharing;
+mod timeline;
 mod what_if;
 
 use std::{
@@ -90,6 +93,21 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
     assert_eq!(told[0]["receiver"], "team");
     assert_eq!(told[0]["alerts"][0]["labels"]["team"], "db");
 
+    // The server started within the hour, and is recording.
+    for route in ["history", "history/problems", "history/report"] {
+        let gaps =
+            &json_of(&ask("GET", &format!("/api/v2/{route}?since=1h"), &Value::Null).1)["gaps"];
+        assert_eq!(gaps[0]["cause"], "before-first", "{route}");
+        assert!(
+            gaps.as_array().expect("a list")[1..].iter().all(|it| it["cause"] == "paused"),
+            "{gaps}"
+        );
+    }
+    let (_, csv) =
+        ask("GET", "/api/v2/history/report?format=csv&timezone=Asia/Tokyo", &Value::Null);
+    assert!(String::from_utf8_lossy(&csv).contains("\r\nalert,team,DiskFull,1,"), "{csv:?}");
+    assert_eq!(ask("GET", "/api/v2/history/report?timezone=Mars", &Value::Null).0, 422);
+
     // What comes next, of the alert and of a silence that is being written.
     let alerts = json_of(&ask("GET", "/api/v2/alerts", &Value::Null).1);
     let print = alerts[0]["fingerprint"].as_str().expect("a fingerprint");
@@ -150,7 +168,10 @@ fn a_period_before_the_first_record_is_not_called_quiet() {
     let directory = recording::Recording::begin(config, 60).stop();
     let history = format!("--history={}", directory.path().display());
     let (_, out, _) = ctl(directory.path(), &["history", &history, "--since=7d", "--until=1d"]);
-    assert!(out.starts_with("no such event is recorded; history begins at 2"), "{out}");
+    assert!(
+        out.contains("GAP  no history until 2") && out.ends_with("no matching event is recorded\n"),
+        "{out}"
+    );
 }
 
 fn afternoon(name: &str) -> PathBuf {
@@ -175,7 +196,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
         let (code, out, err) =
             ctl(home, &[&["history", "show", "severity=page"], &all[..]].concat());
         assert_eq!((code, &*err), (Some(0), ""));
-        assert!(out.contains("FIRING") && out.contains("told      duty webhook[0]"), "{out}");
+        assert!(out.contains("FIRING") && out.contains("delivered  duty webhook[0]"), "{out}");
         let (code, out, err) = ctl(home, &[&["replay"], &all[..]].concat());
         assert_eq!((code, &*out), replayed, "{err}");
 

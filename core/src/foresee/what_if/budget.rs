@@ -5,7 +5,7 @@ use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 use crate::{
     config::Config,
     foresee::past::Replay,
-    history::{Course, Step},
+    history::script::Script,
     limits::{WHAT_IF_OUTPUT_BYTES, WHAT_IF_OUTPUT_FACTOR, WHAT_IF_STATE_BYTES_MAX},
 };
 
@@ -25,15 +25,11 @@ impl Budget {
     }
 
     /// Estimates the groups of a replay before it begins, since one turn can create all of them.
-    pub(super) fn check_state(course: &Course, config: &Config) -> Result<(), String> {
+    pub(super) fn check_state(script: &Script, config: &Config) -> Result<(), String> {
         let integrations = |name| config.receiver(name).map_or(0, |it| it.integrations.len());
         let counts: Vec<usize> = config.tree.iter().map(|it| integrations(&it.receiver)).collect();
-        let posted = course.steps.iter().filter_map(|timed| match &timed.step {
-            Step::Alert(alert) if !alert.is_resolved(timed.at) => Some(alert),
-            _ => None,
-        });
         let (mut groups, mut routes, mut bytes) = (BTreeSet::new(), Vec::new(), 0);
-        for alert in course.saved.alerts.iter().chain(posted) {
+        for alert in script.firing_alerts() {
             routes.clear();
             config.tree.matches(&alert.labels, &mut routes);
             for id in &routes {

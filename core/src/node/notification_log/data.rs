@@ -38,7 +38,7 @@ pub(super) fn record<'a>(
     pending: Option<&Pending>,
     retention: Duration,
 ) -> Cow<'a, Entry> {
-    let Some(Pending { since, owed, sent }) = pending else {
+    let Some(Pending { since, owed, sent, .. }) = pending else {
         return entry
             .map_or_else(|| Cow::Owned(Entry::of_nothing(NO_ENTRY, NO_ENTRY)), Cow::Borrowed);
     };
@@ -73,7 +73,12 @@ pub(super) fn take_pending(record: &mut Entry, has_peers: bool) -> Option<Pendin
         }
     }
     let owed = without(&union(owed, &[]), &record.firing);
-    (!owed.is_empty()).then(|| Pending { since, owed, sent: Arc::default() })
+    (!owed.is_empty()).then(|| Pending {
+        since,
+        owed,
+        sent: Arc::default(),
+        follow_up: Default::default(),
+    })
 }
 
 /// Returns `earlier` and the alerts whose state at the receiver a delivery would change.

@@ -144,7 +144,7 @@ impl Notifier {
         // If a peer delivered what the flush found, newer alerts are for the next flush: the first
         // member may be sending them right now.
         let is_current = is_fresh
-            || cx.cluster.is_none()
+            || !cx.has_peers()
             || self.cluster_wait(cx, open.since).is_none()
                 && has_news(cx, &plan, cx.log.owed(&plan.log_key));
         let draft = is_current.then(|| {
@@ -186,6 +186,9 @@ impl Notifier {
         if let Some(draft) = draft {
             let attempt = matches!(verdict, Verdict::Send(_)).then_some((id, &plan));
             cx.log.set_owed(now.wall, &plan.log_key, draft.owed, attempt);
+        }
+        if !is_fresh || open.resolution_follows {
+            cx.log.set_follow_up(&plan.log_key, open.follow_up());
         }
         if let Some(stored) = self.open.get_mut(&plan.log_key) {
             *stored = open;
@@ -252,6 +255,7 @@ impl Notifier {
             open.resolution_follows |= draft.has_revived;
         }
         cx.log.set_owed(cx.state.now.wall, &plan.log_key, draft.owed, None);
+        cx.log.set_follow_up(&plan.log_key, open.follow_up());
         (open.failed_at, open.is_withdrawn) = (flush.failed_at, false);
         if had_failed && open.failed_at.is_none() {
             self.deliveries.decide_now(open.id);

@@ -42,7 +42,7 @@ fn a_life_is_remembered() {
     let (labels, _) = &past.alerts[problem.alert as usize];
     assert_eq!(labels.get("team"), Some("db"));
     assert_eq!(problem.ended_at, Some(at(4000).wall.as_nanos() / 1000));
-    assert_eq!(problem.told.len(), 2 - 1, "it was told once while it fired");
+    assert_eq!(problem.told.len(), 2, "the firing and the resolved notification");
 }
 
 #[test]
@@ -109,6 +109,10 @@ fn some_time_after_a_computation_that_failed_a_new_file_begins() {
     let last = Past::read(vec![("x".into(), last.clone())]);
     assert_eq!(last.problems, [""; 0]);
     assert_eq!(last.alerts.len(), 60, "what was known then is in it, and what came after");
+    let gaps = past(&rig).gaps(at(0).wall, at(620_000).wall);
+    let [gap] = gaps[..] else { panic!("{gaps:?}") };
+    assert_eq!(gap.cause, crate::history::GapCause::Unwritten);
+    assert!(gap.from <= at(5000).wall && gap.until > at(600_000).wall, "{gap:?}");
 }
 
 #[test]
@@ -182,4 +186,36 @@ fn files_of_later_versions_are_named() {
     file[8] = 2;
     let past = Past::read(vec![("campana.history.00000001".into(), file)]);
     assert_eq!(past.problems, ["campana.history.00000001: a newer version wrote it"]);
+}
+
+#[test]
+fn the_page_counts_alerts_and_notifications_once_each() {
+    let mut rig = with_history(Vec::new(), 0);
+    let post = |rig: &mut Rig, name: &str, hosts: usize, ends: Option<u64>| {
+        (0..hosts).for_each(|n| rig.post(&[("alertname", name), ("n", &format!("{n}"))], ends));
+    };
+    post(&mut rig, "Six", 6, None);
+    for round in 0..3 {
+        post(&mut rig, "Flap", 1, None);
+        rig.until(round * 40_000 + 20_000);
+        post(&mut rig, "Flap", 1, Some(round * 40_000 + 20_000));
+        rig.until(round * 40_000 + 40_000);
+    }
+    let sent = kinds(&past(&rig)).iter().filter(|kind| **kind == "notification").count();
+    assert_eq!(sent, 7);
+    let files = rig.world.records.clone().into_iter().collect();
+    let beside = crate::ui::Beside { remembers: true, files, ..Default::default() };
+    let build = crate::metrics::Build::this();
+    let about = crate::ui::About { prefix: "", mode: Default::default(), build: &build };
+    let page = crate::ui::Page::find("/history", &[]).expect("a page");
+    let page = page.render_with(about, &rig.node.view(), rig.now.wall, beside).body;
+    for part in [
+        "<dt>Notifications</dt><dd>7</dd>",
+        "<dt>Alerts</dt><dd>7</dd>",
+        "6 alerts, since ",
+        "fired 3 times, typically for 20",
+        "older records were deleted or never written",
+    ] {
+        assert!(page.contains(part), "{part} is not in {page}");
+    }
 }

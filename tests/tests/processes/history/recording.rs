@@ -52,17 +52,32 @@ impl Recording {
     }
 
     pub(super) fn fire(&mut self, labels: &[(&str, &str)]) -> &mut Self {
-        self.post(labels, Duration::from_secs(30 * 86_400))
+        self.fire_for(labels, 30 * 86_400)
+    }
+
+    /// Posts an alert that expires after so many seconds.
+    pub(super) fn fire_for(&mut self, labels: &[(&str, &str)], seconds: u64) -> &mut Self {
+        self.post(labels, Duration::from_secs(seconds), "more")
+    }
+
+    /// Posts a firing alert with another word in its annotation.
+    pub(super) fn annotate(&mut self, labels: &[(&str, &str)], word: &str) -> &mut Self {
+        self.post(labels, Duration::from_secs(30 * 86_400), word)
+    }
+
+    /// Returns the hour in UTC.
+    pub(super) fn hour_of_day(&self) -> i64 {
+        self.run.now.wall.parts().0 / 3600 % 24
     }
 
     pub(super) fn resolve(&mut self, labels: &[(&str, &str)]) -> &mut Self {
-        self.post(labels, Duration::ZERO)
+        self.post(labels, Duration::ZERO, "more")
     }
 
-    fn post(&mut self, labels: &[(&str, &str)], lasts: Duration) -> &mut Self {
+    fn post(&mut self, labels: &[(&str, &str)], lasts: Duration, word: &str) -> &mut Self {
         let mut batch = AlertBatch::new();
         let times = (None, Some(Stamp::utc(self.run.now.wall + lasts)));
-        let annotations = Labels::from_pairs([("graph", format!("See {LINK} for more."))]);
+        let annotations = Labels::from_pairs([("graph", format!("See {LINK} for {word}."))]);
         batch.push_labels(&Labels::from_pairs(labels.iter().copied()), &annotations, LINK, times);
         self.run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
         self
@@ -87,6 +102,11 @@ impl Recording {
     /// Stops the node, and starts one without its alerts after so many seconds.
     pub(super) fn restart(&mut self, downtime: u64) -> &mut Self {
         self.run.input(Input::Shutdown);
+        self.crash(downtime)
+    }
+
+    /// As [`restart`](Self::restart), without a shutdown.
+    pub(super) fn crash(&mut self, downtime: u64) -> &mut Self {
         self.run.set(self.run.now.instant + Duration::from_secs(downtime));
         self.run = start(&self.config, self.run.now, std::mem::take(&mut self.run.world));
         self

@@ -201,7 +201,7 @@ fn anonymise_covers_silences_and_changes_no_notification() {
     let [_, test] = shared_files(recording.stop().path(), "--since=1h", &["--anonymise"]);
     assert!(!test.contains("real-") && test.contains("decides by them: team=db"), "{test}");
     assert!(
-        test.contains("History has 2 notifications about these alerts, this test 2."),
+        test.contains("Notifications about these alerts: 2 in history, 2 in this test."),
         "{test}"
     );
 }

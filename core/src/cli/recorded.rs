@@ -1,0 +1,71 @@
+//! The flags that history records, so that a replay makes the same decisions.
+
+use alloc::{format, string::String, vec::Vec};
+
+use super::{
+    Invocation, Kind, Options,
+    flags::{InHistory, TABLE},
+    parse,
+};
+use crate::history::local_zone;
+
+impl Options {
+    /// Returns the local time zone and the recorded flags, unless they have their defaults.
+    pub(crate) fn recorded_flags(&self) -> String {
+        let defaults = Self::default();
+        let mut words = Vec::from_iter(self.local_zone().text().map(|zone| format!("TZ={zone}")));
+        for row in TABLE {
+            let InHistory::Recorded(value_of) = row.in_history else { continue };
+            let (name, value) = (row.flag.name, value_of(self));
+            if value != value_of(&defaults) {
+                words.push(match (row.flag.kind, &*value) {
+                    (Kind::Switch, "true") => format!("--{name}"),
+                    (Kind::Switch, _) => format!("--no-{name}"),
+                    _ => format!("--{name}={value}"),
+                });
+            }
+        }
+        words.join(" ")
+    }
+
+    /// Returns the options of [recorded flags](Self::recorded_flags). Those of a later version are
+    /// left out.
+    pub(crate) fn of_recorded(flags: &str) -> Self {
+        let read = |words: &[&str]| {
+            let argv = ["campana"].iter().chain(words).map(|word| String::from(*word));
+            match parse(&argv.collect::<Vec<_>>(), &mut |_| Err(String::new())) {
+                Ok(Invocation::Run(options)) => Some(*options),
+                _ => None,
+            }
+        };
+        let is_known = |word: &&str| word.starts_with("--") && read(&[word]).is_some();
+        let known: Vec<&str> = flags.split_whitespace().filter(is_known).collect();
+        let mut options = read(&known).unwrap_or_default();
+        options.set_local_zone(&local_zone(flags));
+        options
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_marked_flag_survives_recording() {
+        let marked = TABLE.iter().filter(|row| matches!(row.in_history, InHistory::Recorded(_)));
+        for flag in marked.map(|row| row.flag) {
+            let word = match flag.kind {
+                Kind::Switch if flag.default == "true" => format!("--no-{}", flag.name),
+                Kind::Switch => format!("--{}", flag.name),
+                Kind::Duration => format!("--{}=1h2m3.5s", flag.name),
+                Kind::Integer => format!("--{}=7", flag.name),
+                _ => format!("--{}=classic-mode", flag.name),
+            };
+            let options =
+                Options::of_recorded(&format!("TZ=Asia/Tokyo {word} --of-a-later-version"));
+            assert_ne!(options, Options::of_recorded("TZ=Asia/Tokyo"), "{word}");
+            assert_eq!(options.recorded_flags(), format!("TZ=Asia/Tokyo {word}"));
+        }
+        assert_eq!(Options::default().recorded_flags(), "");
+    }
+}

@@ -1,0 +1,204 @@
+//! The surroundings of a replayed node: receivers that respond as recorded, and a disk that keeps
+//! only history.
+
+use alloc::{
+    boxed::Box,
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use super::Slot;
+use crate::{
+    client::{Answer, Exchange, Secret, secret::TemplateUrl},
+    config::{Config, is_undefined_template},
+    foresee::{World, doing, print_of, smoothly, unsendable},
+    history::script::Script,
+    node::{Done, Input, Output, Work},
+    notify::{Kind, WebhookConfig},
+    time::{Instant, Now, Timestamp},
+    trail::Who,
+    wire::json::write_string,
+};
+
+/// More than passes between the time of a turn and the beginning of what it sends.
+const MOMENT: Duration = Duration::from_millis(5);
+
+/// The address of the integrations whose responses matter, without their indexes.
+const HOST: &str = "http://then.invalid/";
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(super) struct Then {
+    /// The history files, by the number of their process and their paths.
+    pub(super) files: BTreeMap<String, Vec<u8>>,
+    process: u64,
+    /// The integrations whose responses matter, ascending.
+    slots: Vec<Slot>,
+    /// The periods with other responses than an immediate success, by the index of the integration
+    /// and the group key as a JSON string. The empty key is for all groups.
+    periods: BTreeMap<(usize, Vec<u8>), Vec<Period>>,
+    /// The responses that come later: when, and in which order they were requested.
+    pub(super) answers: BTreeMap<(Instant, u64), Input>,
+    pub(super) asked: u64,
+    /// How many bytes of history were written.
+    pub(super) written: u64,
+    /// The configuration whose real integrations must be able to send each notification.
+    pub(super) real: Option<Arc<Config>>,
+    /// Whether template files of `real` are missing.
+    pub(super) lacks_templates: bool,
+    pub(super) findings: Findings,
+}
+
+/// Requests in this period fail at once with a status, or succeed at its end.
+#[derive(Clone, Copy, Debug)]
+struct Period {
+    from: Timestamp,
+    until: Timestamp,
+    status: u16,
+}
+
+/// The first error of each integration that could not render or address a notification.
+#[derive(Debug, Default)]
+pub(in crate::foresee) struct Findings {
+    /// The notification failed.
+    pub(in crate::foresee) unsendable: BTreeMap<Slot, String>,
+    /// It counts as sent, since a missing template file may explain the error.
+    pub(in crate::foresee) unchecked: BTreeMap<Slot, String>,
+}
+
+impl Then {
+    pub(super) fn new(script: &Script) -> Self {
+        let failures = script.failures.iter().map(|it| {
+            // Unlike 503, a 500 does not make the circuit breaker pace other groups.
+            let status = match (it.is_final, &it.group_key) {
+                (true, _) => 400,
+                (false, Some(_)) => 500,
+                (false, None) => 503,
+            };
+            let period = Period { from: it.from, until: it.until, status };
+            ((it.receiver.clone(), it.integration.clone()), it.group_key.as_ref(), period)
+        });
+        let deliveries = script.course.deliveries.iter().map(|it| {
+            let period = Period { from: it.from - MOMENT, until: it.until, status: 200 };
+            ((it.receiver.clone(), it.integration.clone()), Some(&it.group_key), period)
+        });
+        let all = failures.chain(deliveries);
+        let slots = Vec::from_iter(all.clone().map(|(slot, ..)| slot).collect::<BTreeSet<Slot>>());
+        let mut periods: BTreeMap<_, Vec<Period>> = BTreeMap::new();
+        for (slot, group_key, period) in all {
+            let mut key = String::new();
+            group_key.inspect(|group_key| write_string(&mut key, group_key));
+            let index = slots.binary_search(&slot).expect("just collected");
+            periods.entry((index, key.into_bytes())).or_default().push(period);
+        }
+        periods.values_mut().for_each(|periods| periods.sort_by_key(|it| it.until));
+        Self { slots, periods, ..Self::default() }
+    }
+
+    /// Replaces the integrations of a configuration with ones that this world responds to.
+    pub(super) fn adapt(&self, config: Config) -> Config {
+        doing(config, |receiver, integration| {
+            let who = Who { name: integration.name, index: integration.index }.to_string();
+            let Ok(index) = self.slots.binary_search(&(receiver.into(), who)) else {
+                return print_of(integration);
+            };
+            Kind::Webhook(Box::new(WebhookConfig {
+                send_resolved: integration.send_resolved,
+                url: TemplateUrl(Secret::new(format!("{HOST}{index}"))),
+                // Nobody reads the alerts.
+                max_alerts: 1,
+                ..WebhookConfig::default()
+            }))
+        })
+    }
+
+    /// Forgets the requests of a process that has ended.
+    pub(super) fn end_process(&mut self) {
+        self.process += 1;
+        self.answers.clear();
+    }
+
+    /// Returns the status of the response to a notification, and its time.
+    fn respond(&self, now: Timestamp, exchange: &Exchange) -> (u16, Timestamp) {
+        let index = exchange.url.expose().strip_prefix(HOST).and_then(|it| it.parse().ok());
+        let find = |key: &[u8]| {
+            let periods = self.periods.get(&(index?, key.to_vec()))?;
+            periods.get(periods.partition_point(|it| it.until <= now)).filter(|it| it.from <= now)
+        };
+        match find(b"").or_else(|| find(group_key(&exchange.body)?)) {
+            Some(Period { status: 200, until, .. }) => (200, *until),
+            Some(period) => (period.status, now),
+            None => (200, now),
+        }
+    }
+}
+
+/// Returns the group key of a webhook's body, as the JSON string that it is there.
+fn group_key(body: &[u8]) -> Option<&[u8]> {
+    const FIELD: &[u8] = b"\"groupKey\":";
+    // Labels, which may have that name too, come before it.
+    let rest = &body[memchr::memmem::rfind(body, FIELD)? + FIELD.len()..];
+    let mut end = 1;
+    while *rest.get(end)? != b'"' {
+        end += 1 + usize::from(rest[end] == b'\\');
+    }
+    Some(&rest[..=end])
+}
+
+impl World for Then {
+    fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
+        match output {
+            Output::Record(id, path, bytes) => {
+                let name = format!("{:08}/{}", self.process, path.as_deref().unwrap_or_default());
+                self.written += bytes.len() as u64;
+                self.files.entry(name).or_default().extend_from_slice(&bytes);
+                Some(Input::Recorded(id, Ok(())))
+            }
+            Output::Send(id, exchange, _) => {
+                let (status, at) = self.respond(now.wall, &exchange);
+                let answer = Input::Sent(id, Ok(Answer { status, ..Answer::default() }));
+                if at <= now.wall {
+                    return Some(answer);
+                }
+                self.asked += 1;
+                self.answers.insert((now.instant + at.since(now.wall), self.asked), answer);
+                None
+            }
+            Output::Work(id, work) => Some(Input::Worked(id, self.work(work))),
+            Output::Log(_) => None,
+            output => smoothly(output),
+        }
+    }
+
+    fn work(&mut self, work: Work) -> Done {
+        let step = match work {
+            Work::Step(step) => step,
+            // Nobody reads it.
+            Work::EncodeCheckpoint(_) => return Done::Checkpoint(Vec::new()),
+            work => return work.run(),
+        };
+        if let Some(error) = self.real.as_ref().and_then(|real| unsendable::error(real, &step)) {
+            let who = Who { name: step.job.integration.name, index: step.job.integration.index };
+            let slot = (step.job.notification.receiver.to_string(), who.to_string());
+            if !(self.lacks_templates && is_undefined_template(&error)) {
+                self.findings.unsendable.entry(slot).or_insert_with(|| error.clone());
+                return unsendable::refuse(*step, error);
+            }
+            self.findings.unchecked.entry(slot).or_insert(error);
+        }
+        Work::Step(step).run()
+    }
+
+    fn next(&self) -> Option<Instant> {
+        self.answers.first_key_value().map(|((at, _), _)| *at)
+    }
+
+    fn answer(&mut self, now: Instant) -> Option<Input> {
+        let first = self.answers.first_entry().filter(|first| first.key().0 <= now)?;
+        Some(first.remove())
+    }
+}

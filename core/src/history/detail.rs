@@ -1,0 +1,192 @@
+//! Records that were added to format 1 later. Each states its length, so that earlier versions skip
+//! it. They are not events: they say what history covers, and what an exact replay needs.
+//!
+//! The encoding is postcard, so variants are only ever appended and their fields never change.
+//! Alerts are identified by their hashes in the notification log.
+
+use alloc::{collections::BTreeSet, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::format::{HEADER, block, is_torn, next_block, put_bytes, tag};
+use crate::{
+    alert::{Alert, Restored},
+    limits::HISTORY_WAIT,
+    nflog::{self, Value, belief},
+    persist::{GroupMark, GroupState},
+    time::Timestamp,
+};
+
+/// See the module.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Detail {
+    /// The server was recording at this time.
+    Alive,
+    /// The server was still recording when the file was read; it is complete up to this time.
+    /// Never on disk.
+    Live(Timestamp),
+    /// Records before this file were lost, although the process kept running.
+    AfterGap,
+    /// The process did not run for so many microseconds although work was due.
+    Paused(u64),
+    /// More about the notification that follows.
+    Outcome(Outcome),
+    /// A notification failed or was rate limited so many microseconds ago, and will be retried.
+    Retrying(Target, u64),
+    /// The state in which the file begins. It follows all other records of the opening.
+    State(State),
+    /// The firing alerts after a pause, and whether any end was extended.
+    Extended(Vec<AlertState>, bool),
+    /// A firing alert was posted again, and that had an effect beyond its renewal.
+    Posted(Post),
+    /// The start of the resolved alert that follows.
+    Began(Timestamp),
+    /// The post of the resolved alert that follows only changed its times.
+    Repeated,
+    /// A reload changed the integrations of these receivers, perhaps only in masked secrets.
+    Reloaded(Vec<Arc<str>>),
+    /// The wait for the cluster at the start is over.
+    Settled,
+    /// A shutdown begins.
+    Stopping,
+}
+
+/// What the record of a notification has no field for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Outcome {
+    /// Microseconds since the notification became due.
+    pub(crate) waited_us: u64,
+    pub(crate) last_attempt_us: u64,
+    /// Whether it failed permanently.
+    pub(crate) is_final: bool,
+}
+
+/// A group's notifications to one integration.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct Target {
+    pub(crate) receiver: String,
+    pub(crate) integration: String,
+    pub(crate) group_key: String,
+}
+
+/// A post of a firing alert, with its times as the client gave them.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Post {
+    pub(crate) hash: u64,
+    pub(crate) times: (Option<Timestamp>, Option<Timestamp>),
+    /// The start of the stored alert afterwards.
+    pub(crate) starts_at: Timestamp,
+}
+
+/// At a start, what was read from the disk. In a later file, the state of the running process.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct State {
+    pub(crate) alerts: Vec<AlertState>,
+    /// The records of the notification log as they are stored, owed alerts included.
+    pub(crate) nflog: Vec<(nflog::Key, nflog::Entry)>,
+    pub(crate) process: Process,
+    /// Whether notifications wait for [`Detail::Settled`].
+    pub(crate) awaits_cluster: bool,
+}
+
+/// The part of a [`State`] that depends on whether the process starts.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Process {
+    Starts { groups: Vec<(GroupMark, GroupState)>, has_read_journal: bool },
+    Runs(Running),
+}
+
+/// What a running process knows besides its stored state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Running {
+    pub(crate) started_at: Timestamp,
+    /// Where the stored state of the process before it ends, if that one crashed.
+    pub(crate) crashed_after: Option<Timestamp>,
+    pub(crate) timers: Vec<Timer>,
+}
+
+/// When a group of a running process flushes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Timer {
+    pub(crate) mark: GroupMark,
+    pub(crate) next_flush: Timestamp,
+    pub(crate) flushes: u64,
+    pub(crate) is_flushing: bool,
+    /// The resolved alerts that are still in the group.
+    pub(crate) resolved: Vec<u64>,
+    /// Set if the group was restored at the start: Alertmanager's first tick, once it has one.
+    pub(crate) other_phase: Option<Option<Timestamp>>,
+}
+
+/// The times of a stored alert.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct AlertState {
+    pub(crate) hash: u64,
+    pub(crate) starts_at: Timestamp,
+    pub(crate) ends_at: Timestamp,
+    pub(crate) updated_at: Timestamp,
+    pub(crate) timeout: bool,
+    pub(crate) restored: Restored,
+    /// Whether its last flush found it muted.
+    pub(crate) is_muted: bool,
+}
+
+impl Detail {
+    /// Appends the record.
+    pub(super) fn write(&self, records: &mut Vec<u8>) {
+        let is_for_queries = matches!(
+            self,
+            Self::Alive | Self::Live(_) | Self::AfterGap | Self::Paused(_) | Self::Outcome(_)
+        );
+        records.push(if is_for_queries { tag::DETAIL } else { tag::REPLAY_DETAIL });
+        put_bytes(records, &postcard::to_allocvec(self).expect("plain data encodes"));
+    }
+}
+
+impl AlertState {
+    pub(crate) const fn of(alert: &Alert, hash: u64, restored: Restored) -> Self {
+        let (starts_at, ends_at) = (alert.starts_at.at, alert.ends_at.at);
+        let (updated_at, timeout) = (alert.updated_at, alert.timeout);
+        Self { hash, starts_at, ends_at, updated_at, timeout, restored, is_muted: false }
+    }
+}
+
+/// Returns the alerts that a receiver may consider firing, according to some log records.
+pub(crate) fn open_alerts(nflog: &[(nflog::Key, nflog::Entry)]) -> BTreeSet<u64> {
+    nflog.iter().flat_map(|(_, it)| it.firing.iter().copied().chain(belief::unsure(it))).collect()
+}
+
+impl State {
+    /// Keeps the log records that matter to some alerts or, with `keeps_open`, have any alert that
+    /// the receiver may consider firing. Removes the data of integrations, such as message ids.
+    pub(crate) fn reduce_log(&mut self, hashes: &BTreeSet<u64>, keeps_open: bool) {
+        self.nflog.retain_mut(|(_, entry)| {
+            let is_numbers = |text: &str| text.bytes().all(|byte| byte.is_ascii_hexdigit());
+            entry.receiver_data.retain(|name, value| {
+                name.starts_with("campana/") && matches!(value, Value::Str(it) if is_numbers(it))
+            });
+            let data = &entry.receiver_data;
+            let others = data.keys().flat_map(|name| belief::numbers(data, name));
+            let mut named = entry.firing.iter().chain(&*entry.resolved).copied().chain(others);
+            keeps_open && !(entry.firing.is_empty() && belief::unsure(entry).is_empty())
+                || named.any(|hash| hashes.contains(&hash))
+        });
+    }
+}
+
+/// Marks the last of the files of a server as being written `now`.
+pub(crate) fn mark_live(files: &mut [(String, Vec<u8>)], now: Timestamp) {
+    // Notes take that long to reach their file.
+    let until = now - HISTORY_WAIT - Duration::from_secs(1);
+    let Some((_, bytes)) = files.last_mut() else { return };
+    let Some(mut rest) = bytes.get(HEADER..) else { return };
+    while next_block(&mut rest).is_some() {}
+    if is_torn(rest) {
+        // The rest is a write in progress.
+        bytes.truncate(bytes.len() - rest.len());
+        let mut records = Vec::new();
+        Detail::Live(until).write(&mut records);
+        bytes.extend_from_slice(&block(&records));
+    }
+}

@@ -1,0 +1,495 @@
+//! Turns recorded history into the steps of a replay.
+//!
+//! A script has everything that a [`Course`] has, and what that released type cannot hold: the state
+//! at each start, pauses, and the responses to single groups.
+
+mod responses;
+
+use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+pub(crate) use self::responses::Failure;
+use self::responses::Responses;
+use super::{
+    course::{Course, Step, Timed},
+    coverage::GapCause,
+    detail::{AlertState, Detail, Post, Process, Running, State},
+    format::{End, Life},
+    read::{Event, Past, Record, Text, What},
+};
+use crate::{
+    alert::Alert,
+    persist::Saved,
+    time::{Stamp, Timestamp},
+};
+
+/// How long an alert fires that nobody resolves. Renewals are not recorded, so its real end is a
+/// step of its own.
+pub(crate) const LONG: Duration = Duration::from_secs(10 * 366 * 86_400);
+
+/// More than times are rounded by in history.
+pub(crate) const TICK: Duration = Duration::from_micros(4);
+
+/// What a script is for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// To repeat what happened: each process starts from its recorded state, and each group gets
+    /// its recorded responses.
+    Repeat,
+    /// To compare configurations: a replay keeps its own notification log and timers over restarts,
+    /// and an outage affects all groups of an integration.
+    Compare,
+}
+
+/// See the module.
+#[derive(Clone, Debug)]
+pub(crate) struct Script {
+    /// Everything but the steps.
+    pub(crate) course: Course,
+    pub(crate) purpose: Purpose,
+    pub(crate) first: Restart,
+    /// In the order of time.
+    pub(crate) steps: Vec<Scripted>,
+    pub(crate) failures: Vec<Failure>,
+}
+
+/// An action with its time, as in [`Timed`].
+#[derive(Clone, Debug)]
+pub(crate) struct Scripted {
+    pub(crate) at: Timestamp,
+    pub(crate) late: Duration,
+    pub(crate) action: Action,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Action {
+    Step(Step),
+    /// An alert expires because its sender did not renew it.
+    Expire(Alert),
+    /// A resolved alert is posted and joins its groups again.
+    Rejoin(Alert),
+    /// A firing alert has other annotations.
+    Annotate(Alert),
+    Repost(Box<(Alert, Post)>),
+    /// A resolved alert is posted again with other times.
+    Repeat(Alert),
+    /// As [`Detail::Extended`].
+    Extend(Vec<AlertState>, bool),
+    /// As [`Detail::Reloaded`], and whether the masked text stayed the same.
+    Reloaded(Vec<Arc<str>>, bool),
+    /// A failure is over, so the notifications that it affects are retried.
+    Recover(Box<Failure>),
+    Pause,
+    Resume,
+    Settled,
+    Stopping,
+    /// The records continue after a gap.
+    Restart(Box<Restart>),
+}
+
+/// The state with which a history file begins.
+#[derive(Clone, Debug)]
+pub(crate) struct Restart {
+    pub(crate) wall: Timestamp,
+    /// Whether a process starts. If not, one is running already.
+    pub(crate) is_start: bool,
+    pub(crate) config: String,
+    pub(crate) flags: String,
+    pub(crate) saved: Saved,
+    /// Whether `saved` is all that the process knew. Version 0.2 recorded less.
+    pub(crate) is_complete: bool,
+    pub(crate) awaits_cluster: bool,
+    /// The rest of the state of a running process.
+    pub(crate) running: Option<(Running, Vec<AlertState>)>,
+}
+
+impl Script {
+    /// Makes a script from the last complete state before `since`, or the first one after it, to
+    /// `until`. Returns `None` if there is no such state.
+    pub(crate) fn new(
+        past: &Past,
+        (since, until): (Timestamp, Timestamp),
+        purpose: Purpose,
+    ) -> Option<Self> {
+        let whole = past.events.iter().filter_map(|event| match event.what {
+            What::Whole(file) => Some((file as usize, event.at)),
+            _ => None,
+        });
+        let before = whole.clone().rfind(|(_, at)| *at <= since.as_micros());
+        let (file, _) = before.or_else(|| whole.clone().next())?;
+        let mut builder = Builder::new(past, purpose);
+        let (first, known) = builder.open(file);
+        builder.not_before = first.wall;
+        let mut ends = first.wall;
+        for file in file..past.begun.len() {
+            if past.spans[file].began > until {
+                break;
+            }
+            builder.file(file, until);
+            ends = past.spans[file].last.min(until);
+        }
+        let Builder { mut steps, responses, clock_offset, had_peers, .. } = builder;
+        let (failures, outages, deliveries) = responses.finish(until);
+        steps.sort_by_key(|step| step.at);
+        let course = Course {
+            begins: first.wall,
+            ends,
+            lasts: shifted(ends, clock_offset).since(first.wall) + TICK,
+            saved: known,
+            config: first.config.clone(),
+            steps: Vec::new(),
+            outages,
+            deliveries,
+            flags: first.flags.clone(),
+            warms_up: first.is_start,
+            had_peers,
+        };
+        Some(Self { course, purpose, first, steps, failures })
+    }
+
+    /// Returns the alerts that a replay begins with or gets as firing.
+    pub(crate) fn firing_alerts(&self) -> impl Iterator<Item = &Alert> {
+        let posted = self.steps.iter().filter_map(|step| match &step.action {
+            Action::Step(Step::Alert(alert)) if !alert.is_resolved(step.at) => Some(alert),
+            _ => None,
+        });
+        self.course.saved.alerts.iter().chain(posted)
+    }
+
+    /// Returns the part of the script that a course can hold.
+    pub(crate) fn into_course(self) -> Course {
+        let mut config = self.first.config;
+        let mut steps = Vec::new();
+        for Scripted { at, late, action } in self.steps {
+            let mut push = |step| steps.push(Timed { at, late, step });
+            match action {
+                Action::Step(Step::Config(text)) => {
+                    config.clone_from(&text);
+                    push(Step::Config(text));
+                }
+                Action::Step(step) => push(step),
+                Action::Expire(alert) | Action::Rejoin(alert) | Action::Annotate(alert) => {
+                    push(Step::Alert(alert));
+                }
+                Action::Restart(restart) => {
+                    push(Step::Start);
+                    if restart.config != config {
+                        config.clone_from(&restart.config);
+                        push(Step::Config(restart.config));
+                    }
+                }
+                _ => {}
+            }
+        }
+        Course { steps, ..self.course }
+    }
+}
+
+impl From<Course> for Script {
+    fn from(mut course: Course) -> Self {
+        let first = Restart {
+            wall: course.begins,
+            is_start: course.warms_up,
+            config: course.config.clone(),
+            flags: course.flags.clone(),
+            saved: course.saved.clone(),
+            is_complete: false,
+            awaits_cluster: false,
+            running: None,
+        };
+        let scripted = |Timed { at, late, step }| Scripted { at, late, action: Action::Step(step) };
+        let steps = core::mem::take(&mut course.steps).into_iter().map(scripted).collect();
+        let failures = course.outages.iter().map(Failure::from).collect();
+        Self { course, purpose: Purpose::Compare, first, steps, failures }
+    }
+}
+
+fn shifted(at: Timestamp, by_us: i64) -> Timestamp {
+    Timestamp::from_micros(at.as_micros() - by_us)
+}
+
+fn ended(alert: Alert, at: Timestamp) -> Alert {
+    // An alert that was posted with only an end starts then, and may still be resolved earlier.
+    let starts_at = Stamp::utc(alert.starts_at.at.min(at));
+    Alert { starts_at, ends_at: Stamp::utc(at), ..alert }
+}
+
+struct Builder<'a> {
+    past: &'a Past,
+    purpose: Purpose,
+    /// The index of each alert of `past`, by its hash in the notification log.
+    by_hash: BTreeMap<u64, u32>,
+    steps: Vec<Scripted>,
+    responses: Responses,
+    firing: BTreeMap<u32, Alert>,
+    config: Text,
+    /// The file whose opening was read last.
+    opened: usize,
+    /// How far the wall clock was set so far, in microseconds.
+    clock_offset: i64,
+    /// The time of the last start or setting of the clock. No later step goes before it.
+    not_before: Timestamp,
+    /// The start of the next resolved alert, if it is recorded.
+    began: Option<Timestamp>,
+    /// Whether the next resolved alert follows [`Detail::Repeated`].
+    is_repeated: bool,
+    /// Whether the last reload left the masked text unchanged.
+    is_same_config: bool,
+    had_peers: bool,
+}
+
+impl<'a> Builder<'a> {
+    fn new(past: &'a Past, purpose: Purpose) -> Self {
+        let hashes = past.alerts.iter().map(|(labels, _)| labels.nflog_hash());
+        Self {
+            past,
+            purpose,
+            by_hash: hashes.zip(0..).collect(),
+            steps: Vec::new(),
+            responses: Responses::new(past),
+            firing: BTreeMap::new(),
+            config: Text::default(),
+            opened: 0,
+            clock_offset: 0,
+            not_before: Timestamp::ZERO,
+            began: None,
+            is_repeated: false,
+            is_same_config: false,
+            had_peers: false,
+        }
+    }
+
+    fn alert(&self, index: u32, annotations: Text, starts_at: Timestamp) -> Alert {
+        let (labels, generator_url) = &self.past.alerts[index as usize];
+        Alert {
+            labels: labels.clone(),
+            annotations: self.past.words(annotations),
+            generator_url: self.past.text(*generator_url).into(),
+            starts_at: Stamp::utc(starts_at),
+            ends_at: Stamp::utc(starts_at + LONG),
+            updated_at: starts_at,
+            timeout: false,
+        }
+    }
+
+    fn push(&mut self, wall: Timestamp, late: Duration, action: Action) {
+        // What ended in the time that a clock skipped ended when the clock was set.
+        let at = shifted(wall, self.clock_offset).max(self.not_before);
+        self.steps.push(Scripted { at, late, action });
+    }
+
+    fn push_now(&mut self, wall: Timestamp, action: Action) {
+        self.push(wall, Duration::ZERO, action);
+    }
+
+    /// Reads the opening of a file. Returns it, and the part that every version has recorded.
+    fn open(&mut self, file: usize) -> (Restart, Saved) {
+        let past = self.past;
+        let (opening, state) = past.opening(file);
+        let (begun, span) = (&past.begun[file], &past.spans[file]);
+        let mut known =
+            Saved { nflog: begun.nflog.clone(), groups: begun.groups.clone(), ..Saved::default() };
+        let mut flags = Text::default();
+        // A very large server leaves its alerts out.
+        if opening.iter().any(|event| matches!(event.what, What::Whole(_))) {
+            self.firing.clear();
+        }
+        for event in opening {
+            match event.what {
+                What::Fires { alert, words, starts_at, .. } => {
+                    let starts_at = Timestamp::from_micros(starts_at);
+                    self.firing.insert(alert, self.alert(alert, words, starts_at));
+                }
+                What::Silence(index, _) => {
+                    known.silences.push(past.silences[index as usize].clone());
+                }
+                What::Config(_, text) => self.config = text,
+                What::Run(_, text, _) => flags = text,
+                _ => {}
+            }
+        }
+        known.alerts = self.firing.values().cloned().collect();
+        self.opened = file;
+        let mut restart = Restart {
+            wall: span.began,
+            is_start: span.life == Life::Starts,
+            config: past.text(self.config).into_owned(),
+            flags: past.text(flags).into_owned(),
+            saved: known.clone(),
+            is_complete: state.is_some(),
+            awaits_cluster: state.is_some_and(|state| state.awaits_cluster),
+            running: None,
+        };
+        state.inspect(|state| self.complete(&mut restart, state));
+        (restart, known)
+    }
+
+    fn complete(&self, restart: &mut Restart, state: &State) {
+        let saved = &mut restart.saved;
+        saved.alerts.clear();
+        for it in &state.alerts {
+            let Some(&index) = self.by_hash.get(&it.hash) else { continue };
+            let firing = self.firing.get(&index);
+            let is_renewed = firing.is_some() && !restart.is_start;
+            saved.alerts.push(Alert {
+                starts_at: Stamp::utc(it.starts_at),
+                ends_at: Stamp::utc(if is_renewed { it.starts_at + LONG } else { it.ends_at }),
+                updated_at: it.updated_at,
+                timeout: it.timeout,
+                ..firing.cloned().unwrap_or_else(|| self.alert(index, Text::default(), it.ends_at))
+            });
+        }
+        saved.nflog.clone_from(&state.nflog);
+        match &state.process {
+            Process::Starts { groups, has_read_journal } => {
+                (saved.groups, saved.is_replayed) = (groups.clone(), *has_read_journal);
+            }
+            Process::Runs(running) => {
+                restart.running = Some((running.clone(), state.alerts.clone()))
+            }
+        }
+    }
+
+    fn file(&mut self, file: usize, until: Timestamp) {
+        if file != self.opened
+            && let Some((last, cause)) = self.past.break_before(file)
+        {
+            self.restart(file, last, cause);
+        }
+        let (opening, state) = self.past.opening(file);
+        self.responses.set_per_group(self.purpose == Purpose::Repeat && state.is_some());
+        let mut members = Vec::new();
+        for (index, record) in self.past.records(file) {
+            match record {
+                Record::Event(Event { what: What::Member(name, true), .. }) => {
+                    members.push(self.past.text(*name));
+                    members.dedup();
+                }
+                Record::Event(event) if index >= opening.len() && event.time() <= until => {
+                    self.event(event);
+                }
+                Record::Detail(at, detail) if index >= opening.len() && at <= until => self.detail(at, detail),
+                Record::Event(_) | Record::Detail(..) => {}
+            }
+        }
+        // A member lists itself, too.
+        self.had_peers |= members.len() > 1;
+    }
+
+    /// Ends a run whose records end at `last`, and begins the next one with a file.
+    fn restart(&mut self, file: usize, last: Timestamp, cause: GapCause) {
+        if cause != GapCause::Stopped {
+            self.push_now(last + TICK, Action::Step(Step::Stop));
+        }
+        let before = self.firing.clone();
+        let (restart, _) = self.open(file);
+        self.responses.end_run(last + 2 * TICK, restart.wall);
+        let ends = restart.saved.alerts.iter().map(|it| (it.labels.nflog_hash(), it.ends_at.at));
+        let ends: BTreeMap<u64, Timestamp> = ends.collect();
+        // What happened to alerts without a record.
+        for (_, alert) in
+            before.iter().filter(|(id, _)| !self.firing.contains_key(id)).collect::<Vec<_>>()
+        {
+            let end = ends.get(&alert.labels.nflog_hash()).copied().unwrap_or(restart.wall);
+            let end = end.min(restart.wall);
+            self.push_now(end, Action::Expire(ended(alert.clone(), end)));
+        }
+        let new = self.firing.iter().filter(|(id, _)| !before.contains_key(id));
+        let new: Vec<Alert> = new.map(|(_, alert)| alert.clone()).collect();
+        // The wall clock may have been set back in between.
+        self.clock_offset += (restart.wall.as_micros() - last.as_micros()).min(0);
+        let wall = restart.wall;
+        self.push_now(wall, Action::Restart(Box::new(restart)));
+        self.not_before = shifted(wall, self.clock_offset);
+        new.into_iter().for_each(|alert| self.push_now(wall, Action::Annotate(alert)));
+    }
+
+    fn event(&mut self, event: &Event) {
+        let (past, now) = (self.past, event.time());
+        let action = match event.what {
+            What::Fires { alert: index, words, starts_at, .. } => {
+                let alert = self.alert(index, words, Timestamp::from_micros(starts_at));
+                self.firing.insert(index, alert.clone());
+                if past.is_update(event) {
+                    Action::Annotate(alert)
+                } else {
+                    Action::Step(Step::Alert(alert))
+                }
+            }
+            What::Ends { alert: index, ended_at, how } => {
+                let end = Timestamp::from_micros(ended_at);
+                let began = self.began.take().unwrap_or(end);
+                let is_repeated = core::mem::take(&mut self.is_repeated);
+                match (self.firing.remove(&index), how) {
+                    // It expired before a flush noticed that, even one at the same instant.
+                    (Some(alert), End::Silent) => {
+                        return self.push(end, TICK, Action::Expire(ended(alert, end)));
+                    }
+                    (Some(alert), _) => Action::Step(Step::Alert(ended(alert, end))),
+                    (None, End::Again) => {
+                        let alert = ended(self.alert(index, Text::default(), began), end);
+                        if is_repeated { Action::Repeat(alert) } else { Action::Rejoin(alert) }
+                    }
+                    (None, _) => return,
+                }
+            }
+            What::Silence(index, _) => {
+                Action::Step(Step::Silence(past.silences[index as usize].clone()))
+            }
+            What::Config(_, text) => {
+                let old = core::mem::replace(&mut self.config, text);
+                self.is_same_config = past.text(old) == past.text(text);
+                if self.is_same_config {
+                    return;
+                }
+                Action::Step(Step::Config(past.text(text).into_owned()))
+            }
+            What::Run(_, _, Life::Stops) => Action::Step(Step::Stop),
+            What::Clock(by) => {
+                self.clock_offset += by;
+                self.not_before = shifted(now, self.clock_offset);
+                Action::Step(Step::Clock(by))
+            }
+            What::Told(index) => {
+                let told = &past.told[index as usize];
+                self.had_peers |= told.is_by_peer();
+                if let Some(failure) = self.responses.notification(past, now, told) {
+                    self.push_now(failure.until, Action::Recover(Box::new(failure)));
+                }
+                return;
+            }
+            What::Run(..) | What::Member(..) | What::Whole(_) => return,
+        };
+        self.push(now, Duration::from_micros(event.late), action);
+    }
+
+    fn detail(&mut self, now: Timestamp, detail: &Detail) {
+        let action = match detail {
+            Detail::Paused(us) => {
+                self.push_now(now - Duration::from_micros(*us) - TICK, Action::Pause);
+                Action::Resume
+            }
+            Detail::Retrying(target, ago_us) => {
+                return self.responses.retrying(target, now - Duration::from_micros(*ago_us));
+            }
+            Detail::Extended(alerts, has_changed) => Action::Extend(alerts.clone(), *has_changed),
+            Detail::Repeated => return self.is_repeated = true,
+            Detail::Posted(post) => {
+                let index = self.by_hash.get(&post.hash);
+                let Some(alert) = index.and_then(|it| self.firing.get_mut(it)) else { return };
+                alert.starts_at = Stamp::utc(post.starts_at);
+                Action::Repost(Box::new((alert.clone(), *post)))
+            }
+            Detail::Began(at) => return self.began = Some(*at),
+            Detail::Reloaded(receivers) => Action::Reloaded(receivers.clone(), self.is_same_config),
+            Detail::Settled => Action::Settled,
+            Detail::Stopping => Action::Stopping,
+            Detail::Alive
+            | Detail::Live(_)
+            | Detail::AfterGap
+            | Detail::Outcome(_)
+            | Detail::State(_) => return,
+        };
+        self.push_now(now, action);
+    }
+}

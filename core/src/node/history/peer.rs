@@ -1,0 +1,80 @@
+//! The notifications of other cluster members, as far as their log entries prove them.
+//!
+//! An entry is also written without a notification: to renew it, to mark alerts as unsure, to copy
+//! it to another group key, and when alerts resolve under `send_resolved: false`. It also carries
+//! firing alerts over from earlier notifications.
+
+use alloc::{format, vec::Vec};
+
+use crate::{
+    config::Config,
+    hash::xxh64,
+    history::{Words, Writer},
+    nflog::{
+        Entry, Key,
+        belief::{SAME_WITHIN, ToldAt},
+    },
+    time::Timestamp,
+};
+
+/// A log entry that is newer than the last known notification of its key.
+#[derive(Debug)]
+pub(super) struct PeerEntry {
+    key: Key,
+    pub(super) entry: Entry,
+    sends_resolved: bool,
+}
+
+/// Returns a hash that is the same for an entry and its copies under other routes.
+pub(super) fn identity(key: &Key, entry: &Entry) -> u64 {
+    let labels = key.group_key.rsplit_once("}:{").map_or(&*key.group_key, |(_, labels)| labels);
+    let texts = [&*key.receiver, &*key.integration, labels].map(|text| xxh64(text.as_bytes()));
+    let others = [u64::from(key.index), entry.timestamp.as_micros().cast_unsigned()];
+    let alerts = entry.firing.iter().chain(&*entry.resolved).copied();
+    let numbers = texts.into_iter().chain(others).chain(alerts);
+    xxh64(&numbers.flat_map(u64::to_le_bytes).collect::<Vec<u8>>())
+}
+
+impl PeerEntry {
+    /// Returns `None` for an entry that is not from after `known_until`, or only a revision of the
+    /// entry of that time.
+    pub(super) fn new(
+        config: &Config,
+        key: &Key,
+        entry: Entry,
+        known_until: Timestamp,
+    ) -> Option<Self> {
+        if entry.timestamp < known_until + SAME_WITHIN {
+            return None;
+        }
+        let mut integrations =
+            config.receiver(&key.receiver).into_iter().flat_map(|it| &it.integrations);
+        let sends_resolved = integrations
+            .any(|it| *it.name == *key.integration && it.index == key.index && it.send_resolved);
+        Some(Self { key: key.clone(), entry, sends_resolved })
+    }
+
+    /// Records the notification at the time of its entry, unless no alert is proven to be in it.
+    pub(super) fn write(&self, writer: &mut Writer, now: Timestamp) {
+        let (key, entry) = (&self.key, &self.entry);
+        let carried = ToldAt::of(entry);
+        let firing = entry.firing.iter().filter(|hash| carried.kept(**hash).is_none());
+        let resolved = entry.resolved.iter().filter(|_| self.sends_resolved);
+        let mut alerts =
+            firing.map(|hash| (*hash, false)).chain(resolved.map(|hash| (*hash, true))).peekable();
+        if alerts.peek().is_none() || !writer.is_new_notification(identity(key, entry)) {
+            return;
+        }
+        let words = Words {
+            receiver: &key.receiver,
+            integration: &format!("{}[{}]", key.integration, key.index),
+            group_key: &key.group_key,
+            reason: "",
+            error: "",
+            attempts: 0,
+            took_us: 0,
+        };
+        // The peer's clock may be ahead.
+        writer.told(entry.timestamp.min(now), &words, alerts);
+    }
+}

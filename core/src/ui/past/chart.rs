@@ -1,0 +1,231 @@
+//! The chart of the history page: a lane for each set of alerts, with a mark for each notification.
+
+use alloc::{borrow::ToOwned as _, collections::BTreeMap, format, string::String, vec::Vec};
+
+use maud::{Markup, PreEscaped, html};
+
+use super::lanes::Lane;
+use crate::{
+    history::Gap,
+    limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, HISTORY_LANES_MAX},
+    time::{Timestamp, civil::Civil},
+    ui::{
+        Context, layout,
+        words::{all_equal, short},
+    },
+    view::noise::NIGHT,
+};
+
+/// Returns the receivers of all lanes, those with the most notifications first.
+pub(super) fn receivers(lanes: &[Lane]) -> Vec<String> {
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    for (_, receiver, _) in lanes.iter().flat_map(|lane| &lane.told) {
+        *counts.entry(receiver).or_default() += 1;
+    }
+    let mut all: Vec<(&str, usize)> = counts.into_iter().collect();
+    all.sort_by_key(|(_, count)| core::cmp::Reverse(*count));
+    all.into_iter().map(|(name, _)| name.to_owned()).collect()
+}
+
+/// The marks of receivers; the last one stands for all others.
+const MARKS: [&str; 7] = [
+    "<circle r=\"5\"/>",
+    "<path d=\"M0-5.5 5.5 0 0 5.5-5.5 0z\"/>",
+    "<path d=\"M-4-4h8v8h-8z\"/>",
+    "<path d=\"M0-5 5 4H-5z\"/>",
+    "<path d=\"M0 5 5-4H-5z\"/>",
+    "<path d=\"M-1.5-5h3V5h-3z\"/>",
+    "<circle r=\"3\"/>",
+];
+
+/// How many marks there are for receivers.
+pub(super) const SHAPES: usize = MARKS.len();
+
+/// The mark of a failed notification.
+const FAILED: usize = MARKS.len();
+
+/// A mark in the chart: a notification, or several that have no room of their own.
+struct Mark<'a> {
+    /// Its place, from 0 to 100.
+    x: f64,
+    /// Its form: a place in [`MARKS`], or [`FAILED`].
+    id: usize,
+    at: i64,
+    receiver: &'a str,
+    others: usize,
+}
+
+impl Mark<'_> {
+    fn title(&self, cx: Context<'_>) -> String {
+        let clock = cx.clock(Timestamp::from_micros(self.at));
+        let what = if self.id == FAILED { " failed" } else { "" };
+        match self.others {
+            0 => format!("{}{what}, {clock}", self.receiver),
+            others => format!("{}{what}, {clock}, and {others} more", self.receiver),
+        }
+    }
+}
+
+fn mark_of(receivers: &[String], receiver: &str) -> usize {
+    let place = receivers.iter().position(|it| it == receiver).unwrap_or(MARKS.len());
+    place.min(MARKS.len() - 1)
+}
+
+pub(super) fn chart(
+    cx: Context<'_>,
+    lanes: &[Lane],
+    receivers: &[String],
+    gaps: &[Gap],
+    (since, until): (Timestamp, Timestamp),
+) -> Markup {
+    let (since, until) = (since.as_micros(), until.as_micros());
+    let place = |at: i64| (at - since) as f64 / (until - since).max(1) as f64 * 100.0;
+    let hours = hours(cx, since, until);
+    let mut symbols = String::from("<symbol id=\"grid\">");
+    for (from, to) in nights(cx, since, until) {
+        let (x, width) = (place(from), place(to) - place(from));
+        symbols +=
+            &format!("<rect class=\"night\" x=\"{x:.2}%\" width=\"{width:.2}%\" height=\"46\"/>");
+    }
+    for gap in gaps {
+        let x = place(gap.from.as_micros());
+        let width = place(gap.until.as_micros()) - x;
+        symbols += &format!(
+            "<rect class=\"gap\" x=\"{x:.2}%\" width=\"{width:.2}%\" y=\"43\" height=\"3\"/>"
+        );
+    }
+    for (at, _) in &hours {
+        let x = place(*at);
+        symbols += &format!("<line class=\"grid\" x1=\"{x:.2}%\" x2=\"{x:.2}%\" y2=\"46\"/>");
+    }
+    symbols += "</symbol>";
+    for (number, mark) in MARKS.iter().enumerate() {
+        symbols += &format!("<symbol id=\"r{number}\" overflow=\"visible\">{mark}</symbol>");
+    }
+    symbols += "<symbol id=\"fail\" overflow=\"visible\"><path class=\"x\" d=\"m-4-4 8 8M4-4l-8 8\"/></symbol>";
+    html! {
+        section.list.lanes aria-label="Alerts and notifications over time" {
+            // Numbers and fixed texts only.
+            svg.sprite aria-hidden="true" { (PreEscaped(symbols)) }
+            div.lane.axis {
+                span.key.wideonly { "Alerts" }
+                svg.t aria-hidden="true" {
+                    @for (at, text) in &hours {
+                        text x=(format!("{:.2}%", place(*at))) y="18" { (text) }
+                    }
+                }
+                small.n { "sent" }
+            }
+            ol {
+                @for lane in lanes.iter().take(HISTORY_LANES_MAX) {
+                    (show(cx, lane, receivers, &place))
+                }
+            }
+        }
+        (layout::and_more(lanes.len().saturating_sub(HISTORY_LANES_MAX), "row"))
+    }
+}
+
+/// Returns the times of the axis.
+fn hours(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, String)> {
+    const HOUR: i64 = 3_600_000_000;
+    let span = until - since;
+    let steps = [HOUR / 12, HOUR / 4, HOUR, 3 * HOUR, 6 * HOUR, 24 * HOUR, 7 * 24 * HOUR];
+    let step = steps.into_iter().find(|step| span / step <= 8).unwrap_or(30 * 24 * HOUR);
+    let offset = i64::from(cx.offset) * 60_000_000;
+    let first = (since + offset).div_euclid(step) * step + step - offset;
+    let times =
+        core::iter::successors(Some(first), |at| Some(at + step)).take_while(|at| *at < until);
+    let text = |at: i64| {
+        let at = Timestamp::from_micros(at);
+        let it = Civil::at(at, cx.offset);
+        if step >= 24 * HOUR {
+            let clock = cx.clock(at);
+            clock
+                .rsplit_once(' ')
+                .map_or(clock.clone(), |(day, _)| day.trim_end_matches(',').to_owned())
+        } else {
+            format!("{:02}:{:02}", it.hour, it.minute)
+        }
+    };
+    times.map(|at| (at, text(at))).collect()
+}
+
+fn nights(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, i64)> {
+    const HOUR: i64 = 3_600_000_000;
+    let offset = i64::from(cx.offset) * 60_000_000;
+    let first = (since + offset).div_euclid(24 * HOUR) - 1;
+    let last = (until + offset).div_euclid(24 * HOUR);
+    let night = |day: i64| {
+        let begins = day * 24 * HOUR - offset + i64::from(NIGHT.0) * HOUR;
+        let length = (24 - i64::from(NIGHT.0) + i64::from(NIGHT.1)) * HOUR;
+        (begins.max(since), (begins + length).min(until))
+    };
+    (first..=last).map(night).filter(|(from, to)| from < to).collect()
+}
+
+fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) -> f64) -> Markup {
+    /// The width of a mark, in percent.
+    const WIDTH: f64 = 1.5;
+    let story = lane.summary(cx);
+    let filter = all_equal(&lane.labels);
+    let class = ["crit", "warn", "info", "info"][lane.rank];
+    // Marks that would overlap stand side by side, as long as there is room; then one is for many.
+    let is_crowded = lane.told.len() as f64 > 60.0 / WIDTH;
+    let mut marks: Vec<Mark<'_>> = Vec::new();
+    for (at, receiver, is_taken) in &lane.told {
+        let x = place(*at);
+        let id = if *is_taken { mark_of(receivers, receiver) } else { FAILED };
+        if let Some(last) = marks.last_mut().filter(|last| x < last.x + WIDTH) {
+            if is_crowded || last.x + WIDTH > 100.0 {
+                last.others += 1;
+                // Of many the one that failed matters.
+                last.id = last.id.max(id);
+                continue;
+            }
+            let x = last.x + WIDTH;
+            marks.push(Mark { x, id, at: *at, receiver, others: 0 });
+        } else {
+            marks.push(Mark { x, id, at: *at, receiver, others: 0 });
+        }
+    }
+    let mut fired: Vec<(f64, f64)> = Vec::new();
+    for (from, to) in lane.fired.iter().map(|(from, to)| (place(*from), place(*to))) {
+        match fired.last_mut().filter(|last| is_crowded && from <= last.1 + 0.1) {
+            Some(last) => last.1 = last.1.max(to),
+            None => fired.push((from, to)),
+        }
+    }
+    html! {
+        li.lane {
+            div {
+                @if filter.len() <= CHIP_LINK_MAX {
+                    a.name href=(cx.link("/", &[("filter", &filter), ("state", "all")])) {
+                        bdi { (short(&lane.name(), CHIP_TEXT_MAX)) }
+                    }
+                } @else { span.name { bdi { (short(&lane.name(), CHIP_TEXT_MAX)) } } }
+                small { bdi { (story) } }
+            }
+            svg.t role="img" aria-label=(story) {
+                use href="#grid" {}
+                @for (from, to, _) in &lane.silenced {
+                    rect.hush x=(format!("{:.2}%", place(*from))) y="19" rx="4"
+                        width=(format!("{:.2}%", place(*to) - place(*from))) height="22" {}
+                }
+                @for (from, to) in &fired {
+                    rect class=(class) x=(format!("{from:.2}%")) y="26" rx="2"
+                        width=(format!("{:.2}%", (to - from).max(0.3))) height="8" {}
+                }
+                @for mark in &marks {
+                    @let id = if mark.id == FAILED { "#fail".to_owned() } else {
+                        format!("#r{}", mark.id)
+                    };
+                    use.m href=(id) x=(format!("{:.2}%", mark.x)) y="10" {
+                        title { (mark.title(cx)) }
+                    }
+                }
+            }
+            span.n { (lane.told.iter().filter(|it| it.2).count()) }
+        }
+    }
+}

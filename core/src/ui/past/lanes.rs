@@ -1,0 +1,244 @@
+//! The counts of the history page, for the alerts and the receiver that its filters select.
+
+use alloc::{
+    borrow::ToOwned as _,
+    collections::{BTreeMap, BTreeSet},
+    format,
+    string::String,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use crate::{
+    history::{Asked, Past, Problem, Told, What},
+    label::Labels,
+    map::Map,
+    time::Timestamp,
+    ui::{
+        Context,
+        filter::Filters,
+        problems::{Together, WORST, rank_of},
+        words::{long, severity_of, short},
+    },
+    view::noise::{Clock, Report},
+};
+
+/// The integrations that page a person.
+const PAGERS: [&str; 6] = ["pagerduty", "opsgenie", "victorops", "pushover", "incidentio", "jira"];
+
+/// A notification that is delivered so long after it became due is late.
+const LATE: Duration = Duration::from_secs(60);
+
+/// The alerts that are notified together, over time. Times are in microseconds.
+pub(super) struct Lane {
+    pub(super) labels: Labels,
+    pub(super) rank: usize,
+    /// When an alert fired, within the period.
+    pub(super) fired: Vec<(i64, i64)>,
+    /// When the first of them really started, which may be before the period.
+    starts_at: i64,
+    alerts: BTreeSet<u32>,
+    is_firing: bool,
+    /// When one was silenced, and by whom.
+    pub(super) silenced: Vec<(i64, i64, String)>,
+    /// The notifications: when, to which receiver, and whether they were delivered.
+    pub(super) told: Vec<(i64, String, bool)>,
+}
+
+/// The totals of a period.
+#[derive(Default)]
+pub(super) struct Sums {
+    /// Distinct alerts that fired.
+    pub(super) alerts: usize,
+    pub(super) notifications: usize,
+    /// Whether `at_night` counts only firing notifications of integrations that page.
+    pub(super) counts_pages: bool,
+    pub(super) at_night: usize,
+    pub(super) late: usize,
+}
+
+/// The part of history that a page shows.
+pub(super) struct Selection<'a> {
+    past: &'a Past,
+    period: (i64, i64),
+    /// Whether each alert of `past` passes the filters.
+    chosen: Vec<bool>,
+    episodes: Vec<Problem>,
+    /// The notifications of the period, delivered or not, with their times.
+    notifications: Vec<(i64, &'a Told)>,
+    is_filtered: bool,
+}
+
+impl<'a> Selection<'a> {
+    pub(super) fn new(past: &'a Past, asked: &Asked, filters: &Filters, receiver: &str) -> Self {
+        let (since, until) = asked.span();
+        let finds = |alert: usize, annotations: &Labels| {
+            let (labels, _) = &past.alerts[alert];
+            asked.matchers.iter().all(|it| it.matches(labels)) && filters.finds(labels, annotations)
+        };
+        let mut chosen =
+            Vec::from_iter((0..past.alerts.len()).map(|it| finds(it, &Labels::empty())));
+        let mut episodes = past.problems(asked);
+        episodes.retain(|it| finds(it.alert as usize, &past.words(it.words)));
+        episodes.iter().for_each(|episode| chosen[episode.alert as usize] = true);
+        let is_filtered =
+            !asked.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
+
+        let is_its = |told: &Told| receiver.is_empty() || *past.text(told.receiver) == *receiver;
+        let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
+        let notifications = events.filter_map(|event| match event.what {
+            What::Told(index) => Some((event.at, &past.told[index as usize])),
+            _ => None,
+        });
+        let has_chosen = |told: &Told| {
+            let alerts = past.told_alerts(told);
+            alerts.is_empty() && !is_filtered || alerts.iter().any(|it| chosen[it.0 as usize])
+        };
+        let notifications =
+            Vec::from_iter(notifications.filter(|(_, it)| is_its(it) && has_chosen(it)));
+        if !receiver.is_empty() {
+            let failed = notifications.iter().filter(|(_, told)| !told.error.is_empty());
+            let failed = failed.flat_map(|(_, told)| past.told_alerts(told)).map(|it| it.0);
+            let failed: BTreeSet<u32> = failed.collect();
+            episodes.retain(|episode| {
+                episode.told.iter().any(|told| is_its(&past.told[*told as usize]))
+                    || episode.failed > 0 && failed.contains(&episode.alert)
+            });
+        }
+        Self { past, period: (since, until), chosen, episodes, notifications, is_filtered }
+    }
+
+    /// Returns the lanes, the most severe first.
+    pub(super) fn lanes(&self, cx: Context<'_>) -> Vec<Lane> {
+        let (past, (since, until)) = (self.past, self.period);
+        let mut lanes: Vec<Lane> = Vec::new();
+        let mut by_labels: Map<Vec<u8>, usize> = Map::new();
+        let mut by_alert: BTreeMap<u32, usize> = BTreeMap::new();
+        let (mut together, mut packed, mut routes) = (Together::default(), Vec::new(), Vec::new());
+        for episode in &self.episodes {
+            let (labels, _) = &past.alerts[episode.alert as usize];
+            let index = *by_alert.entry(episode.alert).or_insert_with(|| {
+                routes.clear();
+                cx.view.config.tree.matches(labels, &mut routes);
+                together.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
+                *by_labels.get_or_insert_with(packed.clone(), || {
+                    lanes.push(Lane::new(Labels::from_packed(&packed)));
+                    lanes.len() - 1
+                })
+            });
+            lanes[index].add(past, episode, (since, until));
+        }
+        for (at, told) in &self.notifications {
+            let alerts = past.told_alerts(told).iter();
+            let indexes: BTreeSet<_> =
+                alerts.filter_map(|(alert, _)| by_alert.get(alert)).collect();
+            for index in indexes {
+                let receiver = past.text(told.receiver).into_owned();
+                lanes[*index].told.push((*at, receiver, told.error.is_empty()));
+            }
+        }
+        for lane in &mut lanes {
+            lane.told.sort();
+            lane.fired.sort_unstable();
+            lane.silenced.sort();
+        }
+        lanes.sort_by_key(|lane| (lane.rank, lane.fired.first().copied()));
+        lanes
+    }
+
+    pub(super) fn sums(&self, cx: Context<'_>) -> Sums {
+        let receivers = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
+        let mut integrations = receivers.flat_map(|receiver| &receiver.integrations);
+        let mut sums = Sums {
+            alerts: self.episodes.iter().map(|it| it.alert).collect::<BTreeSet<u32>>().len(),
+            counts_pages: integrations.any(|it| PAGERS.contains(&it.name)),
+            ..Sums::default()
+        };
+        for (at, told) in self.notifications.iter().filter(|(_, told)| told.error.is_empty()) {
+            sums.notifications += 1;
+            sums.late += usize::from(told.delay() > LATE);
+            let integration = self.past.text(told.integration);
+            let is_page = PAGERS.iter().any(|kind| integration.starts_with(kind))
+                && self.past.told_alerts(told).iter().any(|(_, is_resolved)| !is_resolved);
+            let is_night = Clock::Offset(cx.offset).is_night(Timestamp::from_micros(*at));
+            sums.at_night += usize::from(is_night && (is_page || !sums.counts_pages));
+        }
+        sums
+    }
+
+    /// Returns the noise report. Unused silences and routes are known only without filters.
+    pub(super) fn report(&self, cx: Context<'_>) -> Report {
+        let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
+        let clock = Clock::Offset(cx.offset);
+        let is_chosen = |alert: u32| self.chosen[alert as usize];
+        let report = Report::of_some(self.past, period, &clock, &self.episodes, &is_chosen);
+        if self.is_filtered {
+            return report;
+        }
+        report.with_unused(self.past, &self.episodes, Some(&cx.view.config))
+    }
+}
+
+impl Lane {
+    const fn new(labels: Labels) -> Self {
+        Self {
+            labels,
+            rank: WORST.len() - 1,
+            fired: Vec::new(),
+            starts_at: i64::MAX,
+            alerts: BTreeSet::new(),
+            is_firing: false,
+            silenced: Vec::new(),
+            told: Vec::new(),
+        }
+    }
+
+    fn add(&mut self, past: &Past, episode: &Problem, (since, until): (i64, i64)) {
+        let end = episode.ended_at.unwrap_or(until).min(until);
+        self.rank = self.rank.min(rank_of(severity_of(&past.alerts[episode.alert as usize].0)));
+        self.fired.push((episode.starts_at.max(since), end));
+        self.starts_at = self.starts_at.min(episode.starts_at);
+        self.alerts.insert(episode.alert);
+        self.is_firing |= episode.ended_at.is_none();
+        for silence in episode.silences.iter().map(|index| &past.silences[*index as usize]) {
+            let from = silence.starts_at.as_micros().max(since);
+            let to = silence.ends_at.as_micros().min(until);
+            if from < to && !self.silenced.iter().any(|it| (it.0, it.1) == (from, to)) {
+                self.silenced.push((from, to, short(&silence.created_by, 40)));
+            }
+        }
+    }
+
+    pub(super) fn name(&self) -> String {
+        let name = self.labels.get("alertname").unwrap_or("no name");
+        let others = self.labels.iter().filter(|(it, _)| *it != "alertname").map(|(_, it)| it);
+        let others: Vec<&str> = others.take(2).collect();
+        if others.is_empty() { name.to_owned() } else { format!("{name}, {}", others.join(", ")) }
+    }
+
+    /// Says in a few words how many alerts fired, how often and when.
+    pub(super) fn summary(&self, cx: Context<'_>) -> String {
+        let at = |us: i64| cx.clock(Timestamp::from_micros(us));
+        if let Some((from, _, who)) = self.silenced.first() {
+            return format!("silenced by {who} from {}", at(*from));
+        }
+        let (alerts, times) = (self.alerts.len(), self.fired.len());
+        let count = match alerts {
+            1 if times == 1 => String::new(),
+            1 => format!("fired {times} times, "),
+            _ if alerts == times => format!("{alerts} alerts, "),
+            _ => format!("{alerts} alerts fired {times} times in total, "),
+        };
+        if self.is_firing {
+            return format!("{count}since {}, still firing", at(self.starts_at));
+        }
+        if times == alerts {
+            let end = self.fired.iter().map(|(_, to)| *to).max().unwrap_or_default();
+            return format!("{count}{} to {}", at(self.starts_at), at(end));
+        }
+        let mut lengths: Vec<u64> =
+            self.fired.iter().map(|(from, to)| to.abs_diff(*from)).collect();
+        lengths.sort_unstable();
+        format!("{count}typically for {}", long(Duration::from_micros(lengths[times / 2])))
+    }
+}

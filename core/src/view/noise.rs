@@ -1,0 +1,281 @@
+//! The noise report: how often each receiver was notified about each alert name, and which silences
+//! and routes matched nothing.
+
+mod print;
+
+use alloc::{
+    collections::{BTreeMap, BTreeSet},
+    string::String,
+    vec::Vec,
+};
+use core::time::Duration;
+
+use crate::{
+    config::Config,
+    history::{Asked, Gap, Past, Problem, What},
+    silence::Silence,
+    time::{Timestamp, civil::Civil, zone::LocalZone},
+};
+
+/// The hours at which the night begins and ends.
+pub(crate) const NIGHT: (u8, u8) = (22, 7);
+
+/// An alert that resolves sooner is short-lived.
+const SHORT_LIVED: Duration = Duration::from_secs(300);
+
+/// An alert that fires so often within that time is flapping.
+const FLAPPING: (usize, Duration) = (3, Duration::from_secs(3600));
+
+/// Where the nights of a report are.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Clock {
+    /// In a time zone.
+    Zone(LocalZone),
+    /// So many minutes ahead of UTC.
+    Offset(i16),
+}
+
+/// See the module.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Report {
+    pub(crate) period: (Timestamp, Timestamp),
+    clock: Clock,
+    gaps: Vec<Gap>,
+    /// How much history covers of the period, and of the equally long one before it.
+    covered: [Duration; 2],
+    has_peers: bool,
+    unread: Vec<String>,
+    /// The totals of each receiver, the most notifications first.
+    pub(crate) receivers: Vec<Row>,
+    /// The rows of each receiver and alert name, in the same order.
+    pub(crate) rows: Vec<Row>,
+    pub(crate) unused_silences: Vec<Silence>,
+    /// The key and receiver of each route; `None` if the configuration is unknown.
+    pub(crate) unused_routes: Option<Vec<(String, String)>>,
+}
+
+/// The counts of a receiver, for one alert name or for all.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Row {
+    /// Empty for alerts that were delivered to nobody.
+    pub(crate) receiver: String,
+    pub(crate) alertname: Option<String>,
+    /// Delivered notifications. One with several alert names counts for each of them.
+    pub(crate) notifications: usize,
+    pub(crate) at_night: usize,
+    pub(crate) failed: usize,
+    /// How many times alerts fired, and how many of those times were short.
+    pub(crate) fired: usize,
+    pub(crate) short_lived: usize,
+    /// How many distinct alerts were flapping.
+    pub(crate) flapping: usize,
+    /// Delivered notifications in the period before.
+    pub(crate) previous: usize,
+}
+
+/// Returns from when on a report of a period needs history.
+pub fn needed_since(since: Timestamp, until: Timestamp) -> Timestamp {
+    since - until.since(since)
+}
+
+impl Clock {
+    /// Returns whether a time is at night.
+    pub(crate) fn is_night(&self, at: Timestamp) -> bool {
+        let offset = match self {
+            Self::Zone(zone) => zone.offset_minutes(at),
+            Self::Offset(minutes) => *minutes,
+        };
+        !(NIGHT.1..NIGHT.0).contains(&Civil::at(at, offset).hour)
+    }
+}
+
+/// The rows by receiver and alert name.
+#[derive(Default)]
+struct Rows<'a>(BTreeMap<(String, Option<&'a str>), Row>);
+
+impl<'a> Rows<'a> {
+    /// Counts something for a receiver's total and for each of some alert names.
+    fn add(
+        &mut self,
+        receiver: &str,
+        names: impl Iterator<Item = &'a str>,
+        count: impl Fn(&mut Row),
+    ) {
+        for name in names.map(Some).chain([None]) {
+            count(self.0.entry((receiver.into(), name)).or_default());
+        }
+    }
+}
+
+fn alertname(past: &Past, alert: u32) -> &str {
+    past.alerts[alert as usize].0.get("alertname").unwrap_or_default()
+}
+
+impl Report {
+    /// Makes the report of a period. `past` must begin at [`needed_since`]. Routes are those of
+    /// `config`.
+    pub fn new(
+        past: &Past,
+        period: (Timestamp, Timestamp),
+        clock: &Clock,
+        config: Option<&Config>,
+    ) -> Self {
+        let (since, until) = period;
+        let asked = Asked { since, until: Some(until), limit: usize::MAX, ..Asked::default() };
+        let episodes = past.problems(&asked);
+        Self::of_some(past, period, clock, &episodes, &|_| true)
+            .with_unused(past, &episodes, config)
+    }
+
+    /// Adds the silences and routes that match none of all the episodes of the period.
+    pub(crate) fn with_unused(
+        self,
+        past: &Past,
+        episodes: &[Problem],
+        config: Option<&Config>,
+    ) -> Self {
+        Self {
+            unused_silences: unused_silences(past, episodes, self.period),
+            unused_routes: config.map(|config| unused_routes(past, episodes, config)),
+            ..self
+        }
+    }
+
+    /// Makes the counts of some episodes of the period, and of the notifications with an alert that
+    /// `is_chosen`.
+    pub(crate) fn of_some(
+        past: &Past,
+        (since, until): (Timestamp, Timestamp),
+        clock: &Clock,
+        episodes: &[Problem],
+        is_chosen: &dyn Fn(u32) -> bool,
+    ) -> Self {
+        let before = needed_since(since, until);
+        let mut rows = Rows::default();
+        let mut has_peers = false;
+        for event in past.events.iter().filter(|it| (before..=until).contains(&it.time())) {
+            let What::Told(index) = event.what else { continue };
+            let told = &past.told[index as usize];
+            let alerts = past.told_alerts(told);
+            let chosen = alerts.iter().filter(|(alert, _)| is_chosen(*alert));
+            let names: BTreeSet<&str> = chosen.map(|(alert, _)| alertname(past, *alert)).collect();
+            let (is_current, is_delivered) = (event.time() >= since, told.error.is_empty());
+            if names.is_empty() && !alerts.is_empty() || !is_current && !is_delivered {
+                continue;
+            }
+            has_peers |= told.is_by_peer();
+            let is_night = is_current && is_delivered && clock.is_night(event.time());
+            rows.add(&past.text(told.receiver), names.into_iter(), |row| {
+                match (is_current, is_delivered) {
+                    (true, true) => row.notifications += 1,
+                    (true, false) => row.failed += 1,
+                    (false, _) => row.previous += 1,
+                }
+                row.at_night += usize::from(is_night);
+            });
+        }
+        count_episodes(&mut rows, past, episodes);
+        let named = |((receiver, name), row): ((String, Option<&str>), Row)| Row {
+            receiver,
+            alertname: name.map(String::from),
+            ..row
+        };
+        let mut rows: Vec<Row> = rows.0.into_iter().map(named).collect();
+        rows.sort_by_key(|row| core::cmp::Reverse((row.notifications, row.fired)));
+        let (rows, receivers) = rows.into_iter().partition(|row| row.alertname.is_some());
+        let gaps = past.gaps(since, until);
+        let covered_before = Gap::covered(&past.gaps(before, since), before, since);
+        Self {
+            period: (since, until),
+            clock: clock.clone(),
+            covered: [Gap::covered(&gaps, since, until), covered_before],
+            gaps,
+            has_peers,
+            unread: past.problems.clone(),
+            receivers,
+            rows,
+            unused_silences: Vec::new(),
+            unused_routes: None,
+        }
+    }
+
+    /// Returns whether history has any record of the period.
+    pub fn is_covered(&self) -> bool {
+        !self.covered[0].is_zero()
+    }
+
+    /// Returns the change of a row's notifications from the period before, if history covers at least
+    /// nine tenths of both.
+    pub(crate) fn change(&self, row: &Row) -> Option<isize> {
+        self.is_comparable().then(|| row.notifications.cast_signed() - row.previous.cast_signed())
+    }
+
+    fn is_comparable(&self) -> bool {
+        let needed = self.period.1.since(self.period.0) / 10 * 9;
+        self.covered.iter().all(|covered| *covered >= needed)
+    }
+}
+
+fn count_episodes<'a>(rows: &mut Rows<'a>, past: &'a Past, episodes: &[Problem]) {
+    let mut starts: BTreeMap<(String, u32), Vec<i64>> = BTreeMap::new();
+    for episode in episodes {
+        let told = episode.told.iter().map(|told| past.text(past.told[*told as usize].receiver));
+        let mut receivers: BTreeSet<_> = told.collect();
+        if receivers.is_empty() {
+            receivers.insert("".into());
+        }
+        let lasted = episode.ended_at.map(|end| end.abs_diff(episode.starts_at));
+        let is_short = lasted.is_some_and(|us| Duration::from_micros(us) < SHORT_LIVED);
+        for receiver in receivers {
+            rows.add(&receiver, [alertname(past, episode.alert)].into_iter(), |row| {
+                row.fired += 1;
+                row.short_lived += usize::from(is_short);
+            });
+            starts.entry((receiver.into(), episode.alert)).or_default().push(episode.starts_at);
+        }
+    }
+    for ((receiver, alert), mut starts) in starts {
+        starts.sort_unstable();
+        let (count, within) = FLAPPING;
+        let is_close =
+            |all: &[i64]| Duration::from_micros(all[count - 1].abs_diff(all[0])) <= within;
+        if starts.windows(count).any(is_close) {
+            rows.add(&receiver, [alertname(past, alert)].into_iter(), |row| row.flapping += 1);
+        }
+    }
+}
+
+/// Returns the silences that were active in the period and matched no alert meanwhile.
+fn unused_silences(
+    past: &Past,
+    episodes: &[Problem],
+    (since, until): (Timestamp, Timestamp),
+) -> Vec<Silence> {
+    // The last version of each silence counts.
+    let mut all: BTreeMap<&str, &Silence> =
+        past.silences.iter().map(|it| (&*it.id.0, it)).collect();
+    for index in episodes.iter().flat_map(|episode| &episode.silences) {
+        all.remove(&*past.silences[*index as usize].id.0);
+    }
+    let was_active = |it: &&Silence| it.starts_at.max(since) < it.ends_at.min(until);
+    let mut unused: Vec<Silence> = all.into_values().filter(was_active).cloned().collect();
+    unused.sort_by_key(|silence| silence.starts_at);
+    unused
+}
+
+/// Returns the routes that none of the alerts reaches.
+fn unused_routes(past: &Past, episodes: &[Problem], config: &Config) -> Vec<(String, String)> {
+    let (tree, mut reached) = (&config.tree, BTreeSet::new());
+    let mut found = Vec::new();
+    for alert in episodes.iter().map(|episode| episode.alert).collect::<BTreeSet<u32>>() {
+        tree.matches(&past.alerts[alert as usize].0, &mut found);
+        for id in found.drain(..) {
+            let path = core::iter::successors(Some(id), |id| tree.route(*id).parent);
+            reached.extend(path.map(|id| id.0));
+        }
+    }
+    let unused = tree.iter().filter(|it| it.parent.is_some() && !reached.contains(&it.id.0));
+    unused.map(|route| (String::from(&*route.key), String::from(&*route.receiver))).collect()
+}

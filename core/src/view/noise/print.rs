@@ -1,0 +1,211 @@
+//! A noise report as text, JSON and CSV.
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::time::Duration;
+
+use super::{Clock, NIGHT, Report, Row};
+use crate::{
+    history::{gaps_json, time_json},
+    silence::Silence,
+    time::{duration::format_prometheus, rfc3339::utc_millis},
+    wire::{
+        json::{Escape, Json},
+        text::export::{csv_cell, for_terminal},
+    },
+};
+
+impl Row {
+    /// The JSON fields of [`counts`](Self::counts), which are also the CSV columns.
+    const FIELDS: [&str; 6] =
+        ["notifications", "atNight", "failed", "fired", "shortLived", "flapping"];
+
+    /// The headings of [`counts`](Self::counts).
+    pub(crate) const HEADINGS: [&str; 6] =
+        ["Notifications", "At night", "Failed", "Fired", "Short-lived", "Flapping"];
+
+    pub(crate) const fn counts(&self) -> [usize; 6] {
+        [
+            self.notifications,
+            self.at_night,
+            self.failed,
+            self.fired,
+            self.short_lived,
+            self.flapping,
+        ]
+    }
+
+    /// Returns the receiver for people.
+    pub(crate) fn receiver_name(&self) -> &str {
+        if self.receiver.is_empty() { "(nobody)" } else { &self.receiver }
+    }
+}
+
+impl Report {
+    /// Returns the matchers and the author of a silence.
+    pub(crate) fn describe_silence(silence: &Silence) -> String {
+        let matchers = silence.matcher_sets.iter().flatten().map(|it| it.to_string());
+        format!("{} by {}", matchers.collect::<Vec<_>>().join(" "), silence.created_by)
+    }
+
+    /// Returns the change of a row for people.
+    pub(crate) fn change_text(&self, row: &Row) -> String {
+        self.change(row).map_or_else(|| "unknown".into(), |change| format!("{change:+}"))
+    }
+
+    fn zone(&self) -> String {
+        match &self.clock {
+            Clock::Zone(zone) => zone.text().unwrap_or("UTC").into(),
+            Clock::Offset(minutes) => format!("UTC{:+03}:{:02}", minutes / 60, minutes.abs() % 60),
+        }
+    }
+
+    /// Returns what the counts cannot know, apart from the gaps.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let mut notes = self.unread.clone();
+        if !self.is_comparable() {
+            let [now, before] =
+                self.covered.map(|it| format_prometheus(Duration::from_secs(it.as_secs())));
+            notes.push(format!(
+                "the change is unknown: history covers {now} of this period and {before} of the one \
+                 before"
+            ));
+        }
+        if self.has_peers {
+            notes.push(
+                "this is the history of one cluster member; it has the notifications of its peers \
+                 that the notification log proves"
+                    .into(),
+            );
+        }
+        if self.unused_routes.is_none() {
+            notes.push("unused routes were not looked for".into());
+        }
+        notes
+    }
+
+    /// Returns the report as lines whose columns end with tabs. Each list has at most `limit` rows.
+    pub fn text(&self, limit: usize) -> String {
+        let (since, until) = (utc_millis(self.period.0), utc_millis(self.period.1));
+        let mut out = format!(
+            "From {since} to {until}. Night is {}:00 to {:02}:00 in {}.\n",
+            NIGHT.0,
+            NIGHT.1,
+            self.zone()
+        );
+        for note in self.gaps.iter().map(|gap| gap.describe()).chain(self.notes()) {
+            out += &format!("Note: {}\n", for_terminal(&note));
+        }
+        let line = |row: &Row| {
+            let names = [row.receiver_name()].into_iter().chain(row.alertname.as_deref());
+            let cells = names.map(|name| for_terminal(name).into_owned());
+            let cells: Vec<String> = cells.chain(row.counts().map(|it| it.to_string())).collect();
+            format!("{}\t{}", cells.join("\t"), self.change_text(row))
+        };
+        let headings = format!("{}\tChange", Row::HEADINGS.join("\t"));
+        let mut list = |heading: &str, lines: Vec<String>| {
+            if !lines.is_empty() {
+                out += &format!("\n{heading}\n");
+                lines.iter().take(limit).for_each(|line| out += &format!("{line}\n"));
+            }
+            if lines.len() > limit {
+                out += &format!("and {} more; -o extended lists all\n", lines.len() - limit);
+            }
+        };
+        list(&format!("Receiver\t{headings}"), self.receivers.iter().map(line).collect());
+        list(&format!("Receiver\tAlert name\t{headings}"), self.rows.iter().map(line).collect());
+        let silence = |it: &Silence| {
+            let text = format!("{}: {}", Self::describe_silence(it), it.comment);
+            format!("{}\t{}", for_terminal(&it.id.0), for_terminal(&text))
+        };
+        list("Silences that matched no alert", self.unused_silences.iter().map(silence).collect());
+        let route = |(key, receiver): &(String, String)| {
+            format!("{}\t{}", for_terminal(key), for_terminal(receiver))
+        };
+        list(
+            "Routes that matched no alert",
+            self.unused_routes.iter().flatten().map(route).collect(),
+        );
+        if self.receivers.is_empty() {
+            out += "\nNo alert is recorded in this period.\n";
+        }
+        out
+    }
+
+    /// Returns the report as a JSON object.
+    pub fn json(&self) -> String {
+        let row = |json: &mut Json, row: &Row| {
+            json.object(|json| {
+                json.text("receiver", &row.receiver);
+                row.alertname.iter().for_each(|name| json.text("alertname", name));
+                Row::FIELDS.iter().zip(row.counts()).for_each(|(name, it)| json.number(name, it));
+                self.change(row).into_iter().for_each(|change| json.number("change", change));
+            });
+        };
+        let mut json = Json::new(Escape::Separators);
+        json.object(|json| {
+            time_json(json, "since", self.period.0);
+            time_json(json, "until", self.period.1);
+            json.text("timezone", &self.zone());
+            gaps_json(json, &self.gaps);
+            json.texts("notes", self.notes().iter().map(|note| &**note));
+            json.key("receivers");
+            json.list(&self.receivers, row);
+            json.key("alerts");
+            json.list(&self.rows, row);
+            json.key("unusedSilences");
+            json.list(&self.unused_silences, |json, silence| {
+                json.object(|json| {
+                    json.text("id", &silence.id.0);
+                    json.key("matchers");
+                    let matchers = silence.matcher_sets.iter().flatten();
+                    json.list(matchers, |json, matcher| json.string(&matcher.to_string()));
+                    json.text("createdBy", &silence.created_by);
+                    json.text("comment", &silence.comment);
+                });
+            });
+            if let Some(routes) = &self.unused_routes {
+                json.key("unusedRoutes");
+                json.list(routes, |json, (key, receiver)| {
+                    json.object(|json| {
+                        json.text("key", key);
+                        json.text("receiver", receiver);
+                    });
+                });
+            }
+        });
+        json.text
+    }
+
+    /// Returns the report as one CSV table. The first column says what a row is.
+    pub fn csv(&self) -> String {
+        let mut out =
+            format!("kind,receiver,alertname,{},change,detail\r\n", Row::FIELDS.join(","));
+        let mut write = |kind: &str, [receiver, name]: [&str; 2], numbers: &str, detail: &str| {
+            let [receiver, name, detail] = [receiver, name, detail].map(csv_cell);
+            out += &format!("{kind},{receiver},{name},{numbers},{detail}\r\n");
+        };
+        for row in self.receivers.iter().chain(&self.rows) {
+            let change = self.change(row).map(|it| it.to_string()).unwrap_or_default();
+            let numbers = format!("{},{change}", row.counts().map(|it| it.to_string()).join(","));
+            match &row.alertname {
+                Some(name) => write("alert", [&row.receiver, name], &numbers, ""),
+                None => write("receiver", [&row.receiver, ""], &numbers, ""),
+            }
+        }
+        let no_numbers = ",".repeat(Row::FIELDS.len());
+        for silence in &self.unused_silences {
+            let detail = format!("silence {}: {}", silence.id.0, Self::describe_silence(silence));
+            write("unused-silence", ["", ""], &no_numbers, &detail);
+        }
+        for (key, receiver) in self.unused_routes.iter().flatten() {
+            write("unused-route", [receiver, ""], &no_numbers, key);
+        }
+        self.gaps.iter().for_each(|gap| write("gap", ["", ""], &no_numbers, &gap.describe()));
+        self.notes().iter().for_each(|note| write("note", ["", ""], &no_numbers, note));
+        out
+    }
+}

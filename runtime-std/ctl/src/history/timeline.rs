@@ -1,0 +1,130 @@
+//! The text form of `history show`: one line for each event or gap.
+
+use std::collections::BTreeMap;
+
+use campana_core::{
+    history::{Asked, End, Event, Gap, Life, Past, Told, What},
+    silence::Silence,
+    time::{Stamp, Timestamp},
+    wire::text::export::for_terminal,
+};
+
+use crate::model::When;
+
+/// Returns the lines, whose columns end with tabs. `layout` is the format of times.
+pub(super) fn write(past: &Past, asked: &Asked, gaps: &[Gap], layout: &str) -> String {
+    let mut first_versions = BTreeMap::new();
+    for (index, silence) in (0..).zip(&past.silences) {
+        first_versions.entry(&*silence.id.0).or_insert(index);
+    }
+    let timeline = Timeline { past, asked, layout, first_versions };
+    let (events, mut gaps) = (past.select(asked), gaps.iter().peekable());
+    let mut out = String::new();
+    for event in &events {
+        while let Some(gap) = gaps.next_if(|gap| gap.from < event.time()) {
+            out += &timeline.gap(gap);
+        }
+        let (kind, text) = timeline.describe(event);
+        out += &timeline.line(event.time(), kind, &text);
+    }
+    gaps.for_each(|gap| out += &timeline.gap(gap));
+    if events.is_empty() {
+        out += "no matching event is recorded\n";
+    }
+    out
+}
+
+struct Timeline<'a> {
+    past: &'a Past,
+    asked: &'a Asked,
+    layout: &'a str,
+    /// The index of the first version of each silence, by its id.
+    first_versions: BTreeMap<&'a str, u32>,
+}
+
+impl Timeline<'_> {
+    fn time(&self, at: Timestamp) -> String {
+        When(Stamp::utc(at)).format(self.layout)
+    }
+
+    fn line(&self, at: Timestamp, kind: &str, text: &str) -> String {
+        format!("{}\t{kind}\t{}\n", self.time(at), for_terminal(text))
+    }
+
+    fn gap(&self, gap: &Gap) -> String {
+        let text = format!("no history until {}: {}", self.time(gap.until), gap.cause.describe());
+        self.line(gap.from, "GAP", &text)
+    }
+
+    /// Returns the name of an alert and its other labels.
+    fn alert(&self, index: u32) -> String {
+        let (labels, _) = &self.past.alerts[index as usize];
+        let others = labels.iter().filter(|(name, _)| *name != "alertname");
+        let name = labels.get("alertname").unwrap_or("(no name)").to_owned();
+        others.fold(name, |text, (name, value)| format!("{text} {name}={value}"))
+    }
+
+    fn describe(&self, event: &Event) -> (&'static str, String) {
+        let past = self.past;
+        match event.what {
+            What::Fires { alert, .. } if past.is_update(event) => {
+                ("updated", format!("{} (annotations changed)", self.alert(alert)))
+            }
+            What::Fires { alert, .. } => ("FIRING", self.alert(alert)),
+            What::Ends { alert, how: End::Silent, ended_at } => {
+                let at = self.time(Timestamp::from_micros(ended_at));
+                ("resolved", format!("{} (expired at {at})", self.alert(alert)))
+            }
+            What::Ends { alert, .. } => ("resolved", self.alert(alert)),
+            What::Told(index) => self.notification(&past.told[index as usize]),
+            What::Silence(index, _) => {
+                ("silence", self.silence(index, &past.silences[index as usize]))
+            }
+            What::Config(hash, _) => ("configuration", format!("{hash:016x}")),
+            What::Member(name, true) => ("joined", past.text(name).into_owned()),
+            What::Member(name, false) => ("left", past.text(name).into_owned()),
+            What::Run(version, _, Life::Starts | Life::GoesOn) => {
+                ("start", past.text(version).into_owned())
+            }
+            What::Run(version, _, Life::Stops) => ("stop", past.text(version).into_owned()),
+            What::Clock(_) | What::Whole(_) => ("", String::new()),
+        }
+    }
+
+    /// Names an alert that was asked for, with its state in the notification; a firing one if any.
+    fn notification(&self, told: &Told) -> (&'static str, String) {
+        let (past, alerts) = (self.past, self.past.told_alerts(told));
+        let is_asked = |(alert, _): &&(u32, bool)| {
+            self.asked.matchers.iter().all(|it| it.matches(&past.alerts[*alert as usize].0))
+        };
+        let mut text = format!("{} {}: ", past.text(told.receiver), past.text(told.integration));
+        text += &match alerts.iter().filter(is_asked).min_by_key(|(_, is_resolved)| *is_resolved) {
+            Some((alert, false)) => format!("firing {}", self.alert(*alert)),
+            Some((alert, true)) => format!("resolved {}", self.alert(*alert)),
+            None => format!("group {}", past.text(told.group_key)),
+        };
+        match alerts.len() {
+            0 | 1 => {}
+            2 => text += ", with 1 other alert",
+            count => text += &format!(", with {} other alerts", count - 1),
+        }
+        if !told.error.is_empty() {
+            ("FAILED", format!("{text}: {}", past.text(told.error)))
+        } else if told.is_by_peer() {
+            ("delivered", format!("{text} (by a peer)"))
+        } else {
+            ("delivered", format!("{text} ({})", past.text(told.reason)))
+        }
+    }
+
+    fn silence(&self, index: u32, silence: &Silence) -> String {
+        let matchers = silence.matcher_sets.iter().flatten().map(ToString::to_string);
+        let matchers = matchers.collect::<Vec<_>>().join(" ");
+        let (author, comment) = (&silence.created_by, &silence.comment);
+        if silence.ends_at <= silence.updated_at {
+            return format!("expired: {matchers}, created by {author}: {comment}");
+        }
+        let verb = if self.first_versions[&*silence.id.0] == index { "created" } else { "changed" };
+        format!("{verb}: {matchers} until {} by {author}: {comment}", self.time(silence.ends_at))
+    }
+}

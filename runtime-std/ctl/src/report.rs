@@ -1,0 +1,56 @@
+//! The command `report`: the noise report of a period.
+
+use campana_core::{
+    config::Config,
+    foresee::past::read_recorded_config,
+    history::{Past, Text, What},
+    time::{Timestamp, zone::LocalZone},
+    view::noise::{Clock, Report, needed_since},
+};
+use campana_host::zone;
+
+use crate::{
+    history::{SHOWN_MAX, moment, past},
+    session::{Failure, Form, Session, now, print},
+    tabs::align,
+};
+
+/// Prints the report.
+pub(crate) fn report(session: &Session) -> Result<(), Failure> {
+    let (start, since) = (now(), moment(session, "since")?.unwrap_or_default());
+    let until = moment(session, "until")?.map_or(start, |until| until.min(start));
+    if since >= until {
+        return Err("--since must be before --until and in the past".to_owned());
+    }
+    let zone = match session.optional("timezone") {
+        Some(name) => LocalZone::parse(name)
+            .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
+        None => zone::local()?,
+    };
+    let past = past(session, needed_since(since, until))?;
+    let config = config_at(&past, until)?;
+    let report = Report::new(&past, (since, until), &Clock::Zone(zone), config.as_ref());
+    if !report.is_covered() {
+        return Err("history has no record of this period; use an earlier --since".to_owned());
+    }
+    print(&match session.form() {
+        _ if session.switch("csv") => report.csv(),
+        Form::Json => report.json() + "\n",
+        Form::Simple => align(&report.text(SHOWN_MAX)),
+        Form::Extended => align(&report.text(usize::MAX)),
+    })
+}
+
+/// Returns the configuration that was active at a time.
+fn config_at(past: &Past, time: Timestamp) -> Result<Option<Config>, Failure> {
+    let (mut config, mut flags) = (None, Text::default());
+    for event in past.events.iter().filter(|event| event.time() <= time) {
+        match event.what {
+            What::Config(_, text) => config = Some((text, flags)),
+            What::Run(_, text, _) => flags = text,
+            _ => {}
+        }
+    }
+    let read = |(text, flags)| read_recorded_config(&past.text(text), &past.text(flags));
+    config.map(read).transpose().map_err(|e| format!("the recorded configuration is invalid: {e}"))
+}

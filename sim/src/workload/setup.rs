@@ -1,0 +1,123 @@
+//! The random configurations of workloads, and their mutations.
+
+use crate::Chance;
+
+/// A configuration with two receivers, a child route, a time interval and an inhibit rule.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Setup {
+    /// The grouping and timers of the root and of the child.
+    timers: [String; 2],
+    has_child: bool,
+    matcher: &'static str,
+    child_receiver: &'static str,
+    continues: bool,
+    /// The key that names the time interval, and its first minute in each hour.
+    window: (&'static str, u64),
+    inhibit_equal: &'static str,
+    sends_resolved: bool,
+    /// The paths of the webhooks of `a` and `b`, which history masks.
+    paths: [String; 2],
+}
+
+fn timers(chance: &mut Chance) -> String {
+    format!(
+        "group_by: [{}], group_wait: {}, group_interval: {}, repeat_interval: {}",
+        chance.pick(&["alertname", "team", "alertname, instance"]),
+        chance.pick(&["1s", "10s", "30s"]),
+        chance.pick(&["20s", "1m", "5m"]),
+        chance.pick(&["330s", "1250s", "4h"]),
+    )
+}
+
+impl Setup {
+    pub(super) fn new(chance: &mut Chance) -> Self {
+        Self {
+            timers: [timers(chance), timers(chance)],
+            has_child: true,
+            matcher: "team=db",
+            child_receiver: "b",
+            continues: chance.happens(0.5),
+            window: (
+                *chance.pick(&["mute_time_intervals", "active_time_intervals"]),
+                chance.below(45),
+            ),
+            inhibit_equal: "team",
+            sends_resolved: chance.happens(0.5),
+            paths: Default::default(),
+        }
+    }
+
+    /// Changes the configuration as an operator might, and returns the new one.
+    pub(super) fn change(&mut self, chance: &mut Chance) -> Self {
+        let index = chance.below(2) as usize;
+        match chance.below(5) {
+            0 => self.timers[index] = timers(chance),
+            1 => self.paths[index].push('x'),
+            2 => self.matcher = chance.pick::<&str>(&["team=db", "team=~db", "team=web"]),
+            3 => self.inhibit_equal = chance.pick::<&str>(&["team", "alertname", ""]),
+            _ => self.sends_resolved ^= true,
+        }
+        self.clone()
+    }
+
+    /// Returns the configuration with one mistake, and its name.
+    pub fn mutated(&self, chance: &mut Chance) -> (&'static str, Self) {
+        let mut new = self.clone();
+        let name = match chance.below(5) {
+            0 => {
+                new.has_child = false;
+                "a dropped route"
+            }
+            1 => {
+                new.child_receiver = "a";
+                "a swapped receiver"
+            }
+            2 => {
+                new.matcher = "taem=db";
+                "a broken matcher"
+            }
+            3 => {
+                new.paths[chance.below(2) as usize] = "{{ template \"gone\" . }}".into();
+                "a broken template"
+            }
+            _ => {
+                new.inhibit_equal = "";
+                "a widened inhibit rule"
+            }
+        };
+        (name, new)
+    }
+
+    /// Returns a mutated configuration or, half of the time, an unrelated one.
+    pub fn other(&self, chance: &mut Chance) -> Self {
+        if chance.happens(0.5) { self.mutated(chance).1 } else { Self::new(chance) }
+    }
+
+    /// Returns the configuration file.
+    pub fn text(&self) -> String {
+        let Self { timers: [root, child], paths: [a, b], window: (key, first), .. } = self;
+        let times = (0..24).map(|hour| {
+            format!(
+                "{{start_time: '{hour:02}:{first:02}', end_time: '{hour:02}:{:02}'}}",
+                first + 14
+            )
+        });
+        let child = format!(
+            "{{matchers: ['{}'], receiver: {}, {child}, {key}: [window], continue: {}}}, ",
+            self.matcher, self.child_receiver, self.continues,
+        );
+        format!(
+            "route: {{receiver: a, {root}, routes: [{}{{}}]}}\n\
+             time_intervals: [{{name: window, time_intervals: [{{times: [{}]}}]}}]\n\
+             inhibit_rules:\n\
+             - {{source_matchers: [severity=high], target_matchers: [severity=low], equal: [{}]}}\n\
+             receivers:\n\
+             - {{name: a, webhook_configs: [{{url: 'http://a0/{a}', send_resolved: {}}}, {{url: 'http://a1/'}}]}}\n\
+             - {{name: b, webhook_configs: [{{url: 'http://b0/{b}'}}]}}\n",
+            if self.has_child { &child } else { "" },
+            times.collect::<Vec<_>>().join(", "),
+            self.inhibit_equal,
+            self.sends_resolved,
+        )
+    }
+}

@@ -1,0 +1,263 @@
+//! History, replay and what-if against what the receivers of a simulated server got, for random
+//! workloads. A difference that the answer does not announce is a failure.
+//!
+//! `CAMPANA_SEEDS` sets the seeds: a number, or a range such as `7..9`.
+
+use std::{collections::BTreeSet, ops::RangeInclusive, panic};
+
+use campana_core::{
+    cli::Options,
+    foresee::{
+        compare::verify,
+        excerpt::excerpt,
+        past::{Repeated, read_config, repeat},
+        what_if::{Candidate, Job, Period},
+    },
+    history::{Asked, Gap, GapCause, Past, What},
+    limits::SAME_TIME,
+    time::Timestamp,
+};
+use campana_sim::{
+    Chance, Fleet,
+    workload::{Accepted, Faults, HOOKS, Workload, accepted, history},
+};
+
+/// The most that a request and its response take, in microseconds.
+const LATENCY: i64 = 100_000;
+
+const ALL: Faults =
+    Faults { flags: true, reloads: true, restarts: true, crashes: true, outages: true };
+
+/// Runs a check for each seed, and returns the sum of its results. Reports all seeds that fail.
+fn for_each_seed(default: u64, check: fn(u64) -> usize) -> usize {
+    let number = |text: &str| text.parse::<u64>().expect("a number");
+    let seeds: RangeInclusive<u64> = match std::env::var("CAMPANA_SEEDS") {
+        Ok(text) => {
+            text.split_once("..").map_or_else(|| 1..=number(&text), |(a, b)| number(a)..=number(b))
+        }
+        Err(_) => 1..=default,
+    };
+    let results: Vec<_> =
+        seeds.map(|seed| panic::catch_unwind(|| check(seed)).map_err(|_| seed)).collect();
+    let failed: Vec<u64> = results.iter().filter_map(|result| result.err()).collect();
+    assert!(failed.is_empty(), "these seeds failed: {failed:?}");
+    results.into_iter().flatten().sum()
+}
+
+/// A delivered notification of a history.
+#[derive(Debug)]
+struct Recorded {
+    at: i64,
+    hook: &'static str,
+    group: String,
+    firing: Vec<String>,
+    resolved: Vec<String>,
+    is_by_peer: bool,
+}
+
+impl Recorded {
+    fn all(past: &Past) -> Vec<Self> {
+        let events = past.select(&Asked { limit: usize::MAX, ..Asked::default() }).into_iter();
+        let told = events.filter_map(|event| match event.what {
+            What::Told(index) => Some((event.at, &past.told[index as usize])),
+            _ => None,
+        });
+        let read = told.filter(|(_, told)| told.error.is_empty()).map(|(at, told)| {
+            let names = |resolved: bool| {
+                let alerts = past.told_alerts(told).iter().filter(|it| it.1 == resolved);
+                let names = alerts.map(|(alert, _)| {
+                    let label = |name| past.alerts[*alert as usize].0.get(name).expect("a label");
+                    format!("{}/{}", label("alertname"), label("instance"))
+                });
+                Vec::from_iter(names.collect::<BTreeSet<String>>())
+            };
+            let slot = (past.text(told.receiver), past.text(told.integration));
+            let hook =
+                HOOKS.iter().find(|it| (it.0, it.1) == (&*slot.0, &*slot.1)).expect("a webhook").2;
+            let (group, is_by_peer) = (past.text(told.group_key).into_owned(), told.is_by_peer());
+            Self { at, hook, group, firing: names(false), resolved: names(true), is_by_peer }
+        });
+        read.collect()
+    }
+
+    fn is_like(&self, real: &Accepted) -> bool {
+        (self.hook, &self.group) == (real.hook, &real.notice.group)
+            && (self.at - real.at).abs() < LATENCY
+    }
+
+    fn is(&self, real: &Accepted) -> bool {
+        self.is_like(real)
+            && (&self.firing, &self.resolved) == (&real.notice.firing, &real.notice.resolved)
+    }
+}
+
+/// Pairs notifications, and fails for each one without a partner that `is_announced` does not excuse.
+/// Returns the number of pairs.
+fn compare(
+    what: &str,
+    recorded: &[Recorded],
+    real: &[Accepted],
+    is_announced: impl Fn(&str, i64) -> bool,
+) -> usize {
+    let mut left: Vec<&Accepted> = real.iter().collect();
+    let mut problems = Vec::new();
+    for it in recorded {
+        match left.iter().position(|real| it.is(real)) {
+            Some(index) => _ = left.remove(index),
+            None if is_announced(it.hook, it.at) => {}
+            None => problems.push((it.at, format!("not sent: {it:?}"))),
+        }
+    }
+    let missing = left.iter().filter(|it| !is_announced(it.hook, it.at));
+    problems.extend(missing.map(|it| (it.at, format!("missing: {it:?}"))));
+    problems.sort();
+    let first: Vec<&str> = problems.iter().take(4).map(|(_, text)| &**text).collect();
+    assert!(first.is_empty(), "{what}:\n{}", first.join("\n"));
+    real.len() - left.len()
+}
+
+/// Returns whether a notification may have ended in a gap.
+fn is_in_gap(gaps: &[Gap], at: i64) -> bool {
+    let mut gaps = gaps.iter().filter(|gap| gap.cause == GapCause::Crashed);
+    gaps.any(|gap| (gap.from.as_micros() - LATENCY..gap.until.as_micros()).contains(&at))
+}
+
+/// Returns the history of a server, and the period from before its start until now.
+fn past_of(fleet: &mut Fleet, number: usize) -> (Past, (Timestamp, Timestamp)) {
+    let past = Past::read(history(fleet, number).expect("it runs"));
+    assert_eq!(past.problems, [""; 0]);
+    (past, (Timestamp::EPOCH, fleet.world.wall(fleet.host(number))))
+}
+
+fn check_replay(
+    what: &str,
+    past: &Past,
+    period: (Timestamp, Timestamp),
+    real: &[Accepted],
+) -> usize {
+    let Repeated { past: replayed, span, caveats, .. } =
+        repeat(past, period, |_| {}).expect("valid");
+    let gaps = past.gaps(period.0, period.1);
+    let has_retries = caveats.iter().any(|it| it.starts_with("a webhook[1] failed"));
+    let is_announced = |hook: &str, at: i64| {
+        at < span.0.as_micros() + LATENCY
+            || is_in_gap(&gaps, at)
+            || has_retries && hook.starts_with('a')
+    };
+    let same = compare(what, &Recorded::all(&replayed), real, is_announced);
+    let differences = verify(past, &replayed, span, SAME_TIME).differences;
+    let is_retry = |line: &String| has_retries && line.contains(" a/webhook");
+    assert!(differences.iter().all(is_retry), "{what}: {differences:#?}");
+    same
+}
+
+#[test]
+fn history_and_its_replay_have_what_the_receivers_got() {
+    let compared = for_each_seed(40, |seed| {
+        let mut fleet = Workload::new(seed, Faults { outages: seed % 2 == 0, ..ALL })
+            .play(None)
+            .expect("it runs");
+        let ((past, period), real) = (past_of(&mut fleet, 0), accepted(&fleet));
+        let gaps = past.gaps(period.0, period.1);
+        let is_announced = |_: &str, at| is_in_gap(&gaps, at);
+        compare(&format!("history of seed {seed}"), &Recorded::all(&past), &real, is_announced);
+        let same = check_replay(&format!("replay of seed {seed}"), &past, period, &real);
+
+        let since =
+            past.events[0].time() + fleet.world.age().mul_f64(0.7 * Chance::new(seed, 1).unit());
+        let bundle = Past::read(excerpt(&past, since).expect("valid"));
+        let what = format!("bundle of seed {seed} since {}", since.as_micros());
+        assert_eq!(
+            bundle.gaps(since, period.1).iter().filter(|it| it.cause == GapCause::Damaged).count(),
+            0
+        );
+        let begins =
+            bundle.gaps(since, period.1).first().filter(|gap| gap.from == since).map(|it| it.until);
+        check_replay(&what, &bundle, (begins.unwrap_or(since), period.1), &real);
+        same
+    });
+    assert!(compared > 100, "{compared} notifications");
+}
+
+#[test]
+fn the_history_of_a_member_has_only_what_its_peers_sent() {
+    let of_peers = for_each_seed(6, |seed| {
+        let mut fleet = Workload::new(seed, Faults { flags: false, ..ALL })
+            .play_in_cluster(2)
+            .expect("it runs");
+        let (real, mut count) = (accepted(&fleet), 0);
+        for number in 0..2 {
+            let mut left: Vec<&Accepted> = real.iter().collect();
+            for it in Recorded::all(&past_of(&mut fleet, number).0) {
+                let is_part =
+                    |part: &[String], all: &[String]| part.iter().all(|it| all.contains(it));
+                let is_it = |real: &&Accepted| match real.notice.from == fleet.host(number) {
+                    true => !it.is_by_peer && it.is(real),
+                    false => {
+                        it.is_by_peer
+                            && it.is_like(real)
+                            && is_part(&it.firing, &real.notice.firing)
+                            && is_part(&it.resolved, &real.notice.resolved)
+                    }
+                };
+                let index = left.iter().position(is_it);
+                let near = real
+                    .iter()
+                    .filter(|real| real.hook == it.hook && (real.at - it.at).abs() < 30_000_000);
+                left.remove(index.unwrap_or_else(|| {
+                    panic!(
+                        "seed {seed}, member {number}: not sent: {it:?}\n{:#?}",
+                        near.map(|it| format!("{it:?}")).collect::<Vec<_>>()
+                    )
+                }));
+                count += usize::from(it.is_by_peer);
+            }
+        }
+        count
+    });
+    assert!(of_peers > 10, "{of_peers} notifications of peers");
+}
+
+#[test]
+fn what_if_is_what_a_second_run_sends() {
+    let compared = for_each_seed(30, |seed| {
+        let workload = Workload::new(seed, Faults { crashes: false, outages: false, ..ALL });
+        let other = workload.setup.other(&mut Chance::new(seed, 1));
+        let mut fleet = workload.play(None).expect("it runs");
+        let runs = [accepted(&fleet), accepted(&workload.play(Some(&other)).expect("it runs"))];
+        let (past, (since, until)) = past_of(&mut fleet, 0);
+        let config = read_config(other.text().as_bytes(), &Options::default()).expect("valid");
+        let candidate = Candidate { config, lacks_templates: false };
+        let mut job = Job::new(&past, candidate, Period { since, until }).expect("it has history");
+        let mut steps = std::iter::repeat_with(|| job.step().expect("valid")).take(10_000);
+        let comparison = steps.find_map(|report| report).expect("it ends").comparison;
+
+        for receiver in ["a", "b"] {
+            let counts = runs
+                .each_ref()
+                .map(|run| run.iter().filter(|it| it.hook.starts_with(receiver)).count() as u64);
+            let predicted = comparison.receivers.get(receiver).copied().unwrap_or_default();
+            assert_eq!(predicted.map(|it| it.all()), counts, "seed {seed}, receiver {receiver}");
+        }
+        let [before, after] = runs.each_ref().map(|run| {
+            let firing =
+                run.iter().flat_map(|it| it.notice.firing.iter().map(|alert| (it.hook, alert)));
+            firing.collect::<BTreeSet<_>>()
+        });
+        for (hook, alert) in before.difference(&after) {
+            let is_it = |it: &&campana_core::foresee::compare::Changed| {
+                ["alertname", "instance"]
+                    .map(|name| it.labels.get(name).expect("a label"))
+                    .join("/")
+                    == **alert
+            };
+            let mut losers = comparison.changed.iter().filter(is_it).flat_map(|it| it.losers());
+            assert!(
+                losers.any(|name| name.starts_with(&hook[..1])),
+                "seed {seed}: {hook} loses {alert}"
+            );
+        }
+        runs[1].len()
+    });
+    assert!(compared > 100, "{compared} notifications");
+}

@@ -1,0 +1,66 @@
+//! A mistake in a configuration that changes what a receiver gets is found by what-if, and by the
+//! test that `history test` writes. `CAMPANA_SEEDS` sets the number of seeds.
+
+use std::{collections::BTreeSet, fs};
+
+use campana_sim::{
+    Chance, Fleet,
+    workload::{Faults, Workload, accepted, history},
+};
+
+use super::{ctl, json_of};
+
+/// Returns which webhook got which alert as firing.
+fn received(fleet: &Fleet) -> BTreeSet<(&'static str, String)> {
+    let all = accepted(fleet).into_iter();
+    all.flat_map(|it| it.notice.firing.into_iter().map(move |alert| (it.hook, alert))).collect()
+}
+
+#[test]
+fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
+    let seeds = std::env::var("CAMPANA_SEEDS").map_or(30, |it| it.parse().expect("a number"));
+    let (mut found, mut missed) = (BTreeSet::new(), Vec::new());
+    for seed in 1..=seeds {
+        let workload = Workload::new(seed, Faults::default());
+        let (mistake, mutated) = workload.setup.mutated(&mut Chance::new(seed, 1));
+        let mut fleet = workload.play(None).expect("it runs");
+        if received(&fleet) == received(&workload.play(Some(&mutated)).expect("it runs")) {
+            continue;
+        }
+        let directory = tempfile::tempdir().expect("a directory");
+        let write = |name: &str, bytes: &[u8]| {
+            let path = directory.path().join(name);
+            fs::write(&path, bytes).expect("a file");
+            path.display().to_string()
+        };
+        history(&mut fleet, 0)
+            .expect("it runs")
+            .iter()
+            .for_each(|(name, bytes)| _ = write(name, bytes));
+        let (config, history) =
+            (write("new.yml", mutated.text().as_bytes()), directory.path().display().to_string());
+        let period =
+            ["--since=1970-01-02T00:00:00Z", "--until=2200-01-01T00:00:00Z", "--history", &history];
+        let run = |words: &[&[&str]]| ctl(directory.path(), &words.concat());
+
+        let (_, out, err) = run(&[&["what-if", &config, "-ojson", period[0]], &period[2..]]);
+        assert_eq!(err, "", "seed {seed}");
+        let is_moved = |it: &serde_json::Value| it["before"] != it["after"];
+        if !json_of(out.as_bytes())["changed"].as_array().expect("a list").iter().any(is_moved) {
+            missed.push(format!("seed {seed}: what-if misses {mistake}"));
+        }
+        let (_, test, err) = run(&[&["history", "test"], &period]);
+        assert_eq!(err, "", "seed {seed}");
+        let test = write("a.test.yml", test.as_bytes());
+        let original = write("old.yml", workload.setup.text().as_bytes());
+        let (code, out, err) = run(&[&["test", &test, "--config.file", &original]]);
+        assert_eq!(code, Some(0), "seed {seed}: {out}{err}");
+        let (code, out, _) = run(&[&["test", &test, "--config.file", &config]]);
+        if code != Some(1) || !out.contains("<--") {
+            missed.push(format!("seed {seed}: the test misses {mistake}"));
+        }
+        found.insert(mistake);
+    }
+    assert!(missed.is_empty(), "{missed:#?}");
+    assert_eq!(found.len(), 5, "{found:?}");
+}
