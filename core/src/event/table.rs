@@ -93,10 +93,10 @@ events! {
     /// A listener speaks TLS.
     TlsEnabled { http2: bool, address: String } => Info, "", "TLS is enabled.";
     /// The web side's file was read again and is in force.
-    WebConfigLoaded { file: String } => Info, "web", "Loaded the changed web configuration";
+    WebConfigLoaded { file: String } => Info, "web", "Reloaded the web configuration";
     /// The web side's file, or what it names, cannot be used; what was in force stays.
     WebConfigFailed { file: String, err: String }
-        => Error, "web", "Unable to use the web configuration, keeping the one in force";
+        => Error, "web", "Unable to use the web configuration, keeping the previous one";
     /// A client and the server did not agree on TLS.
     HandshakeFailed { err: String } => Debug, "web", "TLS handshake failed";
     /// A listen address cannot be used as given, so another one is used.
@@ -115,9 +115,9 @@ events! {
     Stopped { duration: Duration } => Info, "", "Stopped";
     /// The grace period ended before all work did.
     ShutdownCut { sends: u64, requests: u64 }
-        => Warn, "", "Shutdown grace period is over, giving up unfinished work";
+        => Warn, "", "Shutdown grace period expired; abandoning in-flight work";
     /// A pure computation panicked; its request was answered with an error.
-    WorkPanicked { err: String } => Error, "", "Internal error in a computation";
+    WorkPanicked { err: String } => Error, "", "Internal error: a worker task panicked";
 
     // Configuration
 
@@ -132,7 +132,8 @@ events! {
         => Error, "configuration", "Loading configuration file failed";
     /// No file was named, so the embedded configuration is used.
     ConfigurationEmbedded {}
-        => Info, "configuration", "No configuration file given, notifications go to the log";
+        => Info, "configuration", "No configuration file given; notifications are written to the \
+            log";
     /// A reload was asked for.
     ReloadRequested { by: String } => Info, "configuration", "Reload requested";
     /// A receiver is not used by any route.
@@ -156,10 +157,10 @@ events! {
         => Warn, part.as_str(), "Dropped an incomplete record at the end of a file";
     /// A damaged file was kept under another name, and what it held that can be read was used.
     FileSetAside { file: String, kept_as as "keptAs": String, err: String }
-        => Warn, "journal", "Set a damaged file aside";
+        => Warn, "journal", "Renamed a corrupt file and recovered its readable records";
     /// State of Alertmanager was taken over; its files are left as they were.
     Imported { part: Part, file: String, entries: u64 }
-        => Info, part.as_str(), "Imported state of Alertmanager, its file is left untouched";
+        => Info, part.as_str(), "Imported Alertmanager state; the original file is unchanged";
     /// State was written in Alertmanager's format.
     Exported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Exported state for Alertmanager";
@@ -179,13 +180,13 @@ events! {
         => Error, "storage", "Saving a rotated OAuth2 refresh token failed; a restart would lose it";
     /// History could not be written; said once until it can be.
     HistoryNotWritten { err: String }
-        => Warn, "history", "History cannot be written, and has a hole";
+        => Warn, "history", "History write failed; some events were not recorded";
     /// A change could not be written to disk.
     AppendFailed { part: Part, err: String }
-        => Error, part.as_str(), "Writing changes to disk failed, answers that promise it fail";
+        => Error, part.as_str(), "Journal write failed; requests that need durability return 503";
     /// Changes are written to disk again, those included that could not be before.
     AppendRecovered { part: Part }
-        => Info, part.as_str(), "Writing changes to disk works again, all of them are on disk";
+        => Info, part.as_str(), "Journal writes recovered; all changes are on disk";
 
     // Alerts
 
@@ -226,7 +227,8 @@ events! {
     TemplatesFailed {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         err: Vec<Arc<str>>,
-    } => Warn, "dispatcher", "Templates failed, notifying without their texts";
+    } => Warn, "dispatcher", "Template rendering failed; sending the notification with fallback \
+        content";
     /// A service goes by a setting otherwise than it says, or does not tell everybody.
     NotifyRemark {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
@@ -234,13 +236,13 @@ events! {
     } => Warn, "dispatcher", "Notifying, but a setting needs attention";
     /// An integration cannot be told; said once until it can be.
     ReceiverFails { receiver: Arc<str>, integration: Arc<str>, err: String }
-        => Warn, "dispatcher", "A receiver cannot be reached, its notifications wait";
+        => Warn, "dispatcher", "Receiver is failing; its notifications are pending";
     /// An integration that could not be told can be.
     ReceiverWorks { receiver: Arc<str>, integration: Arc<str>, duration: Duration }
-        => Info, "dispatcher", "A receiver can be reached again";
+        => Info, "dispatcher", "Receiver recovered";
     /// Somebody else is told what a receiver could not be told.
     ReceiverReplaced { receiver: Arc<str>, instead: Arc<str>, alerts: u64 }
-        => Warn, "dispatcher", "Notifying somebody else in place of a receiver that cannot be reached";
+        => Warn, "dispatcher", "Receiver is failing; notifying its fallback receiver (on_failure)";
     /// A group could not notify; it tries again at its next flush.
     NotifyFailed { group_key as "aggrGroup": Arc<str>, num_alerts: u64, err: String }
         => Error, "dispatcher", "Notify for alerts failed";
@@ -284,7 +286,7 @@ events! {
     } => Info, "silences", change.message();
     /// A silence asks for what this version does not have.
     SilenceUnheeded { id: Arc<str>, err: String }
-        => Warn, "silences", "A silence mutes nothing here";
+        => Warn, "silences", "Silence is not supported by this version and mutes no alerts";
 
     // Cluster
 
@@ -313,7 +315,7 @@ events! {
         => Warn, "cluster", "Resolving a peer's name failed";
     /// An exchange with a peer failed; it is tried again.
     PeerUnreachable { address: String, err: String }
-        => Debug, "cluster", "Exchange with a peer failed";
+        => Debug, "cluster", "State exchange with a peer failed";
     /// A peer that failed long ago is no longer tried.
     PeerForgotten { address: String } => Debug, "cluster", "failed peer has timed out";
     /// A peer answers by TCP only.
@@ -331,27 +333,28 @@ events! {
     GossipNotSettled { polls: u64, elapsed: Duration }
         => Warn, "cluster", "gossip not settled but continuing anyway";
     /// A record of a peer could not be used; the others of its message were.
-    GossipRecordRefused { err: String } => Warn, "cluster", "Refused a gossiped record";
+    GossipRecordRefused { err: String } => Warn, "cluster", "Rejected a gossip record";
     /// Bytes from the network are no gossip of this cluster.
-    GossipRefused { address: String, err: String } => Warn, "cluster", "Refused gossip";
+    GossipRefused { address: String, err: String } => Warn, "cluster", "Rejected a gossip message";
     /// A record could not be sent to a peer; it is sent again.
     GossipUndelivered { peer: Arc<str>, key: String, err: String }
         => Debug, "cluster", "Sending records to a peer failed";
     /// Records were dropped because too many wait; full exchanges repair it.
     GossipDropped { key: String, count: u64 }
-        => Warn, "cluster", "Too many records wait to be gossiped, dropped some";
+        => Warn, "cluster", "Gossip queue is full; dropped records";
     /// A member has more state than one exchange carries; notifications wait for it.
     StateFollows { peer: String }
-        => Info, "cluster", "Waiting for the rest of a member's silences and notification log";
+        => Info, "cluster", "Waiting for cluster state sync (silences and notification log) from a \
+            peer";
     /// A member's state could not be taken; it is asked again.
     StateNotTaken { peer: String, err: String }
-        => Warn, "cluster", "Could not get all silences and the notification log of a member";
+        => Warn, "cluster", "Cluster state sync from a peer failed; will retry";
     /// The wait for the state of the others is over without it.
     StateMissing { members: u64, elapsed: Duration }
-        => Error, "cluster", "Notifying without all that the other members know";
+        => Error, "cluster", "Cluster state sync incomplete; sending notifications anyway";
     /// A record is larger than any member takes, and stays here.
     RecordTooLarge { key: String, record: String, bytes: u64, limit: u64 }
-        => Warn, "cluster", "A record is too large for the other members";
+        => Warn, "cluster", "Record exceeds the gossip size limit and is not replicated";
     /// The members could not be told in time that this one leaves.
     LeaveTimedOut {}
         => Warn, "cluster", "unable to leave gossip mesh: timeout waiting for leave broadcast";
@@ -373,7 +376,8 @@ events! {
     /// A queue or table is full and something was dropped.
     LimitReached { what: String, limit: u64 } => Warn, "", "Limit reached";
     /// An answer came for something that is no longer waited for.
-    InputIgnored { what: String, id: u64 } => Debug, "", "Ignored an unknown or late answer";
+    InputIgnored { what: String, id: u64 } => Debug, "", "Discarded an I/O result for a cancelled \
+        or unknown request";
 
     // Deprecated: kept for programs written against 0.1
 
@@ -394,7 +398,7 @@ events! {
     /// A stored silence has matchers that cannot be parsed.
     #[deprecated(since = "0.2.0", note = "the node never emits it")]
     SilenceBroken { id: Arc<str>, err: String }
-        => Error, "silences", "A silence's matchers cannot be read, it mutes nothing";
+        => Error, "silences", "Silence has invalid matchers and mutes no alerts";
     /// Two inhibition rules share a name.
     #[deprecated(since = "0.2.0", note = "the node never emits it")]
     InhibitRuleNameRepeated { name: Arc<str> }

@@ -103,11 +103,11 @@ fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>)
         div.split {
             div {
                 section.card aria-labelledby="told" {
-                    h2 #told { "Who was told" }
+                    h2 #told { "Notifications" }
                     (who_was_told(cx, why, id, forecast.as_ref()))
                 }
                 section.card aria-labelledby="what" {
-                    h2 #what { "What happened, and what comes next" }
+                    h2 #what { "Timeline" }
                     (timeline(cx, steps, true))
                 }
             }
@@ -125,7 +125,7 @@ fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>)
 fn title_of(labels: &Labels, annotations: &Labels) -> String {
     match headline(annotations) {
         Some((_, text)) => text.trim().to_owned(),
-        None => labels.get("alertname").unwrap_or("An alert without a name").to_owned(),
+        None => labels.get("alertname").unwrap_or("Unnamed alert").to_owned(),
     }
 }
 
@@ -158,7 +158,7 @@ fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Ma
     let since = alert.starts_at.at;
     if alert.is_resolved(cx.now) {
         return html! {
-            b { (name) } ", ended at " (cx.time(alert.ends_at.at)) " after "
+            b { (name) } ", resolved at " (cx.time(alert.ends_at.at)) " after "
             (long(alert.ends_at.at.since(since))) "."
         };
     }
@@ -173,25 +173,25 @@ fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Ma
             "Silenced by " a href=(cx.link(&format!("/silences/{}", silence.id), &[])) {
                 bdi { (short(&silence.created_by, 60)) }
             }
-            " until " (cx.time(silence.ends_at)) ", so nobody is told. "
+            " until " (cx.time(silence.ends_at)) ", so no notifications are sent. "
         }
         @if let Some(source) = source {
-            "Nobody is told, because "
+            "Inhibited by "
             a href=(cx.link(&format!("/alerts/{}", source.fingerprint), &[])) {
                 bdi { (short(source.alert.labels.get("alertname").unwrap_or("another alert"), 80)) }
             }
-            " fires as well. "
+            ", so no notifications are sent. "
         }
         @if is_muted {
-            "Nobody is told now: muted by " (and(&muted.into_iter().cloned().collect::<Vec<_>>()))
+            "Notifications are currently muted by " (and(&muted.into_iter().cloned().collect::<Vec<_>>()))
             ". "
         }
         @match on_it {
             Some(mark) => {
-                bdi { (short(mark.who, 60)) }
-                " is on it, since " (cx.time(mark.silence.starts_at)) "."
+                "Acknowledged by " bdi { (short(mark.who, 60)) }
+                " at " (cx.time(mark.silence.starts_at)) "."
             },
-            None => "Nobody is on it yet.",
+            None => "Not acknowledged.",
         }
     }
 }
@@ -219,9 +219,9 @@ fn actions(
                 @let class = if runbook.is_none() { "main only-script" } else { "only-script" };
                 @match on_it {
                     Some(mark) => button class=(class) type="button" data-leave=(mark.silence.id) {
-                        "Leave it"
+                        "Unacknowledge"
                     },
-                    None => button class=(class) type="button" data-take { "I’m on it" },
+                    None => button class=(class) type="button" data-take { "Acknowledge" },
                 }
                 button.only-script type="button" data-hush=(print) { "Silence 1h" }
                 a.btn href=(cx.link("/silences/new", &[("alert", print)])) { "Silence…" }
@@ -242,7 +242,7 @@ fn who_was_told(
     for (group, muted) in &why.groups {
         let route = cx.view.config.tree.route(group.route);
         let Some(heard) = told::heard(cx, group, &[id]) else {
-            lines.push((route.receiver.clone(), "to", "hush", html! { "notifies nobody" }));
+            lines.push((route.receiver.clone(), "to", "hush", html! { "has no integrations" }));
             continue;
         };
         let due = cx.view.next_notification(why, group, forecast);
@@ -257,30 +257,30 @@ fn who_was_told(
                     _ => "",
                 });
                 let text = html! {
-                    b { "not told" } ", since it cannot be reached for " (cx.age(*since)) ": "
+                    b { "not notified" } ", failing for " (cx.age(*since)) ": "
                     (short(error, 200)) ". "
-                    a href=(cx.link("/status", &[]) + "#receivers") { "Receiver" }
+                    a href=(cx.link("/status", &[]) + "#receivers") { "Receiver status" }
                 };
                 ("to bad", "bad", text)
             }
             Heard::Soon(_) if why.muting.is_muted() => {
-                ("to", "hush", html! { "not told, as long as it is quiet" })
+                ("to", "hush", html! { "not notified while the alert is suppressed" })
             }
             Heard::Soon(_) => match due {
                 Some(at) if at <= cx.now.max(cx.view.at.wall) => {
                     ("to", "wait", html! { "being notified" })
                 }
-                Some(at) => ("to", "wait", html! { "will be told " (cx.wait(at)) }),
+                Some(at) => ("to", "wait", html! { "will be notified " (cx.wait(at)) }),
                 None => ("to", "hush", html! { "not notified, and no notification is forecast" }),
             },
             Heard::Muted(_) => {
-                ("to", "hush", html! { "not told now: muted by " (muted.join(", ")) })
+                ("to", "hush", html! { "not notified: currently muted by " (muted.join(", ")) })
             }
             Heard::Told(at) => (
                 "to",
                 "ok",
                 html! {
-                    "told at " (cx.time(*at))
+                    "notified at " (cx.time(*at))
                     @if let Some(due) = due {
                         span.soft { ", and again at " (cx.time(due)) " if nothing changes" }
                     }
@@ -292,8 +292,8 @@ fn who_was_told(
     html! {
         @if lines.is_empty() {
             p { @if why.entry.alert.is_resolved(cx.now) {
-                "It has ended, and everybody who was to hear of that did."
-            } @else { "No receiver takes it." } }
+                "The alert is resolved, and no notifications are pending."
+            } @else { "The alert is not in any notification group." } }
         }
         ul.know {
             @for (receiver, class, name, text) in &lines {
@@ -344,7 +344,7 @@ fn steps(
         for (integration, _) in cx.view.told(group) {
             let slot = Slot { receiver: receiver.clone(), integration };
             if let Some(at) = cx.view.health.get(&slot).and_then(|health| health.paused(cx.now)) {
-                let text = format!("{receiver} wants to be left alone until then");
+                let text = format!("{receiver} is rate limited until then (Retry-After)");
                 steps.push(Step { class: "next", ..Step::new(at, "wait", String::new(), text) });
             }
         }
@@ -356,8 +356,8 @@ fn steps(
                 && matches!(told::heard(cx, group, &[id]), Some(Heard::Nothing(_)))
         };
         if why.groups.iter().any(is_its) {
-            let what = format!("{} is not reached", it.receiver);
-            let more = format!(", tried again and again since {}", cx.clock(it.since));
+            let what = format!("{} is failing", it.receiver);
+            let more = format!(", retrying since {}", cx.clock(it.since));
             let at = it.since.max(why.entry.alert.starts_at.at);
             steps.push(Step {
                 class: "critical",
@@ -398,7 +398,7 @@ fn fired(at: Timestamp, labels: &Labels) -> Step {
     let class = severity_of(labels);
     let class = if class == "other" { "" } else { class };
     let sign = if class.is_empty() { "other" } else { class };
-    Step { class, ..Step::new(at, sign, "It fired".to_owned(), String::new()) }
+    Step { class, ..Step::new(at, sign, "Started firing".to_owned(), String::new()) }
 }
 
 /// Reads what happened to an alert from history.
@@ -414,10 +414,10 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
             }
             What::Ends { alert, ended_at, how } if is_it(alert) && how != End::Again => {
                 let more = match how {
-                    End::Silent => ": nobody posted it any more".to_owned(),
+                    End::Silent => ": its sender stopped refreshing it".to_owned(),
                     _ => String::new(),
                 };
-                steps.push(Step::new(at(ended_at), "ok", "It ended".to_owned(), more));
+                steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
             }
             What::Told(place) => {
                 let told = &past.told[place as usize];
@@ -428,11 +428,11 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                 let receiver = past.text(told.receiver);
                 let error = past.text(told.error);
                 if !error.is_empty() {
-                    let what = format!("{receiver} was not reached");
+                    let what = format!("Delivery to {receiver} failed");
                     // Attempts that failed one after the other are one step.
                     if let Some(last) = steps.last_mut().filter(|last| last.what == what) {
                         last.at = now;
-                        last.more = " again and again".to_owned();
+                        last.more = " repeatedly".to_owned();
                         last.detail = Some(error.into_owned());
                         continue;
                     }
@@ -446,20 +446,28 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                 }
                 let all = past.told_alerts(told).len();
                 let more = match (has_ended, &*past.text(told.reason), all) {
-                    (true, ..) => " that it had ended".to_owned(),
-                    (_, "repeat interval elapsed", _) => " once more".to_owned(),
-                    (_, _, 1) if told.attempts == 1 => ", at the first attempt".to_owned(),
-                    (_, _, 1) => format!(", after {} attempts", told.attempts),
-                    (_, _, count) => format!(" of {} together", plural(count, "alert")),
+                    (true, ..) => " of the resolution".to_owned(),
+                    (_, "repeat interval elapsed", _) => " again (repeat_interval)".to_owned(),
+                    (_, _, 1) if told.attempts == 1 => " on the first attempt".to_owned(),
+                    (_, _, 1) => format!(" after {} attempts", told.attempts),
+                    (_, _, count) => format!(" of {} in one notification", plural(count, "alert")),
                 };
-                steps.push(Step::new(now, "ok", format!("{receiver} was told"), more));
+                steps.push(Step::new(now, "ok", format!("{receiver} was notified"), more));
             }
             What::Silence(place, false) => {
                 let silence = &past.silences[place as usize];
                 if silence.matches(labels) && !told::is_mark(silence) {
                     steps.push(silenced(cx, now, silence));
                 } else if let Some(who) = took(silence, labels) {
-                    steps.push(Step::new(now, "ok", format!("{who} took it"), String::new()));
+                    steps.push(Step::new(
+                        now,
+                        "ok",
+                        format!(
+                            "Acknowledged by \
+                        {who}"
+                        ),
+                        String::new(),
+                    ));
                 }
             }
             _ => {}
@@ -481,13 +489,13 @@ fn took(silence: &Silence, labels: &Labels) -> Option<String> {
 fn silenced(cx: Context<'_>, now: Timestamp, silence: &Silence) -> Step {
     let who = short(&silence.created_by, 60);
     if silence.ends_at <= now {
-        return Step::new(now, "ring", "A silence ended".to_owned(), String::new());
+        return Step::new(now, "ring", "A silence expired".to_owned(), String::new());
     }
-    let mut more = format!(" it until {}", cx.clock(silence.ends_at));
+    let mut more = format!(" until {}", cx.clock(silence.ends_at));
     if !silence.comment.is_empty() {
         more += &format!(": “{}”", short(&silence.comment, 200));
     }
-    Step::new(now, "hush", format!("{who} silenced"), more)
+    Step::new(now, "hush", format!("Silenced by {who}"), more)
 }
 
 fn timeline(cx: Context<'_>, steps: Vec<Step>, is_there: bool) -> Markup {
@@ -500,14 +508,15 @@ fn timeline(cx: Context<'_>, steps: Vec<Step>, is_there: bool) -> Markup {
                         @if !step.what.is_empty() { b { bdi { (step.what) } } }
                         bdi { (step.more) }
                         @if let Some(detail) = &step.detail {
-                            details { summary { "What went wrong" } code { (short(detail, 1000)) } }
+                            details { summary { "Error details" } code { (short(detail, 1000)) } }
                         }
                     }
                 }
             }
         }
         @if is_there && !cx.remembers {
-            p.soft { "No history is kept, so this is what the server remembers since it started." }
+            p.soft { "History is disabled, so only recent events since the server started are \
+                shown." }
         }
     }
 }
@@ -546,6 +555,11 @@ fn annotations(annotations: &Labels) -> Markup {
     }
 }
 
+/// Names the period that ends now: `Last 24 hours`, `Last 7 days`.
+fn last(days: u32) -> String {
+    if days == 1 { "Last 24 hours".to_owned() } else { format!("Last {days} days") }
+}
+
 /// Shows when the alert fired in the last days; the script brings it when the page is there.
 fn last_days(
     cx: Context<'_>,
@@ -559,7 +573,7 @@ fn last_days(
     html! {
         @if cx.remembers {
             section.card #days aria-labelledby="before" {
-                h2 #before { "The last " (days.unwrap_or(7)) " days" }
+                h2 #before { (last(days.unwrap_or(7))) }
                 @match past.zip(days) {
                     None => p { a href=(link) data-days { "Show when it fired" } },
                     Some((past, days)) => (week(cx, past, days)),
@@ -593,9 +607,9 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
     let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
     let mean = all.checked_div(fired.len() as u32).unwrap_or_default();
     let text = match fired.len() {
-        0 => "It did not fire.".to_owned(),
-        1 => format!("It fired once, for {}.", long(all)),
-        count => format!("It fired {count} times, for {} on average.", long(mean)),
+        0 => "Did not fire in this period.".to_owned(),
+        1 => format!("Fired once, for {}.", long(all)),
+        count => format!("Fired {count} times, for {} on average.", long(mean)),
     };
     html! {
         figure {
@@ -618,11 +632,13 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
 /// Says which alerts a route tells in one notification.
 fn told_together(by: &GroupBy) -> String {
     match by {
-        GroupBy::All => "told alone".to_owned(),
-        GroupBy::Names(names) if names.is_empty() => "together with all others there".to_owned(),
+        GroupBy::All => "not grouped".to_owned(),
+        GroupBy::Names(names) if names.is_empty() => "grouped with all alerts of this \
+            route"
+            .to_owned(),
         GroupBy::Names(names) => {
             let names: Vec<String> = names.iter().map(|name| name.to_string()).collect();
-            format!("together with alerts of the same {}", and(&names))
+            format!("grouped by {}", and(&names))
         }
     }
 }
@@ -636,14 +652,14 @@ fn why_these(cx: Context<'_>, labels: &Labels) -> Markup {
     let tried = tried.join(", ");
     html! {
         section.card aria-labelledby="route" {
-            h2 #route { "Why these receivers" }
+            h2 #route { "Routing" }
             dl.facts {
                 @for route in routes {
                     @let conditions = conditions(cx, route);
                     dt { bdi { (short(&route.receiver, 60)) } }
                     dd {
-                        @if conditions.is_empty() { "because no other route takes it" } @else {
-                            "because "
+                        @if conditions.is_empty() { "default route" } @else {
+                            "matches "
                             @for (at, condition) in conditions.iter().enumerate() {
                                 @if at > 0 { " and " } code { (short(condition, 200)) }
                             }
@@ -654,7 +670,7 @@ fn why_these(cx: Context<'_>, labels: &Labels) -> Markup {
             }
             @if tried.len() <= CHIP_LINK_MAX {
                 p { small { a href=(cx.link("/status", &[("labels", &tried)]) + "#routing") {
-                    "Show it in the routing tree"
+                    "Show in the routing tree"
                 } } }
             }
         }
@@ -685,12 +701,12 @@ fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u3
             h1 { "Alert not found" }
             p { "There is no alert " code { (fingerprint) } " now"
                 @if cx.remembers {
-                    ", and none in the history of the last " (days.unwrap_or(1)) " days"
+                    ", and none in the history of the " (last(days.unwrap_or(1)).to_lowercase())
                 }
                 "." }
             @if cx.remembers && days.is_none() {
                 p { a href=(cx.link(&format!("/alerts/{fingerprint}"), &[("days", "14")])) {
-                    "Look two weeks back"
+                    "Search the last 14 days"
                 } }
             }
             p { a href=(cx.link("/", &[])) { "All alerts" } }
@@ -720,16 +736,16 @@ fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u3
         (crumbs(cx, known))
         div.lead {
             h1 { bdi { (short(&title, ANNOTATION_TEXT_MAX)) } }
-            p.verdict { (sign_for("ok", "ended")) span {
-                "Ended at " (cx.time(over.ends_at.at)) " after "
+            p.verdict { (sign_for("ok", "resolved")) span {
+                "Resolved at " (cx.time(over.ends_at.at)) " after "
                 (long(over.ends_at.at.since(over.starts_at.at)))
-                span.soft title=(exact(over.starts_at.at)) { ". This is what history has of it." }
+                span.soft title=(exact(over.starts_at.at)) { ". Shown from history." }
             } }
         }
         div.split {
             div {
                 section.card aria-labelledby="what" {
-                    h2 #what { "What happened" }
+                    h2 #what { "Timeline" }
                     (timeline(cx, steps, false))
                 }
             }

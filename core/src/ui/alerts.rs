@@ -56,15 +56,15 @@ pub struct Choice {
 
 /// The ways to make rows, with the words for them in addresses and on the page.
 const ROWS: [(&str, &str); 5] = [
-    ("problem", "Problem (told together)"),
+    ("problem", "Problem (alerts notified together)"),
     ("name", "Alert name"),
     ("group", "Notification group"),
     ("alert", "Alert"),
-    ("labels", "Labels of my choice"),
+    ("labels", "Custom labels"),
 ];
 
 const ORDERS: [(Order, &str, &str); 3] = [
-    (Order::Worst, "", "Worst first, then newest"),
+    (Order::Worst, "", "Highest severity, then newest"),
     (Order::Newest, "newest", "Newest first"),
     (Order::Largest, "largest", "Most alerts first"),
 ];
@@ -220,7 +220,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         (search(&made))
         (errors(&made.filters.errors))
         @if let Some(why) = receiver_error {
-            p.error role="alert" { code { (choice.receiver) } " is no receiver: " (why) }
+            p.error role="alert" { code { (choice.receiver) } " is not a valid receiver regex: " (why) }
         }
         (tabs(&made, &gathered))
         (list(&made, &mut gathered))
@@ -256,7 +256,7 @@ fn search(made: &Made<'_>) -> Markup {
                     @let shown = short(text, CHIP_TEXT_MAX);
                     span.chip {
                         a.edit href=(made.link_of(&own, Some(at), &[("edit", text)]))
-                            title="Change this condition" { bdi { (shown) } }
+                            title="Edit this matcher" { bdi { (shown) } }
                         a.remove href=(made.link_of(&own, Some(at), &[]))
                             aria-label=(format!("Remove {shown}")) { "×" }
                     }
@@ -268,12 +268,12 @@ fn search(made: &Made<'_>) -> Markup {
                     span.chip {
                         i { "state" } (names.join(", ")) " "
                         a.remove href=(made.link_of(&choice.view_pairs(), None, &[]))
-                            aria-label="Remove the states" { "×" }
+                            aria-label="Remove the state filter" { "×" }
                     }
                 }
                 input #filter type="search" name="q" value=(typed) aria-label="Search alerts"
                     autocomplete="off" spellcheck="false" data-complete="search"
-                    placeholder="Search names, labels, texts";
+                    placeholder="Search names, labels, annotations";
                 kbd { "/" }
             }
             (view_menu(made))
@@ -299,7 +299,7 @@ fn view_menu(made: &Made<'_>) -> Markup {
                 div.field {
                     label for="receiver" { "Receiver" }
                     input.in #receiver name="receiver" value=(choice.receiver) autocomplete="off"
-                        spellcheck="false" list="receivers" placeholder="All, or a pattern";
+                        spellcheck="false" list="receivers" placeholder="Name or regex";
                     datalist #receivers {
                         @for receiver in &cx.view.config.receivers {
                             option value=(quote_meta(&receiver.name)) {}
@@ -307,7 +307,7 @@ fn view_menu(made: &Made<'_>) -> Markup {
                     }
                 }
                 div.field {
-                    label for="rows" { "One row for each" }
+                    label for="rows" { "One row per" }
                     select.in #rows name="rows" {
                         @for (value, text) in ROWS {
                             option value=(value) selected[value == rows] { (text) }
@@ -315,12 +315,12 @@ fn view_menu(made: &Made<'_>) -> Markup {
                     }
                 }
                 div.field {
-                    label for="group" { "Labels of my choice" }
+                    label for="group" { "Custom labels" }
                     input.in #group name="group" value=(names) autocomplete="off" spellcheck="false"
                         data-complete="names" placeholder="cluster, team";
                 }
                 div.field {
-                    label for="sort" { "Order" }
+                    label for="sort" { "Sort by" }
                     select.in #sort name="sort" {
                         @for (order, value, text) in ORDERS {
                             option value=(value) selected[order == choice.order] { (text) }
@@ -328,8 +328,8 @@ fn view_menu(made: &Made<'_>) -> Markup {
                     }
                 }
                 div.line {
-                    button.main type="submit" { "Show" }
-                    button type="submit" name="open" value="all" { "Open all rows" }
+                    button.main type="submit" { "Apply" }
+                    button type="submit" name="open" value="all" { "Expand all rows" }
                 }
             }
         }
@@ -372,7 +372,7 @@ fn list(made: &Made<'_>, gathered: &mut Gathered<'_>) -> Markup {
             @match open {
                 Some(problem) => (whole(made, problem)),
                 None => p.empty {
-                    "This problem is over, or is not what is searched for any more."
+                    "This problem is resolved or no longer matches the search."
                 },
             }
         };
@@ -416,9 +416,9 @@ fn list(made: &Made<'_>, gathered: &mut Gathered<'_>) -> Markup {
 /// What can be done with chosen problems.
 fn bulk() -> Markup {
     html! {
-        div.bulk role="toolbar" aria-label="With the chosen problems" {
-            span.n { "chosen" }
-            button.only-script type="button" data-take="chosen" { "I’m on it" }
+        div.bulk role="toolbar" aria-label="Actions for the selected problems" {
+            span.n { "selected" }
+            button.only-script type="button" data-take="chosen" { "Acknowledge" }
             button.main.only-script type="button" data-hush="chosen" { "Silence 1h" }
             button type="submit" { "Silence…" }
             button.only-script.wideonly type="button" data-copy="chosen" { "Copy" }
@@ -528,7 +528,7 @@ fn row(
             // Texts that make no sensible address are silenced from the page of the alert.
             input type="checkbox" name="filter" value=[is_short.then_some(&condition)]
                 disabled[!is_short] data-labels=[is_short.then(|| told::mark_for(&problem.labels))]
-                aria-label=(format!("Choose {}", name(made, problem, shared)));
+                aria-label=(format!("Select {}", name(made, problem, shared)));
             details open[is_open] {
                 (head)
                 ul.inner {
@@ -540,10 +540,10 @@ fn row(
                         @match is_on_it {
                             Some(mark) => button.only-script type="button"
                                 data-leave=(mark.silence.id) {
-                                "Leave it"
+                                "Unacknowledge"
                             },
                             None if is_short => button.only-script type="button" data-take {
-                                "I’m on it"
+                                "Acknowledge"
                             },
                             None => {},
                         }
@@ -594,8 +594,8 @@ fn summary(made: &Made<'_>, problem: &Problem<'_>, to: &[To], shared: &Labels) -
                     @if count > 1 { span.tag { (count) " " span.word { "alerts" } } }
                     @if let Some(route) = group { span.tag { "for " bdi { (route.receiver) } } }
                     @if let Some(mark) = is_on_it {
-                        span.by title=(format!("for {}", cx.age(mark.silence.starts_at))) {
-                            bdi { (short(mark.who, 40)) } " is on it"
+                        span.by title=(format!("{} ago", cx.age(mark.silence.starts_at))) {
+                            "acknowledged by " bdi { (short(mark.who, 40)) }
                         }
                     }
                 }
@@ -632,7 +632,7 @@ fn why_quiet(made: &Made<'_>, entry: &Entry, to: &[To]) -> Markup {
             }
             span.to { "until " (cx.time(silence.ends_at)) }
         } @else if let Some(source) = source {
-            span.to { "because of" }
+            span.to { "inhibited by" }
             span.to { bdi { (source.alert.labels.get("alertname").unwrap_or("another alert")) } }
         } @else { (told::show(cx, to)) }
     }
@@ -670,8 +670,8 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
     html! {
         div.empty #list {
             @if is_new {
-                p { b { "No alert has come in yet." } }
-                p { "Prometheus sends them with these lines in " code { "prometheus.yml" } ":" }
+                p { b { "No alerts received yet." } }
+                p { "To send alerts from Prometheus, add these lines to " code { "prometheus.yml" } ":" }
                 pre { code {
                     "alerting:\n  alertmanagers:\n  - static_configs:\n    - targets: ['"
                     span data-host {
@@ -680,19 +680,20 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
                 } }
             } @else if is_searched {
                 p { b { @match (&choice.states, words.is_empty()) {
-                    (States::Firing, false) => { "No firing alert has “" (short(words, 80)) "”." },
-                    _ => "Nothing was found.",
+                    (States::Firing, false) => { "No firing alert matches \
+                        “" (short(words, 80)) "”." },
+                    _ => "No alerts match the search.",
                 } } }
             } @else {
                 p { b { @match choice.states {
-                    States::Firing => "Nothing is firing.",
-                    States::Silenced => "Nothing is silenced.",
-                    States::Inhibited => "Nothing is inhibited.",
-                    States::Muted => "No time interval keeps anything quiet now.",
+                    States::Firing => "No alerts are firing.",
+                    States::Silenced => "No alerts are silenced.",
+                    States::Inhibited => "No alerts are inhibited.",
+                    States::Muted => "No alerts are muted by a time interval.",
                     _ => "There are no alerts.",
                 } } }
                 @if let Some(ended) = last_end(*cx).filter(|_| choice.states == States::Firing) {
-                    p { "The last problem ended at " (cx.time(ended)) "." }
+                    p { "The last alert resolved at " (cx.time(ended)) "." }
                 }
             }
             @for ((_, word, name), count) in others {
@@ -702,7 +703,7 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
                         a href=(made.link_of(&pairs, None, &[("state", word)])) { "Show" } }
                 }
             }
-            @if is_searched { p { a href=(cx.link("/", &[])) { "Show everything that fires" } } }
+            @if is_searched { p { a href=(cx.link("/", &[])) { "Show all firing alerts" } } }
         }
     }
 }

@@ -52,7 +52,7 @@ pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String 
         _ => {
             let filters = Filters::parse(mode, &[text.to_owned()]);
             let asks = of != "filter" && text.trim_start().starts_with('@');
-            let asks = asks.then(|| "questions with @ are for the list of alerts".to_owned());
+            let asks = asks.then(|| "@ filters work only in the alert list".to_owned());
             filters.errors.into_iter().next().map(|(_, why)| why).or(asks)
         }
     };

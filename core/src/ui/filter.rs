@@ -249,14 +249,14 @@ fn read_ask(text: &str) -> Result<Ask, String> {
         let (older, span) = match (rest.strip_prefix('>'), rest.strip_prefix('<')) {
             (Some(span), _) => (true, span),
             (_, Some(span)) => (false, span),
-            _ => return Err("write for example @age>1h or @age<30m".into()),
+            _ => return Err("expected a comparison such as @age>1h or @age<30m".into()),
         };
         let than = duration::parse_prometheus(span.trim()).map_err(|e| e.to_string())?;
         return Ok(Ask::Age { older, than });
     }
     // The names behind the sign are names of labels, so the parser of matchers reads them.
     let Some(matcher) = read_matchers(Mode::Classic, text)?.pop() else {
-        return Err("write for example @state=active".into());
+        return Err("expected a filter such as @state=active".into());
     };
     match matcher.name() {
         "receiver" => Ok(Ask::Receiver(matcher)),
@@ -264,10 +264,10 @@ fn read_ask(text: &str) -> Result<Ask, String> {
         "state" if STATES.contains(&matcher.value()) => {
             Ok(Ask::State { is: matcher.op().is_positive(), state: matcher.value().to_owned() })
         }
-        "state" => Err(format!("unknown state; there are {}", STATES.join(", "))),
+        "state" => Err(format!("unknown state; valid states are {}", STATES.join(", "))),
         name => {
             let known = "@age, @state, @receiver and @fingerprint";
-            Err(format!("there is no @{name}; there are {known}"))
+            Err(format!("unknown filter @{name}; valid filters are {known}"))
         }
     }
 }

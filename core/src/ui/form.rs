@@ -39,7 +39,7 @@ const ENDS: [(&str, &str); 7] = [
     ("morning", "until 09:00"),
     ("1d", "1 day"),
     ("1w", "1 week"),
-    ("own", "other…"),
+    ("own", "custom…"),
 ];
 /// As many alerts are seldom meant.
 const MANY: usize = 50;
@@ -153,7 +153,7 @@ impl Sets {
             let read = Filters::parse(cx.about.mode, &typed.filters);
             errors.extend(read.errors.iter().cloned());
             if read.asks() > 0 {
-                let why = "a silence cannot ask with @; name labels".to_owned();
+                let why = "silences do not support @ filters; use label matchers".to_owned();
                 errors.push((typed.filters.join(", "), why));
             }
             set.extend(read.matchers);
@@ -228,8 +228,8 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
     if let Some(None) = edited {
         let main = html! {
             h1 { "Silence not found" }
-            p { "There is no such silence any more. " a href=(cx.link("/silences/new", &[])) {
-                "Make a new one" } }
+            p { "This silence no longer exists. " a href=(cx.link("/silences/new", &[])) {
+                "Create a new silence" } }
         };
         let head = Head::new(Tab::Silences, "Silence not found");
         return Rendered::html(404, layout::frame(cx, head, &main));
@@ -255,11 +255,11 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
         (fields.starts, fields.ends) = (silence.starts_at, silence.ends_at);
         fields.is_active = silence.state(cx.now) == State::Active;
     }
-    let title = if prefill.edits.is_some() { "Change a silence" } else { "New silence" };
+    let title = if prefill.edits.is_some() { "Edit silence" } else { "New silence" };
     let main = html! {
         h1 { (title) }
         @if prefill.alert.is_some() && sets.sets.iter().all(Vec::is_empty) {
-            p.error role="alert" { "The alert is not there any more; its labels are not known." }
+            p.error role="alert" { "The alert no longer exists, so its labels are unknown." }
         }
         form.split #silence method="get" action=(cx.link("/silences/new", &[]))
             data-id=[&prefill.edits] {
@@ -300,8 +300,8 @@ pub(super) fn preview(cx: Context<'_>, prefill: &Prefill) -> Markup {
 fn by_hand(sets: &Sets) -> Markup {
     let quoted = |matcher: &Matcher| format!("'{}'", matcher.to_string().replace('\'', "'\\''"));
     html! {
-        button type="submit" name="show" value="" { "Show what it silences" }
-        p { "To make a silence here, the browser needs scripts. In a terminal:" }
+        button type="submit" name="show" value="" { "Preview affected alerts" }
+        p { "Creating a silence here requires JavaScript. Or run:" }
         @for set in sets.sets.iter().filter(|set| !set.is_empty()) {
             @let all: Vec<String> = set.iter().map(quoted).collect();
             p {
@@ -328,7 +328,7 @@ fn must(sets: &Sets) -> Markup {
                     }
                 }
                 @if place == 0 && !sets.left_out.is_empty() {
-                    p.soft { "Left out, so any value will do. Press one to put it back:" }
+                    p.soft { "These labels may have any value. Click one to add it as a matcher:" }
                     div.line {
                         @for (name, value) in sets.left_out.iter() {
                             button.chip.off type="submit" name="with" value=(name) {
@@ -339,16 +339,16 @@ fn must(sets: &Sets) -> Markup {
                     }
                 }
                 @let hint = if set.is_empty() { "alertname=\"Down\", instance=~\"web.*\"" } else {
-                    "and another one, such as namespace=\"prod\""
+                    "Add a matcher, such as namespace=\"prod\""
                 };
-                input.in.mono name="filter" aria-label="Another condition" autocomplete="off"
+                input.in.mono name="filter" aria-label="Add a matcher" autocomplete="off"
                     spellcheck="false"
                     data-complete="matchers" placeholder=(hint);
             }
         }
         p {
-            button.bare type="submit" name="more" value="" { "Or silence other alerts too" } " "
-            small { "with conditions of their own, as a silence of its own" }
+            button.bare type="submit" name="more" value="" { "Add another matcher set" } " "
+            small { "Each set creates a separate silence." }
         }
     }
 }
@@ -360,7 +360,7 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
         li.chip {
             i { bdi { (short(name, 60)) } }
             input type="hidden" name="name" value=(name);
-            select name="way" aria-label=(format!("How {name} is compared")) {
+            select name="way" aria-label=(format!("Operator for {name}")) {
                 @for each in WAYS { option selected[each == way] { (each) } }
             }
             // Fields for one line would lose what is no letter.
@@ -372,7 +372,7 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
                     autocomplete="off" spellcheck="false";
             }
             button.bare type="submit" name="without" value=(place)
-                aria-label=(format!("Leave out {name}")) {
+                aria-label=(format!("Remove {name}")) {
                 "×"
             }
         }
@@ -391,7 +391,7 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
         section.card #times data-starts=(crate::time::rfc3339::utc_millis(fields.starts))
             data-ends=(crate::time::rfc3339::utc_millis(fields.ends)) {
             fieldset.field {
-                legend { "For how long" }
+                legend { "Duration" }
                 div.pickone {
                     @for (value, text) in ENDS {
                         label {
@@ -401,7 +401,7 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
                     }
                 }
                 div.own.only-script {
-                    label for="duration" { "So long: " }
+                    label for="duration" { "Custom duration: " }
                     input.in #duration autocomplete="off" spellcheck="false"
                         placeholder="90m, 1d 12h";
                 }
@@ -412,7 +412,7 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
                 p #clock.soft hidden {}
             }
             details #own open[is_edited] {
-                summary { "Start later, or end at a time of your own" }
+                summary { "Set the start and end times" }
                 div.two {
                     div.field {
                         label for="starts" { "Start" }
@@ -434,7 +434,7 @@ fn texts(fields: &Fields) -> Markup {
     html! {
         section.card {
             div.field {
-                label for="comment" { "Why" }
+                label for="comment" { "Comment" }
                 textarea.in #comment name="comment" rows="2"
                     placeholder="What the next person on call should know" { (fields.comment) }
             }
@@ -445,7 +445,7 @@ fn texts(fields: &Fields) -> Markup {
             details open[!fields.annotations.is_empty()] {
                 summary { "Annotations" }
                 div.field {
-                    label.hide for="annotations" { "Annotations, one name=value a line" }
+                    label.hide for="annotations" { "Annotations, one name=value per line" }
                     textarea.in.mono #annotations name="annotations" rows="2" spellcheck="false"
                         placeholder="ticket=INFRA-2211" { (fields.annotations.join("\n")) }
                 }
@@ -470,7 +470,8 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
         div data-sets=[sets.json()] data-count=(affected.len()) data-past=[past] {
             @if is_empty {
                 section.card {
-                    h2 { "Nothing yet" } p.soft { "Say which alerts are to be silent." }
+                    h2 { "No matchers yet" } p.soft { "Add a matcher to select the alerts to \
+                        silence." }
                 }
             } @else { (hits(cx, &affected, true)) }
         }
@@ -493,7 +494,8 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
                 @if !is_now { "Would silence " } @else { "Silences " }
                 @if count == 0 { "no alerts now" } @else { (plural(count, "alert")) " now" }
             }
-            @if count == 0 && is_now { p.soft { "It holds for alerts that come later." } }
+            @if count == 0 && is_now { p.soft { "It also applies to matching alerts that fire \
+                later." } }
             ul.hitlist {
                 @for entry in shown.iter().take(PREVIEW_ALERTS_MAX) {
                     @let labels = &entry.alert.labels;
@@ -518,13 +520,14 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
             p.soft #before hidden {}
             @if is_now && count > MANY {
                 p.warnline {
-                    (severity_sign("warning")) span { "That is a lot. Are all of them meant?" }
+                    (severity_sign("warning")) span { "This silence matches many alerts. Check \
+                        that the matchers are not too broad." }
                 }
             }
             @if is_now && unattended > 0 {
                 p.warnline { (severity_sign("warning")) span {
-                    @if unattended == 1 { "1 is critical, and nobody is on it." }
-                    @else { (unattended) " are critical, and nobody is on them." }
+                    @if unattended == 1 { "1 alert is critical and not acknowledged." }
+                    @else { (unattended) " alerts are critical and not acknowledged." }
                 } }
             }
         }

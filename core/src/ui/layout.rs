@@ -133,7 +133,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                         a.brand href=(cx.link("/", &[])) {
                             svg aria-hidden="true" { use href="#bell" {} } "campana"
                         }
-                        nav.pages aria-label="Pages" {
+                        nav.pages aria-label="Main navigation" {
                             @for (tab, path, name, picture) in tabs {
                                 a href=(cx.link(path, &[]))
                                     aria-current=[(tab == here).then_some("page")] {
@@ -168,7 +168,7 @@ fn footer(cx: Context<'_>) -> Markup {
             span #fresh { "As of " (cx.time(cx.now)) }
             span #place { (zone) }
             a href=(cx.link("/settings", &[])) { "Settings" }
-            a href=(format!("{}#keys", cx.link("/settings", &[]))) data-keys { "Keys " kbd { "?" } }
+            a href=(format!("{}#keys", cx.link("/settings", &[]))) data-keys { "Shortcuts " kbd { "?" } }
             a href="https://prometheus.io/docs/alerting/latest/alertmanager/"
                 rel="noopener noreferrer" target="_blank" { "Documentation" }
             span { "campana " (cx.about.build.version) }
@@ -195,7 +195,7 @@ pub(super) fn icon(count: &str) -> String {
 pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     html! {
         @for (text, why) in errors {
-            p.error role="alert" { code { (text) } " is no condition: " (why) }
+            p.error role="alert" { code { (text) } " is not a valid matcher: " (why) }
         }
     }
 }

@@ -43,7 +43,7 @@ impl Part {
         let to = |page: usize| format!("{base}{sign}page={page}");
         html! {
             @if self.pages > 1 {
-                nav.paging aria-label="Pages of the list" {
+                nav.paging aria-label="Pagination" {
                     @if self.page > 1 { a.btn rel="prev" href=(to(self.page - 1)) { "Previous" } }
                     span { "Page " (self.page) " of " (self.pages) }
                     @if self.page < self.pages {

@@ -11,40 +11,40 @@ use super::{
 type Options = &'static [(&'static str, &'static str)];
 
 const CHOICES: [(&str, &str, Options); 4] = [
-    ("theme", "Colours", &[("auto", "As the system"), ("light", "Light"), ("dark", "Dark")]),
-    ("zone", "Times", &[("local", "Local"), ("utc", "UTC")]),
+    ("theme", "Theme", &[("auto", "System default"), ("light", "Light"), ("dark", "Dark")]),
+    ("zone", "Time zone", &[("local", "Local"), ("utc", "UTC")]),
     (
         "firstDayOfWeek",
         "First day of the week",
         &[("Monday", "Monday"), ("Sunday", "Sunday"), ("Saturday", "Saturday")],
     ),
-    ("refresh", "Refresh", &[("15", "Every 15 s"), ("60", "Every minute"), ("0", "Never")]),
+    ("refresh", "Auto-refresh", &[("15", "Every 15 s"), ("60", "Every minute"), ("0", "Never")]),
 ];
 
 const KEYS: [(&str, &str); 15] = [
     ("/", "Search"),
     ("j", "Next row"),
     ("k", "Previous row"),
-    ("Enter", "Open or close the row"),
-    ("o", "The page of the alert"),
-    ("x", "Choose the row"),
-    ("Shift x", "Choose all up to this row"),
-    ("i", "I’m on it"),
+    ("Enter", "Expand or collapse the row"),
+    ("o", "Open the alert's details"),
+    ("x", "Select the row"),
+    ("Shift x", "Select all rows up to this one"),
+    ("i", "Acknowledge"),
     ("s", "Silence for an hour"),
     ("Shift s", "Silence…"),
     ("c", "Copy"),
     ("Esc", "Back"),
-    ("g a", "Alerts; g s silences, g h history"),
-    ("g t", "Status; g w what if"),
-    ("?", "All keys"),
+    ("g a", "Go to Alerts; g s: Silences; g h: History"),
+    ("g t", "Go to Status; g w: What if"),
+    ("?", "Show keyboard shortcuts"),
 ];
 
 /// Makes the page.
 pub(super) fn page(cx: Context<'_>) -> Markup {
     let main = html! {
         h1 { "Settings" }
-        p { "These are kept in this browser only." }
-        p.error.no-script { "Settings need scripts." }
+        p { "Settings are stored in this browser only." }
+        p.error.no-script { "Settings require JavaScript." }
         form #settings.card.only-script {
             @for (name, title, options) in CHOICES {
                 div.field {
@@ -60,7 +60,7 @@ pub(super) fn page(cx: Context<'_>) -> Markup {
             }
         }
         section.card #keys aria-labelledby="kh" {
-            h2 #kh { "Keys" }
+            h2 #kh { "Keyboard shortcuts" }
             dl.facts { @for (key, what) in KEYS { dt { kbd { (key) } } dd { (what) } } }
         }
     };

@@ -116,7 +116,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
         (errors(&filters.errors))
         nav.tabs #tabs aria-label="State" {
             @for (state, name) in [
-                (State::Active, "Active"), (State::Pending, "Planned"), (State::Expired, "Ended"),
+                (State::Active, "Active"), (State::Pending, "Pending"), (State::Expired, "Expired"),
             ] {
                 a href=(to(state)) aria-current=[(state == choice.state).then_some("page")] {
                     (name) " " b { (of(state).count()) }
@@ -125,26 +125,29 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
         }
         @if here.is_empty() {
             div.empty #list { p { b {
-                @if choice.search.is_empty() && filters.shown.is_empty() { "There are none." }
-                @else { "Nothing was found." }
+                @if choice.search.is_empty() && filters.shown.is_empty() {
+                    "No " (choice.state.as_str()) " silences."
+                }
+                @else { "No silences match the search." }
             } } }
         } @else {
             form.pickable #chosen {
                 div.list #list tabindex="-1" {
                     @if choice.state == State::Active && soon > 0 {
-                        h2 { "End within a day " span.soft { (soon) } }
+                        h2 { "Expiring within 24 hours " span.soft { (soon) } }
                     }
                     ul { @for at in 0..soon { (row(at)) } }
                     @if soon < here.len() {
-                        h2 { "End later " span.soft { (here.len() - soon) } }
+                        h2 { "Expiring later " span.soft { (here.len() - soon) } }
                         ul { @for at in soon..here.len() { (row(at)) } }
                     }
                 }
                 @if choice.state != State::Expired {
-                    div.bulk.only-script role="toolbar" aria-label="With the chosen silences" {
-                        span.n { "chosen" }
+                    div.bulk.only-script role="toolbar" aria-label="Actions for the selected \
+                        silences" {
+                        span.n { "selected" }
                         button type="button" data-longer="chosen" { "Extend 1h" }
-                        button.main type="button" data-end="chosen" { "End now" }
+                        button.main type="button" data-end="chosen" { "Expire now" }
                     }
                 }
             }
@@ -184,7 +187,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Markup {
                 }
                 input #filter type="search" name="q" value=(choice.search)
                     aria-label="Search silences"
-                    autocomplete="off" placeholder="Search comments, people, labels";
+                    autocomplete="off" placeholder="Search comments, creators, matchers";
                 kbd { "/" }
             }
         }
@@ -207,7 +210,7 @@ fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
         li.row.sil data-key=(id) data-silence=(as_json(silence)) {
             @if state == State::Expired { span {} } @else {
                 input type="checkbox" name="id" value=(id)
-                    aria-label=(format!("Choose the silence “{title}”"));
+                    aria-label=(format!("Select the silence “{title}”"));
             }
             div.silrow {
                 div.what {
@@ -239,9 +242,9 @@ fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
 
 fn quick(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
     html! {
-        @if state == State::Expired { a.btn.bare href=(again(cx, silence)) { "Again" } } @else {
+        @if state == State::Expired { a.btn.bare href=(again(cx, silence)) { "Recreate" } } @else {
             button.bare.only-script type="button" data-longer { "+1h" }
-            button.bare.only-script type="button" data-end { "End" }
+            button.bare.only-script type="button" data-end { "Expire" }
         }
     }
 }
@@ -287,8 +290,8 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     let Some(silence) = cx.view.silences.get(id) else {
         let main = html! {
             h1 { "Silence not found" }
-            p { "There is no silence " code { (id) } ". It may have been forgotten some time after \
-                 its end." }
+            p { "There is no silence " code { (id) } ". Expired silences are deleted after the \
+                retention period (--data.retention)." }
             p { a href=(cx.link("/silences", &[])) { "All silences" } }
         };
         return layout::frame(cx, Head::new(Tab::Silences, "Silence not found"), &main);
@@ -306,43 +309,43 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
                 @match state {
                     State::Active => {
                         b { "Active" }
-                        ", ends " (cx.wait(silence.ends_at)) ", at " (cx.time(silence.ends_at))
+                        ", expires " (cx.wait(silence.ends_at)) ", at " (cx.time(silence.ends_at))
                     },
                     State::Pending => {
-                        b { "Planned" }
-                        ", begins " (cx.wait(silence.starts_at)) ", at "
+                        b { "Pending" }
+                        ", starts " (cx.wait(silence.starts_at)) ", at "
                         (cx.time(silence.starts_at))
                     },
                     State::Expired => {
-                        b { "Ended" }
+                        b { "Expired" }
                         " " (cx.age(silence.ends_at)) " ago, at " (cx.time(silence.ends_at))
                     },
                 }
-                ". Made by " bdi { (short(&silence.created_by, 80)) } "."
+                ". Created by " bdi { (short(&silence.created_by, 80)) } "."
             } }
             @if !silence.comment.is_empty() { p.text { bdi { (linked(&silence.comment)) } } }
         }
         div.acts data-silence=(as_json(silence)) {
-            @if state == State::Expired { a.btn.main href=(again(cx, silence)) { "Silence again" } }
+            @if state == State::Expired { a.btn.main href=(again(cx, silence)) { "Recreate" } }
             @else {
-                a.btn.main href=(cx.link(&format!("/silences/{id}/edit"), &[])) { "Change" }
+                a.btn.main href=(cx.link(&format!("/silences/{id}/edit"), &[])) { "Edit" }
                 button.only-script type="button" data-longer { "+1h" }
-                button.only-script type="button" data-end { "End" }
-                a.btn href=(again(cx, silence)) { "Make another" }
+                button.only-script type="button" data-end { "Expire" }
+                a.btn href=(again(cx, silence)) { "Duplicate" }
             }
         }
         div.split {
             div {
                 section.card aria-labelledby="must" {
-                    h2 #must { "Silences alerts where" }
+                    h2 #must { "Matchers" }
                     (conditions::chips(cx, silence))
                 }
                 section.card aria-labelledby="when" {
-                    h2 #when { "For how long" }
+                    h2 #when { "Details" }
                     dl.facts {
                         dt { "Start" } dd { (cx.time(silence.starts_at)) }
                         dt { "End" } dd { (cx.time(silence.ends_at)) }
-                        dt { "Changed" } dd { (cx.time(silence.updated_at)) }
+                        dt { "Updated" } dd { (cx.time(silence.updated_at)) }
                         dt { "ID" } dd { code { (id) } }
                         @for (name, value) in &silence.annotations {
                             dt { bdi { (name) } }

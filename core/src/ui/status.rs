@@ -31,20 +31,20 @@ use crate::{
 pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
     let trouble = trouble::find(cx, Duration::ZERO);
     let title = match &trouble[..] {
-        [] => "Everything works".to_string(),
+        [] => "Healthy".to_string(),
         [one] => one.what.clone(),
-        all => format!("{} things need somebody", all.len()),
+        all => format!("{} issues need attention", all.len()),
     };
     let main = html! {
         div.lead {
             h1 { (title) }
             @match &trouble[..] {
                 [] => p.soft { (works(cx)) },
-                [one] if one.more.is_empty() => p.soft { "Everything else works." },
-                [one] => p.soft { (one.more) ". Everything else works." },
+                [one] if one.more.is_empty() => p.soft { "No other issues." },
+                [one] => p.soft { (one.more) ". No other issues." },
                 all => ul.trouble {
                     @for it in all {
-                        li { (sign("critical")) span { b { (it.what) } " " (it.more) } }
+                        li { (sign("critical")) span { (it.sentences()) } }
                     }
                 },
             }
@@ -60,13 +60,17 @@ pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
 
 /// Says what there is to say when nothing is wrong.
 fn works(cx: Context<'_>) -> String {
-    let state = if cx.view.disk.error.is_none() { "state is safe on disk" } else { "" };
+    let state = if cx.view.disk.error.is_none() { "state is saved to disk" } else { "" };
     match &cx.view.cluster {
-        None => format!("Runs alone, and {state}."),
+        None => format!("Clustering is disabled, and {state}."),
         Some(cluster) if cluster.peers.len() < 2 => {
-            format!("No other member is there so far, and {state}.")
+            format!("No peers have joined yet, and {state}.")
         }
-        Some(cluster) => format!("{} agree, and {state}.", plural(cluster.peers.len(), "member")),
+        Some(cluster) => format!(
+            "The cluster has {}, and \
+            {state}.",
+            plural(cluster.peers.len(), "member")
+        ),
     }
 }
 
@@ -92,8 +96,8 @@ fn receivers(cx: Context<'_>) -> Markup {
                 thead { tr {
                     th scope="col" { "Name" } th scope="col" { "State" }
                     th.num.wideonly scope="col" { "Delivered" }
-                    th.num.wideonly scope="col" { "Waiting" }
-                    th.num scope="col" { "Last one" }
+                    th.num.wideonly scope="col" { "Pending" }
+                    th.num scope="col" { "Last delivery" }
                 } }
                 tbody { @for (name, kinds, all) in &rows {
                     tr {
@@ -123,29 +127,30 @@ fn health(cx: Context<'_>, all: &[Health]) -> Markup {
     });
     html! {
         @if let Some((health, since, error)) = failing {
-            span.to.bad { (sign("bad")) "fails for " (cx.age(since)) }
+            span.to.bad { (sign("bad")) "failing for " (cx.age(since)) }
             p.err {
                 (short(error, 300))
                 @if let Some(at) = health.paused(cx.now) { ". Next attempt " (cx.wait(at)) "." }
             }
-        } @else if all.is_empty() { span.to { "notifies nobody" } }
+        } @else if all.is_empty() { span.to { "no integrations" } }
         @else if all.iter().all(|it| it.state == State::Untried) { span.to { "not used yet" } }
-        @else { span.to { (sign("ok")) "works" } }
+        @else { span.to { (sign("ok")) "healthy" } }
     }
 }
 
 fn members(cx: Context<'_>) -> Markup {
     let Some(cluster) = &cx.view.cluster else {
-        return html! { section.card #members { h2 { "Members" } p { "Runs alone." } } };
+        return html! { section.card #members { h2 { "Cluster members" } p { "Clustering is \
+        disabled." } } };
     };
     let delay = |place: usize| match place {
         0 => "notifies first".to_string(),
-        1 => "notifies if the first one does not".to_string(),
-        _ => format!("number {} in the row", place + 1),
+        1 => "notifies if the first member does not".to_string(),
+        _ => format!("number {} in the notification order", place + 1),
     };
     html! {
         section.card.flat #members aria-labelledby="mh" {
-            h2.head #mh { "Members " span.soft { (agreement(cluster)) } }
+            h2.head #mh { "Cluster members " span.soft { (agreement(cluster)) } }
             div.wide tabindex="0" role="group" aria-labelledby="mh" { table {
                 thead { tr {
                     th scope="col" { "Name" }
@@ -156,7 +161,7 @@ fn members(cx: Context<'_>) -> Markup {
                         tr {
                             th scope="row" {
                                 bdi { (short(&peer.name, 60)) }
-                                @if peer.name == cluster.name { " " small { "this one" } }
+                                @if peer.name == cluster.name { " " small { "this instance" } }
                             }
                             td.mono.wideonly { (peer.address.to_string()) }
                             td { (delay(place)) }
@@ -168,7 +173,7 @@ fn members(cx: Context<'_>) -> Markup {
                             td.mono.wideonly { (address.to_string()) }
                             td {
                                 span.to.bad {
-                                    (sign("bad")) "cannot be reached, and is still tried"
+                                    (sign("bad")) "unreachable, reconnecting"
                                 }
                             }
                         }
@@ -182,14 +187,14 @@ fn members(cx: Context<'_>) -> Markup {
 /// Says in words whether the members know the same.
 fn agreement(cluster: &ClusterView) -> String {
     if cluster.status.as_str() != "ready" {
-        return "still looking for the others".to_string();
+        return "waiting for gossip to settle".to_string();
     }
     match (cluster.states_missing, cluster.failed_peers, cluster.queued) {
-        (0, 0, 0) if cluster.peers.len() < 2 => "nobody else so far".to_string(),
-        (0, 0, 0) => "all agree".to_string(),
-        (0, 0, queued) => format!("{} on their way", plural(queued, "change")),
-        (0, failed, _) => format!("{failed} cannot be reached"),
-        _ => "more of what the others know is still to come".to_string(),
+        (0, 0, 0) if cluster.peers.len() < 2 => "no peers yet".to_string(),
+        (0, 0, 0) => "in sync".to_string(),
+        (0, 0, queued) => format!("{} queued for gossip", plural(queued, "change")),
+        (0, failed, _) => format!("{failed} unreachable"),
+        _ => "state sync in progress".to_string(),
     }
 }
 
@@ -198,9 +203,9 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, String> {
     let mut pairs: Vec<(String, String)> = Vec::new();
     for label in split_labels(text) {
         let read = parse::matcher(cx.about.mode, label);
-        let (matcher, _) = read.map_err(|why| format!("{label} is no label: {why}"))?;
+        let (matcher, _) = read.map_err(|why| format!("{label} is not a valid label: {why}"))?;
         if matcher.op() != Op::Equal {
-            return Err(format!("{matcher} is no label; write name=value"));
+            return Err(format!("{matcher} is not a valid label; use name=value"));
         }
         pairs.push((matcher.name().to_string(), matcher.value().to_string()));
     }
@@ -220,14 +225,15 @@ fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
                 div.box {
                     (sign("fork"))
                     input.mono #labels name="labels" value=(tried.unwrap_or_default())
-                        aria-label="Labels to try"
+                        aria-label="Labels to test"
                         spellcheck="false" autocomplete="off" data-complete="labels"
                         placeholder="team=db severity=critical";
                 }
-                button.main type="submit" { "Try" }
+                button.main type="submit" { "Test" }
             }
             @match &labels {
-                None => p.soft { "Type the labels of an alert to see who would be told." },
+                None => p.soft { "Enter an alert's labels to see which receivers would be \
+                    notified." },
                 Some(Err(why)) => p.error role="alert" { (why) },
                 Some(Ok(labels)) => (outcome(cx, labels, &lit)),
             }
@@ -258,7 +264,7 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     let is_free = silences.is_empty() && source.is_none() && muted.is_empty();
     html! {
         p.outcome {
-            "Goes to " b { (and(&names)) } ". "
+            "Routed to " b { (and(&names)) } ". "
             @if is_free { "Nothing would mute it now." }
             @for (receiver, by) in &muted { (receiver) " is muted now by " (by.join(", ")) ". " }
             @for id in silences.iter().take(3) {
@@ -281,7 +287,7 @@ fn tree(cx: Context<'_>, lit: &[RouteId]) -> Markup {
     let count = cx.view.config.tree.iter().count();
     if count > PICTURE_ROUTES_MAX {
         return html! {
-            p { "The tree has " (count) " routes, which is too many for a page; "
+            p { "The tree has " (count) " routes, too many to display; "
                 code { "campanactl config routes" } " lists them." }
         };
     }
@@ -291,7 +297,7 @@ fn tree(cx: Context<'_>, lit: &[RouteId]) -> Markup {
     }
     let root = cx.view.config.tree.root().id;
     html! {
-        div.tree.wide tabindex="0" role="group" aria-label="The routing tree" {
+        div.tree.wide tabindex="0" role="group" aria-label="Routing tree" {
             (node(cx, root, &counts, lit))
         }
     }
@@ -323,7 +329,7 @@ fn node(
                     0 => "no alerts now",
                     count => (plural(count, "alert")),
                 }
-                @if route.continues { ", then goes on" }
+                @if route.continues { ", continue: true" }
                 @if !muted.is_empty() { ", muted now by " (muted.join(", ")) }
             }
         }
@@ -342,14 +348,14 @@ fn server(cx: Context<'_>) -> Markup {
             h2 #sh { "Server" }
             dl.facts {
                 dt { "Version" }
-                dd { (build.version) ", speaks like Alertmanager " (build.compatible) }
+                dd { (build.version) ", compatible with Alertmanager " (build.compatible) }
                 dt { "Revision" }
                 dd {
                     (build.revision) " (branch " (build.branch) "), " (build.language) ", "
                     (build.os) "/" (build.arch)
                 }
-                dt { "Up" } dd { "for " (long(cx.now.since(since))) ", since " (cx.time(since)) }
-                dt { "Holds" } dd {
+                dt { "Uptime" } dd { (long(cx.now.since(since))) ", since " (cx.time(since)) }
+                dt { "In memory" } dd {
                     (plural(view.alerts.len(), "alert")) " in "
                     (plural(view.groups.len(), "group")) ", "
                     (plural(view.silences.len(), "silence"))
@@ -370,20 +376,20 @@ fn storage(cx: Context<'_>) -> Markup {
         section.card #storage aria-labelledby="dh" {
             h2 #dh { "Storage" }
             dl.facts {
-                dt { "Changes" } dd { @match &disk.error {
-                    None => "are written as they come",
-                    Some(error) => span.to.bad { (sign("bad")) "cannot be written: " (error) },
+                dt { "Journal" } dd { @match &disk.error {
+                    None => "healthy",
+                    Some(error) => span.to.bad { (sign("bad")) "write failed: " (error) },
                 } }
                 dt { "Checkpoint" } dd { @match disk.saved_at {
-                    Some(at) => { "written at " (cx.time(at)) }, None => "not yet, since the start",
+                    Some(at) => { "written at " (cx.time(at)) }, None => "none since startup",
                 } }
                 dt { "History" } dd { @match &disk.history {
                     Some(history) if history.bytes > 0 => {
                         "since " (cx.time(history.since)) ", " (megabytes(history.bytes))
-                        " of at most " (megabytes(history.bytes_max))
+                        " of " (megabytes(history.bytes_max))
                     },
-                    Some(_) => "begins now",
-                    None => "is not kept",
+                    Some(_) => "empty",
+                    None => "disabled",
                 } }
             }
         }

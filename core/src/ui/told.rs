@@ -133,10 +133,10 @@ impl To {
         let name = short(&self.receiver, 60);
         let (class, sign, meaning, more) = match &self.heard {
             Heard::Nothing(since) => {
-                ("to bad", "bad", alloc::format!("not reached for {}", cx.age(*since)), None)
+                ("to bad", "bad", alloc::format!("failing for {}", cx.age(*since)), None)
             }
-            Heard::Soon(at) => ("to", "wait", "will be told".into(), Some(cx.wait(*at))),
-            Heard::Told(at) => ("to", "ok", alloc::format!("told {} ago", cx.age(*at)), None),
+            Heard::Soon(at) => ("to", "wait", "will be notified".into(), Some(cx.wait(*at))),
+            Heard::Told(at) => ("to", "ok", alloc::format!("notified {} ago", cx.age(*at)), None),
             Heard::Muted(interval) => {
                 ("to", "hush", alloc::format!("muted by {interval}"), Some("muted".into()))
             }
@@ -160,7 +160,7 @@ pub(super) fn show(cx: Context<'_>, all: &[To]) -> Markup {
             @let names: Vec<&str> = all[room..].iter().map(|to| &*to.receiver).collect();
             span.to title=(names.join(", ")) { "and " (rest) " more" }
         }
-        @if all.is_empty() { span.to { "nobody" } }
+        @if all.is_empty() { span.to { "not sent" } }
     }
 }
 

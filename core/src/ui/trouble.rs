@@ -31,6 +31,13 @@ pub(super) struct Trouble {
     place: &'static str,
 }
 
+impl Trouble {
+    /// Renders the summary in bold, followed by the details.
+    pub(super) fn sentences(&self) -> Markup {
+        html! { b { (self.what) "." } @if !self.more.is_empty() { " " (self.more) "." } }
+    }
+}
+
 /// A receiver that cannot be reached: since when, and how many groups wait to be told.
 pub(super) struct Failing {
     pub(super) receiver: Arc<str>,
@@ -65,34 +72,37 @@ pub(super) fn find(cx: Context<'_>, patience: Duration) -> Vec<Trouble> {
     for it in failing(cx).into_iter().filter(|it| cx.now.since(it.since) >= patience) {
         let waits = match it.waiting {
             0 => String::new(),
-            1 => "; 1 notification waits".to_string(),
-            count => format!("; {count} notifications wait"),
+            1 => "; 1 notification is pending".to_string(),
+            count => format!("; {count} notifications are pending"),
         };
         all.push(Trouble {
-            what: format!("{} cannot be reached", it.receiver),
-            more: format!("for {}{waits}", long(cx.now.since(it.since))),
+            what: format!("Receiver {} is failing", it.receiver),
+            more: format!("The first failure was {} ago{waits}", long(cx.now.since(it.since))),
             place: "#receivers",
         });
     }
     if let Some(error) = &cx.view.disk.error {
         all.push(Trouble {
             what: "Changes cannot be written to disk".to_string(),
-            more: format!("and are lost if the server ends: {error}"),
+            more: format!("They will be lost if the server stops: {error}"),
             place: "#storage",
         });
     }
     if cx.view.metrics.has_failed_to_reload() {
         all.push(Trouble {
-            what: "The configuration was not loaded".to_string(),
-            more: "since there is a mistake in it; the one before is in force".to_string(),
+            what: "The configuration reload failed".to_string(),
+            more: "The previous configuration is still active; see the log for the \
+                error"
+                .to_string(),
             place: "#configuration",
         });
     }
     if let Some(cluster) = cx.view.cluster.as_ref().filter(|cluster| cluster.failed_peers > 0) {
         all.push(Trouble {
             what: format!(
-                "{} of the cluster cannot be reached",
-                plural(cluster.failed_peers, "member")
+                "{} {} unreachable",
+                plural(cluster.failed_peers, "cluster member"),
+                if cluster.failed_peers == 1 { "is" } else { "are" }
             ),
             more: String::new(),
             place: "#members",
@@ -107,13 +117,13 @@ pub(super) fn show(cx: Context<'_>) -> Markup {
     let room = if all.len() > 2 { 1 } else { 2 };
     html! {
         @if !all.is_empty() {
-            ul.trouble aria-label="Trouble with campana itself" {
+            ul.trouble aria-label="Server health warnings" {
                 @for it in all.iter().take(room) {
                     li {
                         (sign("critical"))
                         span {
-                            b { (it.what) } " " (it.more) ". "
-                            a href=(cx.link("/status", &[]) + it.place) { "See why" }
+                            (it.sentences()) " "
+                            a href=(cx.link("/status", &[]) + it.place) { "Details" }
                         }
                     }
                 }

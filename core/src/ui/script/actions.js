@@ -25,13 +25,13 @@ async function each(items, act) {
     try {
       done.push(await act(item));
     } catch (error) {
-      const why = error.status === 404 ? "It is not there any more: somebody else removed it" : error.message;
+      const why = error.status === 404 ? "The silence no longer exists" : error.message;
       failed.set(why, (failed.get(why) ?? 0) + 1);
     }
   }
   const many = items.length > 1;
   const text = [...failed]
-    .map(([why, count]) => `${many ? `${count} of ${items.length} not done. ` : "Not done. "}${why}.`)
+    .map(([why, count]) => `${many ? `${count} of ${items.length} failed. ` : "Action failed. "}${why}.`)
     .join(" ");
   return { done, text };
 }
@@ -55,7 +55,7 @@ async function meant(button, word) {
   if (/^[0-9a-f]{16}$/.test(word)) {
     const piece = await page(`${prefix}/silences/preview?alert=${word}&exact=1`, "#hits");
     const sets = JSON.parse(one("[data-count]", piece).dataset.sets ?? "[]");
-    if (!sets.length) throw new Error("The alert is not there any more");
+    if (!sets.length) throw new Error("The alert no longer exists");
     return sets;
   }
   const place = button.closest("[data-labels]") ?? one("[data-labels]", button.closest(".row"));
@@ -72,14 +72,14 @@ async function hush(button, word) {
 }
 
 async function take(button, word) {
-  const name = await myName("Who is on it?", "I’m on it");
+  const name = await myName("Acknowledge", "Acknowledge");
   if (!name) return;
   const sets = await meant(button, word);
   // A silence that no alert can match: it mutes nothing, and every member knows it.
   const mark = { name: "campana_on_it", value: name, isRegex: false, isEqual: true };
   const post = async (matchers) =>
-    (await json("POST", "/api/v2/silences", silence([...matchers, mark], name, `${name} is on it`, SHIFT))).silenceID;
-  await carryOut(sets, post, "You are on it. Others see that, and nothing is muted.", remove);
+    (await json("POST", "/api/v2/silences", silence([...matchers, mark], name, `Acknowledged by ${name}`, SHIFT))).silenceID;
+  await carryOut(sets, post, "Acknowledged. Other users can see this; notifications continue.", remove);
 }
 
 const silencesOf = (button, word) =>
@@ -93,18 +93,18 @@ async function longer(button, word) {
     const endsAt = new Date(Date.parse(old.endsAt) + HOUR).toISOString();
     return { ...old, endsAt: old.endsAt, id: (await json("POST", "/api/v2/silences", { ...old, endsAt })).silenceID };
   };
-  await carryOut(all, later, "An hour longer.", (old) => json("POST", "/api/v2/silences", old));
+  await carryOut(all, later, "Extended by one hour.", (old) => json("POST", "/api/v2/silences", old));
 }
 
 async function end(button, word) {
   const all = silencesOf(button, word);
-  if (all.length > 1 && !(await ask(`End ${all.length} silences?`, "End them"))) return;
+  if (all.length > 1 && !(await ask(`Expire ${all.length} silences?`, "Expire"))) return;
   const stop = async (old) => {
     await remove(old.id);
     return old;
   };
   const again = ({ id: _, ...old }) => json("POST", "/api/v2/silences", old);
-  await carryOut(all, stop, all.length > 1 ? "They have ended." : "It has ended.", again);
+  await carryOut(all, stop, all.length > 1 ? "Silences expired." : "Silence expired.", again);
 }
 
 async function copy(button, word) {
@@ -125,7 +125,7 @@ const ACTIONS = {
   leave: async (_button, id) => {
     await remove(id);
     await refresh(true);
-    notice("Nobody is on it any more.");
+    notice("Acknowledgement removed.");
   },
 };
 
@@ -134,7 +134,7 @@ function act(button) {
     if (name in button.dataset) {
       button.disabled = true;
       action(button, button.dataset[name])
-        .catch((error) => notice(`Not done. ${error.message}.`))
+        .catch((error) => notice(`Action failed. ${error.message}.`))
         .finally(() => {
           button.disabled = false;
         });

@@ -34,8 +34,8 @@ function notice(text, label = "", action = null) {
 }
 
 const SESSION =
-  "The answer does not come from campana: the session with a proxy in front of it may have expired. " +
-  "Sign in again in another tab, then repeat this.";
+  "The response did not come from campana: your session with the reverse proxy may have expired. " +
+  "Sign in again in another tab, then retry.";
 
 // Fetches; every way to fail becomes an error whose text can be shown.
 async function request(url, options = {}) {
@@ -43,7 +43,7 @@ async function request(url, options = {}) {
   try {
     answer = await fetch(url, { redirect: "manual", ...options });
   } catch {
-    throw new Error("The server cannot be reached");
+    throw new Error("The server is unreachable");
   }
   const type = answer.headers.get("Content-Type") ?? "";
   if (answer.type === "opaqueredirect" || answer.status === 401) throw new Error(SESSION);
@@ -57,8 +57,8 @@ async function request(url, options = {}) {
     /* plain text */
   }
   if (typeof why !== "string" || why.length > 1000) why = "";
-  const failed = `The server failed (${answer.status})${why && `: ${why}`}`;
-  const error = new Error(answer.status >= 500 ? failed : why || `The server refuses (${answer.status})`);
+  const failed = `Server error (${answer.status})${why && `: ${why}`}`;
+  const error = new Error(answer.status >= 500 ? failed : why || `The server rejected the request (${answer.status})`);
   throw Object.assign(error, { status: answer.status });
 }
 

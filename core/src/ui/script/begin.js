@@ -58,7 +58,7 @@ async function bringDays(link) {
 
 function begin() {
   const main = one("#main");
-  if (root.dataset.unknown) notice(`There is no page ${root.dataset.unknown} here.`);
+  if (root.dataset.unknown) notice(`Page not found: ${root.dataset.unknown}`);
   dress(main);
   nameZone();
   stamp();
@@ -78,8 +78,8 @@ function begin() {
   if (agrees)
     agrees.textContent =
       Math.abs(skew) < 5000
-        ? "agrees with this browser"
-        : `is ${writeSpan(Math.abs(skew))} ${skew > 0 ? "ahead of" : "behind"} this browser`;
+        ? "in sync with this browser"
+        : `${writeSpan(Math.abs(skew))} ${skew > 0 ? "ahead of" : "behind"} this browser`;
   document.addEventListener(
     "toggle",
     (event) => {

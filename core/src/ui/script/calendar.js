@@ -104,7 +104,7 @@ function calendar(from, to, done) {
   const form = make(
     "form",
     { method: "dialog" },
-    make("div", { className: "month" }, turner("‹", "Month before", -1), title, turner("›", "Next month", 1)),
+    make("div", { className: "month" }, turner("‹", "Previous month", -1), title, turner("›", "Next month", 1)),
     grid,
     make(
       "div",

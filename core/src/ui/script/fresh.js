@@ -24,7 +24,7 @@ async function refresh(force = false) {
   } catch (error) {
     if (error.status === 404) return location.reload();
     const { at } = one("#fresh").dataset;
-    notice(`No answer since ${at}. This is what was known then. ${error.message}.`, "Try again", () => refresh(true));
+    notice(`No response since ${at}. The data shown may be out of date. ${error.message}.`, "Retry", () => refresh(true));
     root.dataset.stale = "";
     return;
   }

@@ -10,7 +10,7 @@ async function showKeys() {
   const list = one("#keys", await page(`${prefix}/settings`, "#keys"));
   const shut = make("button", { className: "main", textContent: "Close" });
   const dialog = make("dialog", {}, ...list.childNodes, make("form", { method: "dialog" }, shut));
-  dialog.setAttribute("aria-label", "Keys");
+  dialog.setAttribute("aria-label", "Keyboard shortcuts");
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);
   dialog.showModal();

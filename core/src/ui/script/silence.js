@@ -55,7 +55,7 @@ function dressSilenceForm(form) {
     const length = word === "morning" ? "until 09:00" : `for ${saySpan(span.to.getTime() - span.from.getTime())}`;
     const what = count === 1 ? "1 alert" : `${count} alerts`;
     send.textContent = form.dataset.id
-      ? "Change the silence"
+      ? "Save changes"
       : count
         ? `Silence ${what} ${length}`
         : `Silence ${length}`;
@@ -115,7 +115,7 @@ function dressSilenceForm(form) {
       const place = one("#before");
       if (turn !== asked || !place) return;
       const names = [...new Set(problems.map((it) => it.labels.alertname))];
-      const of = names.length === 1 ? `, all ${names[0]}` : names.length ? ` of ${names.length} names` : "";
+      const of = names.length === 1 ? `, all ${names[0]}` : names.length ? ` with ${names.length} different names` : "";
       place.textContent = `In the last 7 days it would have silenced ${problems.length >= 1000 ? "over 1,000 alerts" : problems.length === 1 ? "1 alert" : `${problems.length} alerts`}${of}.`;
       place.hidden = false;
     } catch {
@@ -150,8 +150,8 @@ function dressSilenceForm(form) {
     const found = {};
     for (const line of annotations.value.split("\n").filter((text) => text.trim())) {
       const [key, value] = line.split(/=(.*)/s);
-      if (value === undefined) throw new Error(`Annotations: “${line}” has no value, write name=value`);
-      if (key.trim() in found) throw new Error(`Annotations: ${key.trim()} is there twice`);
+      if (value === undefined) throw new Error(`Annotations: “${line}” has no value; use name=value`);
+      if (key.trim() in found) throw new Error(`Annotations: duplicate name ${key.trim()}`);
       found[key.trim()] = value.trim();
     }
     return found;
@@ -161,17 +161,17 @@ function dressSilenceForm(form) {
     send.disabled = true;
     try {
       if (chosen() === "own" && readSpan(duration.value) === null)
-        throw new Error("So long: write for example 90m or 1d 12h");
+        throw new Error("Invalid duration: use a value such as 90m or 1d 12h");
       if (isNow) settle();
       if (!(span.to > span.from)) throw new Error("The end must be after the start");
-      if (span.to < serverNow()) throw new Error("The end is over already");
-      if (span.to.getTime() - span.from.getTime() > MANY_MS && !(await ask("That is over a year. Is it meant?", "Yes")))
+      if (span.to < serverNow()) throw new Error("The end time is in the past");
+      if (span.to.getTime() - span.from.getTime() > MANY_MS && !(await ask("Silence for over a year?", "Silence")))
         return;
       const found = notes();
       await read();
       const { sets } = one("[data-count]", one("#hits")).dataset;
-      if (!sets) throw new Error("A condition cannot be read; it says there what is wrong");
-      if (sets === "[]") throw new Error("Say which alerts are to be silent");
+      if (!sets) throw new Error("A matcher is invalid; see the error above");
+      if (sets === "[]") throw new Error("Add at least one matcher");
       remember("defaultCreator", creator.value.trim());
       let id;
       for (const [i, matchers] of JSON.parse(sets).entries()) {
@@ -191,7 +191,7 @@ function dressSilenceForm(form) {
       if (error.status === 404 && form.dataset.id) {
         delete form.dataset.id;
         say(
-          "This silence is not there any more: somebody else removed it. What you typed is kept; press again to make a new one of it.",
+          "This silence no longer exists. Your input is kept; submit again to create a new silence.",
         );
         name();
       } else say(`${error.message}.`);
@@ -216,7 +216,7 @@ function dressSilenceForm(form) {
   const minutes = Math.round(Math.abs(skew) / 60000);
   if (minutes >= 2) {
     const clock = one("#clock");
-    clock.textContent = `This computer's clock is ${writeSpan(minutes * 60000)} ${skew > 0 ? "behind" : "ahead of"} the server's; the server's counts.`;
+    clock.textContent = `This computer's clock is ${writeSpan(minutes * 60000)} ${skew > 0 ? "behind" : "ahead of"} the server's; the server's time is used.`;
     clock.hidden = false;
   }
   if (!creator.value) creator.value = recall("defaultCreator", "");
