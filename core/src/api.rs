@@ -219,7 +219,7 @@ impl Site {
                 Response::error(406, 406, text)
             }
             _ if head.content_length().is_some_and(|length| length > body_max as u64) => {
-                let text = format!("the request body is too large: it may have {body_max} bytes");
+                let text = format!("the request body is too large: the limit is {body_max} bytes");
                 return Admit::Respond(too_large(&text).handler(target.handler));
             }
             _ => return Admit::Read { body_max },
@@ -317,7 +317,7 @@ impl Site {
             Reply::Rehearsed(Ok(report)) => (Response::json(200, report), false),
             Reply::Reloaded(Ok(())) => (Response::empty(200), false),
             Reply::ReloadedWithWarnings(warnings) => {
-                let text = "The new configuration is in force. Warnings:";
+                let text = "The new configuration is active. Warnings:";
                 (Response::text(200, format!("{text}\n{warnings}\n")), false)
             }
             Reply::Reloaded(Err(error)) | Reply::Rehearsed(Err(error)) => {
@@ -371,7 +371,7 @@ impl Site {
                 if matches!(target.endpoint, Endpoint::Reload | Endpoint::AskWhatIf)
                     && self.origins.is_foreign(head) =>
             {
-                let text = "a page of another origin may not do this; see --web.cors.origin\n";
+                let text = "cross-origin request denied; allow the origin with --web.cors.origin\n";
                 Err(Response { handler, ..Response::text(403, text) })
             }
             Err(response) if is_v2 => Err(self.dress(response, head)),
@@ -475,7 +475,7 @@ fn too_large(text: &str) -> Response {
 }
 
 fn no_history() -> Response {
-    let text = "no history is kept: --history.retention or --history.size-max is 0";
+    let text = "history is disabled: --history.retention or --history.size-max is 0";
     Response::message(404, text)
 }
 
@@ -506,7 +506,7 @@ fn silence_id(id: &str) -> Result<&str, Response> {
 
 fn v1(head: &Head<'_>, target: &Target<'_>) -> Handled {
     let body = "{\"status\":\"deprecated\",\"error\":\"API v1 was deprecated in version 0.16.0 and \
-                removed in version 0.27.0; use the same route of API v2\"}";
+        removed in version 0.27.0; use the equivalent API v2 endpoint\"}";
     let response = Response::json(410, body.into()).handler(target.handler);
     let event =
         Event::ApiV1Used { method: head.method.to_string(), path: head.raw_path().to_string() };

@@ -233,13 +233,13 @@ fn newer_version(file: &[u8]) -> Option<u32> {
 pub fn decode(file: &[u8]) -> Result<Saved, String> {
     let Some((header, body)) = file.split_at_checked(HEADER) else {
         return Err(format!(
-            "it is cut short: {} bytes, the header alone has {HEADER}",
+            "the file is truncated: {} of the {HEADER} header bytes are present",
             file.len()
         ));
     };
     let (magic, rest) = header.split_at(MAGIC.len());
     if magic != MAGIC {
-        return Err("it is not a checkpoint of campana: the first bytes differ".into());
+        return Err("the file is not a campana checkpoint: wrong magic number".into());
     }
     let number = |bytes: &[u8]| {
         bytes.iter().rev().fold(0u64, |number, &byte| (number << 8) | u64::from(byte))
@@ -248,13 +248,15 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
     let length = number(&rest[4..12]);
     let sum = number(&rest[12..]);
     if ![VERSION, VERSION_WITHOUT_JOURNAL].map(u64::from).contains(&version) {
-        return Err(format!("its format is version {version}, this program reads {VERSION}"));
+        return Err(format!(
+            "unsupported format version {version}; this version of campana reads {VERSION}"
+        ));
     }
     if body.len() as u64 != length {
-        return Err(format!("it is cut short: {} of {length} bytes are there", body.len()));
+        return Err(format!("the file is truncated: {} of {length} bytes are present", body.len()));
     }
     if u64::from(crc32fast::hash(body)) != sum {
-        return Err("its checksum is wrong: the file was damaged".into());
+        return Err("checksum mismatch: the file is corrupt".into());
     }
     let saved = if version == u64::from(VERSION) {
         postcard::take_from_bytes(body).map(|(saved, rest)| {
@@ -270,5 +272,5 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
             ..Saved::default()
         })
     };
-    saved.map_err(|e| format!("its body does not decode: {e}"))
+    saved.map_err(|e| format!("cannot decode the checkpoint: {e}"))
 }

@@ -122,7 +122,7 @@ impl What {
             Self::Told { reason, .. } => (*reason).into(),
             Self::Skipped { reason, .. } => alloc::format!("{reason}"),
             Self::Retried { error, .. } | Self::Failed { error, .. } => error.clone(),
-            Self::Delivered { attempts: 1, .. } => "at the first attempt".into(),
+            Self::Delivered { attempts: 1, .. } => "on the first attempt".into(),
             Self::Delivered { attempts, .. } => alloc::format!("after {attempts} attempts"),
         }
     }

@@ -225,7 +225,7 @@ impl Client {
 }
 
 fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendError> {
-    let unusable = |_| invalid("the URL cannot be used");
+    let unusable = |_| invalid("invalid URL");
     let value = |text: &str| HeaderValue::from_bytes(text.as_bytes()).map_err(|_| ());
     let mut request = Request::new(Full::new(Bytes::from_owner(exchange.body.clone())));
     *request.method_mut() = exchange.method.parse().map_err(|_| unusable(()))?;
@@ -247,7 +247,7 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
 /// Writes the target as HTTP/2 wants it: with the host in it, not beside it.
 fn whole_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
     let target = format!("https://{}{}", way.authority, way.target());
-    *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("the URL cannot be used"))?;
+    *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("invalid URL"))?;
     request.headers_mut().remove(header::HOST);
     Ok(())
 }
@@ -424,7 +424,7 @@ async fn encrypt(
     key: &Key,
     host: &str,
 ) -> Result<(Box<dyn Stream>, bool), String> {
-    let config = key.tls.clone().ok_or("tls: no settings")?;
+    let config = key.tls.clone().ok_or("tls: missing client configuration")?;
     let stream =
         dialer::encrypt(stream, config, key.server_name.as_deref().unwrap_or(host)).await?;
     let is_two = stream.get_ref().1.alpn_protocol() == Some(HTTP2);

@@ -170,7 +170,7 @@ impl Gossip {
                 let streams = self.lock();
                 let queued = streams.get(&id).map(|queue| queue.try_send(bytes));
                 if let Some(Err(channel::TrySendError::Full(_))) = queued {
-                    let event = StreamEvent::Failed("the peer does not read".into());
+                    let event = StreamEvent::Failed("the peer reads too slowly".into());
                     self.mailbox.push(Input::Stream(id, event));
                 }
             }
@@ -258,7 +258,7 @@ impl Gossip {
                 Ok(0) => StreamEvent::Closed,
                 Ok(len) => StreamEvent::Data(buffer[..len].to_vec()),
                 Err(e) if e.kind() == ErrorKind::UnexpectedEof => {
-                    StreamEvent::Failed("the peer broke it off".into())
+                    StreamEvent::Failed("the peer closed the connection unexpectedly".into())
                 }
                 Err(e) => StreamEvent::Failed(e.to_string()),
             };

@@ -33,6 +33,6 @@ impl Names {
             // Whoever asked may have given up.
             sender.try_send((&*host, port).to_socket_addrs().map(Iterator::collect)).ok();
         });
-        found.recv().await.map_err(|_| io::Error::other("the look-up broke off"))?
+        found.recv().await.map_err(|_| io::Error::other("the DNS lookup was aborted"))?
     }
 }

@@ -66,7 +66,7 @@ pub(crate) struct Cut;
 
 impl std::fmt::Display for Cut {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the request did not arrive, or its answer could not be made")
+        f.write_str("the request was incomplete, or its response could not be generated")
     }
 }
 

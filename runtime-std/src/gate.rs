@@ -438,7 +438,7 @@ impl Client<'_> {
             }
             seen = self.read.len();
             if seen > HEADER_BYTES_MAX {
-                return Err(End::Refused((431, "the head is too large")));
+                return Err(End::Refused((431, "the request headers are too large")));
             }
             self.need()?;
         }

@@ -74,7 +74,7 @@ impl Inner {
 
 fn private_directory(places: &[&Path]) -> io::Result<PathBuf> {
     let temporary = env::temp_dir();
-    let mut last = io::Error::other("no place for a directory");
+    let mut last = io::Error::other("no writable location for a temporary directory");
     // Nobody can be there first if the name cannot be guessed.
     let [a, b, c, d, ..] = clock::seed()?;
     let name = format!(".campana-{a:02x}{b:02x}{c:02x}{d:02x}");
@@ -109,7 +109,8 @@ fn connect(path: &Path) -> io::Result<(Vec<UnixStream>, Server)> {
 /// the process's files.
 fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
     stream.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")?;
-    let late = || io::Error::other("the HTTP server does not start: too few files?");
+    let late =
+        || io::Error::other("the HTTP server did not start; check the open file limit (ulimit -n)");
     let request = server.recv_timeout(Duration::from_secs(5))?.ok_or_else(late)?;
     request.respond(Response::empty(204))?;
     read_head(stream)?;

@@ -180,7 +180,11 @@ impl Stream {
                 }
                 Ok(n) => tell(News::Data(buffer[..n].to_vec())),
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Ok(()),
-                Err(_) => return Err(io::Error::other("ended without the end of TLS")),
+                Err(_) => {
+                    return Err(io::Error::other(
+                        "the connection closed without a TLS close_notify",
+                    ));
+                }
             }
         }
     }

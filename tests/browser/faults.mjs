@@ -8,26 +8,26 @@ const LOGIN = "<!doctype html><title>Login</title><form><input name=password></f
 
 // The ways in which a server or a proxy can fail, with what the reader is told.
 const FAULTS = [
-  ["a dead server", (route) => route.abort("connectionrefused"), "The server cannot be reached"],
+  ["a dead server", (route) => route.abort("connectionrefused"), "The server is unreachable"],
   [
     "a 500",
     (route) => route.fulfill({ status: 500, contentType: "text/plain", body: "kaboom" }),
-    "The server failed (500): kaboom",
+    "Server error (500): kaboom",
   ],
   [
     "an expired session, redirected",
     (route) => route.fulfill({ status: 302, headers: { Location: "https://login.example/" } }),
-    "the session with a proxy in front of it may have expired",
+    "your session with the reverse proxy may have expired",
   ],
   [
     "an expired session, refused",
     (route) => route.fulfill({ status: 401, contentType: "text/html", body: LOGIN }),
-    "the session with a proxy in front of it may have expired",
+    "your session with the reverse proxy may have expired",
   ],
   [
     "an expired session, with a form",
     (route) => route.fulfill({ status: 200, contentType: "text/html", body: LOGIN }),
-    "the session with a proxy in front of it may have expired",
+    "your session with the reverse proxy may have expired",
   ],
 ];
 
@@ -64,12 +64,12 @@ export const faults = {
       await see(page, "typed with care");
       await page.route("**/*", answer);
       await page.click("[data-end]");
-      await see(page, /Not done|No answer since/).catch((error) => {
+      await see(page, /Action failed|No response since/).catch((error) => {
         throw new Error(`${what}: ${error.message}`);
       });
       await page.unrouteAll();
       await page.click("[data-end]");
-      await page.locator(".verdict:has-text('Ended')").waitFor();
+      await page.locator(".verdict:has-text('Expired')").waitFor();
       await close();
     }
   },
@@ -79,9 +79,9 @@ export const faults = {
       const { page, close } = await open(browser, { allow: EXPECTED, memory: { refresh: "1" } });
       await page.goto(url + "/");
       await page.route("**/*", answer);
-      await see(page, /No answer since .*This is what was known then\./);
+      await see(page, /No response since .*The data shown may be out of date\./);
       await see(page, told);
-      if (told.includes("reached")) await inspect(page);
+      if (told.includes("unreachable")) await inspect(page);
       assert.ok((await page.locator("li.row").count()) > 0, "what was there stays");
       await page.unrouteAll();
       await until(page, () => document.querySelector("#notice")?.textContent === "");
@@ -99,7 +99,7 @@ export const faults = {
       document.getElementById("silence").dataset.id = "00000000-0000-4000-8000-000000000000";
     });
     await page.click("#send");
-    await see(page, "This silence is not there any more");
+    await see(page, "This silence no longer exists. Your input is kept");
     assert.equal(await page.inputValue("#comment"), "typed with care");
     await page.click("#send");
     await page.waitForURL(/\/silences\/[0-9a-f-]{36}$/);
@@ -108,12 +108,12 @@ export const faults = {
     await expireSilence(url, id);
     // Ended elsewhere: ending it again is no error, and the page shows what is.
     await page.click("[data-end]");
-    await page.locator(".verdict:has-text('Ended')").waitFor();
+    await page.locator(".verdict:has-text('Expired')").waitFor();
     // Unknown altogether.
     await page.goto(`${url}/silences/00000000-0000-4000-8000-000000000000`);
     await see(page, "Silence not found");
     await page.goto(`${url}/silences/00000000-0000-4000-8000-000000000000/edit`);
-    await see(page, "There is no such silence any more.");
+    await see(page, "This silence no longer exists.");
     const other = await postSilence(url, [["job", "gone too"]], { comment: "Gone in the list" });
     await page.goto(`${url}/silences?q=gone+in`);
     await page.evaluate(() => {
@@ -121,7 +121,7 @@ export const faults = {
       row.dataset.silence = row.dataset.silence.replace(/"id":"[^"]*"/, '"id":"00000000-0000-4000-8000-000000000000"');
     });
     await page.click("li.row [data-end]");
-    await see(page, "It is not there any more: somebody else removed it");
+    await see(page, "Action failed. The silence no longer exists");
     await expireSilence(url, other);
     await close();
   },
@@ -134,18 +134,18 @@ export const faults = {
     assert.ok((await text(page, ".complaint:not(:empty)")).length > 5);
     await inspect(page);
     await page.keyboard.press("Enter");
-    await see(page, "is no condition");
+    await see(page, "is not a valid matcher");
     assert.equal(await page.inputValue("#filter"), 'instance=~"("');
     await page.goto(url + "/silences/new");
     await page.click("#send");
-    await see(page, "Say which alerts are to be silent");
+    await see(page, "Add at least one matcher");
     await page.fill("#comment", "typed with care");
     await page.fill("#must [data-complete]", "@state=active");
-    await see(page, "a silence cannot ask with @");
+    await see(page, "silences do not support @ filters");
     await page.fill("#must [data-complete]", 'instance=~"["');
-    await see(page, "is no condition");
+    await see(page, "is not a valid matcher");
     await page.click("#send");
-    await see(page, "A condition cannot be read");
+    await see(page, "A matcher is invalid");
     await inspect(page);
     assert.equal(await page.inputValue("#comment"), "typed with care");
     await page.fill("#must [data-complete]", "instance=x");
@@ -153,7 +153,7 @@ export const faults = {
     await page.fill("#starts", "2020-01-01T00:00");
     await page.fill("#ends", "2020-01-02T00:00");
     await page.click("#send");
-    await see(page, "The end is over already");
+    await see(page, "The end time is in the past");
     await page.fill("#ends", "2019-01-02T00:00");
     await page.click("#send");
     await see(page, "The end must be after the start");
@@ -171,7 +171,7 @@ export const faults = {
       // A slow start of the page can add a minute or take one away.
       await see(
         page,
-        new RegExp(`This computer's clock is (59m|1h ?(1m)?) ${word} the server's; the server's counts\\.`),
+        new RegExp(`This computer's clock is (59m|1h ?(1m)?) ${word} the server's; the server's time is used\\.`),
       );
       await inspect(page);
       await page.click("text=1 hour");

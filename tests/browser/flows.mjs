@@ -56,17 +56,17 @@ export const flows = {
     await see(page, "by maria");
     assert.deepEqual(await names(page), ["BackupMissing"]);
     await page.click("#tabs a:has-text('Inhibited')");
-    await see(page, "because of");
+    await see(page, "inhibited by");
     await page.click("#tabs a:has-text('Muted')");
     await see(page, "database-night muted");
     await inspect(page);
     await page.goto(`${url}/?filter=${encode('alertname="NodeDown"')}&state=muted`);
-    await see(page, "Nothing was found.");
+    await see(page, "No alerts match the search.");
     await inspect(page);
     // Other combinations, which earlier addresses have, are a condition that can be removed.
     await page.goto(`${url}/?silenced=true&inhibited=true&filter=${encode('alertname!~"Hostile|AAA|Form.*"')}`);
     await see(page, "active, silenced, inhibited");
-    await page.click("[aria-label='Remove the states']");
+    await page.click("[aria-label='Remove the state filter']");
     await page.locator("#tabs a[aria-current]:has-text('Firing')").waitFor();
     await close();
   },
@@ -155,13 +155,13 @@ export const flows = {
     await page.click("details.menu button.main");
     await see(page, "cluster us-east");
     await page.click("summary:text-is('View')");
-    await page.click("text=Open all rows");
+    await page.click("text=Expand all rows");
     await until(page, () => document.querySelectorAll("li.row > details[open]").length > 1);
     await page.goto(`${url}/?rows=group&receiver=web.shop`);
     assert.equal((await names(page)).length, 2);
     await see(page, "for web.shop");
     await page.goto(`${url}/?receiver=(`);
-    await see(page, "is no receiver");
+    await see(page, "is not a valid receiver regex");
     await close();
   },
 
@@ -174,17 +174,17 @@ export const flows = {
     await inspect(page);
     await page.fill("dialog input", "anna");
     await page.click("dialog .main");
-    await see(page, "anna is on it");
-    await see(page, "You are on it.");
+    await see(page, /acknowledged by anna/);
+    await see(page, "Acknowledged. Other users can see this");
     // It mutes nothing, and is no silence for people.
     assert.equal(await tab(page, "Firing"), "1");
     assert.equal(await tab(page, "Silenced"), "0");
     await page.click("[data-alert] a");
-    await see(page, "anna is on it, since");
+    await see(page, /Acknowledged by anna at /);
     await page.click("[data-leave]");
-    await see(page, "Nobody is on it yet.");
+    await see(page, "Not acknowledged.");
     await page.goto(`${url}/silences?q=anna`);
-    await see(page, "Nothing was found.");
+    await see(page, "No silences match the search.");
     await close();
   },
 
@@ -230,32 +230,32 @@ export const flows = {
     assert.equal(await text(page, "h1"), "/var/lib/postgres on db-1.eu is full in 3 hours");
     for (const sign of [
       "Critical",
-      "Nobody is on it yet.",
-      "not told",
+      "Not acknowledged.",
+      "not notified",
       "database: the notification is being retried",
-      "It fired",
-      "is not reached",
-      "because",
+      "Started firing",
+      "database is failing",
+      'matches team="db"',
     ])
       await see(page, sign);
     assert.match(await page.getAttribute("a:text-is('Graph')", "href"), /^http:\/\/prometheus\.example/);
-    await see(page, "It fired once, for");
-    await page.click("details summary:text-is('What went wrong')");
+    await see(page, "Fired once, for");
+    await page.click("details summary:text-is('Error details')");
     await see(page, "connection refused");
     await inspect(page);
     await page.click("dd a:has-text('db-1.eu:9100')");
     await page.waitForURL(/filter=instance/);
     await page.goto(`${url}/?state=silenced&q=BackupMissing`);
     await page.click("[data-alert] a");
-    await see(page, "so nobody is told");
-    await see(page, "silenced it until");
+    await see(page, "so no notifications are sent");
+    await page.locator(".steps li:has-text('Silenced by maria until')").waitFor();
     const explained = await (await fetch(`${url}/api/v2/alerts/${fingerprint}/explain`)).json();
     assert.equal(explained.status.state, "active");
     await close();
     const { page: other, close: closeOther } = await open(browser, { allow: [/404/] });
     await other.goto(`${url}/alerts/0000000000000000`);
     await see(other, "Alert not found");
-    await other.click("text=Look two weeks back");
+    await other.click("text=Search the last 14 days");
     await see(other, "none in the history of the last 14 days");
     await closeOther();
   },
@@ -267,7 +267,7 @@ export const flows = {
     await postAlerts(url, [{ labels, endsAt: new Date(Date.now() - 1000).toISOString() }]);
     const { page, close } = await open(browser);
     await page.goto(`${url}/alerts/${fingerprint}`);
-    await see(page, /[Ee]nded at/);
+    await see(page, /[Rr]esolved at/);
     await close();
   },
 
@@ -355,7 +355,7 @@ export const flows = {
     await to("/alerts?receiver=web%5C.shop", "/", lists("HighErrorRate", "HighLatency"));
     await to("/alerts?receiver=web.shop", "/", lists("HighErrorRate", "HighLatency"));
     await to("/alerts?filter=%7Bsummary%3D%22none%22%2C+team%3D%22web%22%7D", "/", () =>
-      see(page, "Nothing was found."),
+      see(page, "No alerts match the search."),
     );
     await to('/alerts?filter={alertname="NodeDown", cluster="us-east"}', "/", lists("NodeDown"));
     await to("/alerts?silenced=true&active=false", "/", () => see(page, "by maria"));
@@ -368,7 +368,7 @@ export const flows = {
     await to("/silences?filter=%7Balertname%3D%22BackupMissing%22%7D", "/silences", () => see(page, "The tape robot"));
     await to(`/silences/${silences.active}`, `/silences/${silences.active}`, () => see(page, "maria"));
     await to(`/silences/${silences.active}/edit`, `/silences/${silences.active}/edit`, () =>
-      see(page, "Change a silence"),
+      see(page, "Edit silence"),
     );
     await to("/status", "/status", () => see(page, "Receivers"));
     await to("/settings", "/settings", () => see(page, "First day of the week"));
@@ -387,7 +387,7 @@ export const flows = {
     // A link cannot lead to another host.
     await page.goto("about:blank");
     await page.goto(`${url}/#//evil.example/x`);
-    await see(page, "There is no page #//evil.example/x here");
+    await see(page, "Page not found: #//evil.example/x");
     await close();
   },
 

@@ -8,20 +8,20 @@ export function pages({ fingerprint, silences }) {
   const form = encodeURIComponent('{cluster="us-east"}');
   return [
     ["alerts", "/", "NodeDown"],
-    ["alerts-all", "/?state=all&open=all", "because of"],
+    ["alerts-all", "/?state=all&open=all", "inhibited by"],
     ["alerts-labels", "/?rows=labels&group=team,severity", "team network"],
     ["hostile", `/?filter=${encodeURIComponent(`alertname="${HOSTILE}"`)}`, "right to left"],
-    ["alert", `/alerts/${fingerprint}`, "What happened, and what comes next"],
+    ["alert", `/alerts/${fingerprint}`, "Timeline"],
     ["silences", "/silences", "The tape robot"],
     ["silences-planned", "/silences?state=pending", "Switch upgrade"],
-    ["silences-ended", "/silences?state=expired", "Again"],
+    ["silences-ended", "/silences?state=expired", "Recreate"],
     ["silence", `/silences/${silences.active}`, "Silences 1 alert now"],
     ["silence-new", `/silences/new?filter=${form}`, "Silences 7 alerts now"],
     ["silence-edit", `/silences/${silences.active}/edit`, "Silences 1 alert now"],
     ["history", "/history", "LinkFlapping"],
     ["what-if", "/what-if", "Nobody is notified"],
     ["status", `/status?labels=${encodeURIComponent("team=db severity=warning")}`, "is muted now by always"],
-    ["settings", "/settings", "kept in this browser"],
+    ["settings", "/settings", "stored in this browser"],
   ];
 }
 
@@ -79,7 +79,7 @@ export const looks = {
     await page.click("#send");
     await page.waitForURL(/\/am\/silences\/[0-9a-f-]{36}$/);
     await page.click("[data-end]");
-    await see(page, "It has ended.");
+    await see(page, "Silence expired.");
     const root = await page.goto(new URL("/", world.prefixed).href);
     assert.match(new URL(root.url()).pathname, /^\/am\/?$/);
     await close();
@@ -110,7 +110,7 @@ export const looks = {
     await page.fill("dialog input", "hostile");
     await page.click("dialog .main");
     await see(page, "Silenced for one hour.");
-    await see(page, "so nobody is told");
+    await see(page, "so no notifications are sent");
     await page.click("#notice >> text=Undo");
     await page.goto(at);
     await page.click("[data-alert]:has-text('right to left') a");

@@ -36,7 +36,7 @@ export const noscript = {
       assert.deepEqual(dead, [], path);
     }
     await page.goto(url + "/settings");
-    await see(page, "need scripts");
+    await see(page, "require JavaScript");
     await close();
   },
 
@@ -53,7 +53,7 @@ export const noscript = {
     assert.equal(await page.inputValue("#filter"), "@age>30s");
     await page.fill("#filter", "@age>soon");
     await leads(page, () => page.keyboard.press("Enter"));
-    await see(page, "is no condition");
+    await see(page, "is not a valid matcher");
     assert.equal(await page.inputValue("#filter"), "@age>soon");
     await inspect(page);
     await page.goto(url + "/");
@@ -93,7 +93,7 @@ export const noscript = {
   "silences are found, and conditions tried, with the command that makes one": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/silences");
-    await leads(page, () => page.click("#tabs a:has-text('Planned')"));
+    await leads(page, () => page.click("#tabs a:has-text('Pending')"));
     await see(page, "Switch upgrade in us-east");
     await leads(page, () => page.click("#tabs a:has-text('Active')"));
     await page.fill("#filter", "TAPE");
@@ -103,10 +103,10 @@ export const noscript = {
     await page.goto(`${url}/silences/new?filter={team="web",service="shop"}&comment=OPS-1`);
     await see(page, "Silences 2 alerts now");
     await see(page, "campanactl silence add");
-    await leads(page, () => page.click("[aria-label='Leave out service']"));
+    await leads(page, () => page.click("[aria-label='Remove service']"));
     await see(page, "Silences 2 alerts now");
     await page.selectOption("[name=way]", "is not");
-    await leads(page, () => page.click("text=Show what it silences"));
+    await leads(page, () => page.click("text=Preview affected alerts"));
     assert.equal(await page.locator("#hits .hitlist li").count(), 17);
     assert.equal(await page.inputValue("#comment"), "OPS-1");
     await inspect(page);
@@ -134,7 +134,7 @@ export const noscript = {
     assert.equal(await page.locator(".tree .hit").count(), 1);
     await page.fill("#labels", 'a=~"b"');
     await leads(page, () => page.keyboard.press("Enter"));
-    await see(page, "is no label");
+    await see(page, "is not a valid label");
     assert.equal(await page.inputValue("#labels"), 'a=~"b"');
     await inspect(page);
     await close();

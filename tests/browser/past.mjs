@@ -60,9 +60,10 @@ export const past = {
   "the status says how everything is, and tries labels": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/status");
-    assert.equal(await text(page, "h1"), "database cannot be reached");
-    for (const sign of ["connection refused", "Runs alone.", "agrees with this browser", "are written as they come"])
+    assert.equal(await text(page, "h1"), "Receiver database is failing");
+    for (const sign of ["connection refused", "Clustering is disabled.", "in sync with this browser"])
       await see(page, sign);
+    assert.equal(await text(page, "#storage dd"), "healthy");
     await page.click("#configuration summary");
     const config = await text(page, ".config");
     assert.ok(config.includes("<secret>") && !config.includes("secret-token"), "secrets are not shown");
@@ -76,7 +77,7 @@ export const past = {
     await page.goto(`${url}/status?labels=${encode("cluster=us-east instance=node-12 severity=warning")}`);
     await see(page, "Inhibited by");
     await page.goto(`${url}/status?labels=${encode('a=~"b"')}`);
-    await see(page, "is no label");
+    await see(page, "is not a valid label");
     assert.equal(await page.inputValue("#labels"), 'a=~"b"');
     await inspect(page);
     await page.click(".tree a:has-text('platform')");
@@ -87,9 +88,9 @@ export const past = {
   "the status shows the members and whether they agree": async ({ browser, clustered }) => {
     const { page, close } = await open(browser, { memory: { refresh: "1" } });
     await page.goto(clustered + "/status");
-    await see(page, "all agree");
+    await page.locator("#members h2 span:text-is('in sync')").waitFor();
     assert.equal(await page.locator("#members tbody tr").count(), 2);
-    assert.equal(await page.locator("#members tbody tr:has-text('this one')").count(), 1);
+    assert.equal(await page.locator("#members tbody tr:has-text('this instance')").count(), 1);
     await inspect(page);
     await close();
   },

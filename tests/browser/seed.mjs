@@ -53,7 +53,7 @@ export const realistic = () => [
     },
     {
       summary: "/var/lib/postgres on db-1.eu is full in 3 hours",
-      description: "It holds 94 % and grows by 1.9 GiB an hour.",
+      description: "The volume is 94% full and grows by 1.9 GiB per hour.",
       runbook_url: RUNBOOK + "disk-will-fill",
     },
     42,
@@ -85,7 +85,7 @@ export const realistic = () => [
       team: "web",
     },
     {
-      summary: "4.2 % of checkout requests fail",
+      summary: "4.2% of checkout requests are failing",
       description: "The limit is 1 %. See https://grafana.example/d/shop?from=now-1h for the traces.",
       runbook_url: RUNBOOK + "error-rate",
     },
@@ -118,12 +118,12 @@ export const realistic = () => [
       instance: "mail.example:443",
       team: "infra",
     },
-    { summary: "The certificate of mail.example ends in 13 days" },
+    { summary: "The certificate of mail.example expires in 13 days" },
     300,
   ),
   alert(
     { alertname: "NodeDown", severity: "critical", cluster: "us-east", instance: "node-12", team: "infra" },
-    { summary: "node-12 has not answered for 5 minutes", runbook_url: RUNBOOK + "node-down" },
+    { summary: "node-12 has been unreachable for 5 minutes", runbook_url: RUNBOOK + "node-down" },
     5,
   ),
   alert(

@@ -121,7 +121,7 @@ fn ready(view: &View, has_body: bool) -> Response {
     if !view.cluster.as_ref().is_some_and(|cluster| cluster.awaits_state) {
         return super::fine(has_body);
     }
-    let text = "Waiting for the silences and the notification log of the cluster.\n";
+    let text = "Waiting for cluster state sync (silences and notification log).\n";
     let response = Response::empty(503).header("Content-Type", "text/plain; charset=utf-8");
     response.body(if has_body { text.into() } else { String::new() })
 }
@@ -134,7 +134,7 @@ fn metrics(view: &View, now: Timestamp, side: &Side<'_>, names: &[String]) -> Re
             cluster.collect(&metrics.gossip, page);
             page.counter(
                 "campana_cluster_packets_dropped_total",
-                "Packets of peers that were dropped unread, since this instance had too much to do.",
+                "Gossip packets dropped unread because this instance was overloaded.",
                 Counter(side.packets_dropped),
             );
         }

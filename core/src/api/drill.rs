@@ -99,11 +99,15 @@ pub(super) fn answer(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
         }
         Err(NoDrill::Unknown(known)) => {
             let names: Vec<String> = known.iter().map(|name| format!("'{name}'")).collect();
-            Response::message(404, &format!("no such receiver; there are {}", names.join(", ")))
+            Response::message(
+                404,
+                &format!("no such receiver; available receivers: {}", names.join(", ")),
+            )
         }
-        Err(NoDrill::Busy) => {
-            Response::message(429, "too many tests are under way; try again in some seconds")
-        }
+        Err(NoDrill::Busy) => Response::message(
+            429,
+            "too many receiver tests are in progress; try again in a few seconds",
+        ),
     }
 }
 

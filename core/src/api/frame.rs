@@ -71,7 +71,7 @@ pub fn head_end(bytes: &[u8], seen: usize) -> Result<Option<usize>, Refusal> {
     for at in seen..bytes.len() {
         if bytes[at] == b'\n' {
             if at == 0 || bytes[at - 1] != b'\r' {
-                return Err((400, "a line of the head does not end in CRLF"));
+                return Err((400, "a header line does not end in CRLF"));
             }
             if bytes[..at - 1].ends_with(b"\r\n") {
                 return Ok(Some(at + 1));
@@ -100,7 +100,7 @@ pub fn parse(head: &[u8]) -> Result<Frame, Refusal> {
             b"content-length" => {
                 let n = number(value)?;
                 if length.is_some_and(|length| length != n) {
-                    return Err((400, "two different lengths of the body"));
+                    return Err((400, "conflicting Content-Length headers"));
                 }
                 length = Some(n);
             }
@@ -116,7 +116,7 @@ pub fn parse(head: &[u8]) -> Result<Frame, Refusal> {
             b"expect" if value.eq_ignore_ascii_case(b"100-continue") => {
                 frame.expects = !frame.is_old;
             }
-            b"expect" => return Err((417, "unsupported expectation")),
+            b"expect" => return Err((417, "unsupported Expect header")),
             b"keep-alive" | b"proxy-connection" | b"te" | b"trailer" | b"upgrade" => {}
             lower if lower.eq_ignore_ascii_case(TICKET.as_bytes()) => {}
             lower => {
@@ -151,7 +151,7 @@ fn request_line(line: &[u8]) -> Result<Frame, Refusal> {
     let is_old = match version {
         b"HTTP/1.1" => false,
         b"HTTP/1.0" => true,
-        version if version.starts_with(b"HTTP/") => return Err((505, "unsupported version")),
+        version if version.starts_with(b"HTTP/") => return Err((505, "unsupported HTTP version")),
         _ => return Err(MALFORMED),
     };
     if !is_token(method) || target.is_empty() || target.iter().any(|b| *b <= b' ' || *b == 0x7f) {

@@ -111,7 +111,7 @@ impl Guard {
         let is_user = known.is_some();
         let password = Secret::new(password);
         if self.open >= WEB_PROOFS_OPEN_MAX {
-            let text = "Too many passwords to check, try again later.\n";
+            let text = "Too many concurrent password checks, try again later.\n";
             return Checked::Refuse(self.dress(Response::text(503, text)));
         }
         self.open += 1;

@@ -65,17 +65,17 @@ pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
     let gauges: [(&str, &str, Value); 3] = [
         (
             "campana_receiver_failing",
-            "Whether an integration cannot be reached (1) or can be (0).",
+            "Whether the integration is failing (1) or not (0).",
             |health, _| f64::from(u8::from(matches!(health.state, State::Fails { .. }))),
         ),
         (
             "campana_receiver_untold_groups",
-            "Groups of which an integration is to be told and has not been.",
+            "Number of groups with a pending notification for the integration.",
             |health, _| health.waiting as f64,
         ),
         (
             "campana_receiver_oldest_untold_seconds",
-            "How long the oldest notification to an integration has been waiting.",
+            "Age of the integration's oldest pending notification, in seconds.",
             |health, now| health.oldest.map_or(0.0, |oldest| now.since(oldest).as_secs_f64()),
         ),
     ];
@@ -91,7 +91,7 @@ pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
     let family = page.family(
         "campana_notification_delay_seconds",
         Kind::Histogram,
-        "Time from when an integration was to be told until it was.",
+        "Time from when a notification was due until it was delivered, in seconds.",
     );
     for (slot, health) in &all {
         let (integration, receiver) = labels(slot);

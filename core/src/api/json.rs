@@ -454,7 +454,7 @@ impl<'a> Parser<'a> {
         };
         let advice = match c {
             '“' | '”' | '„' | '‟' | '«' | '»' | '＂' => {
-                "; texts in JSON have straight quotes (\")"
+                "; JSON strings need straight quotes (\")"
             }
             _ => "",
         };

@@ -68,7 +68,7 @@ pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
     let since = last("since").map_or("7d", |since| &**since);
     match duration::parse_prometheus(since) {
         Ok(since) => Ok(WhatIfAsk::Begin { config, since }),
-        Err(_) => Err(Response::text(400, "since must be a span such as 7d\n")),
+        Err(_) => Err(Response::text(400, "since must be a duration such as 7d\n")),
     }
 }
 

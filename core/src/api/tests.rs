@@ -259,7 +259,7 @@ fn methods_media_types_and_sizes() {
             "/api/v2/alerts",
             &long,
             413,
-            r#"{"code":413,"message":"the request body is too large: it may have 33554432 bytes"}"#,
+            r#"{"code":413,"message":"the request body is too large: the limit is 33554432 bytes"}"#,
         ),
         ("GET", "/-/reload", &[], 405, "Method Not Allowed\n"),
         ("HEAD", "/", &[], 405, "Method Not Allowed\n"),
@@ -433,7 +433,7 @@ fn answers_of_calls() {
     assert_eq!(answer(Reply::Reloaded(Ok(()))), (200, String::new()));
     assert_eq!(
         answer(Reply::ReloadedWithWarnings("f:1:1: a\nf:2:1: b".to_owned())),
-        (200, "The new configuration is in force. Warnings:\nf:1:1: a\nf:2:1: b\n".to_owned())
+        (200, "The new configuration is active. Warnings:\nf:1:1: a\nf:2:1: b\n".to_owned())
     );
     assert_eq!(
         answer(Reply::Reloaded(Err("x".to_owned()))),

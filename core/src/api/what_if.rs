@@ -41,7 +41,7 @@ pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfAsk, Response> 
     let since = match params.all("since").last().filter(|text| !text.is_empty()) {
         None => Duration::from_secs(7 * 86_400),
         Some(text) => duration::parse_prometheus(text).map_err(|_| {
-            let text = format!("since in query must be a span such as 7d: {}", quote(text));
+            let text = format!("since in query must be a duration such as 7d: {}", quote(text));
             Response::error(422, 601, &text)
         })?,
     };
@@ -65,7 +65,7 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
         });
         let malformed = |fault: super::json::Fault| {
             Refusal::Malformed(format!(
-                "parsing question body from \"\" failed, because {}",
+                "parsing what-if body from \"\" failed, because {}",
                 fault.0
             ))
         };
@@ -88,7 +88,7 @@ pub(super) fn answer(result: &Result<Option<Question>, String>) -> Response {
     let state = match result {
         Ok(Some(state)) => state,
         Ok(None) => {
-            return Response::message(404, "there is no such question; only the last one is kept");
+            return Response::message(404, "no such what-if job; only the most recent one is kept");
         }
         Err(error) => return Response::message(400, error),
     };

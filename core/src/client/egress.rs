@@ -106,7 +106,7 @@ impl Egress {
     pub fn parse(denied: &[String], allowed: &[String]) -> Result<Self, String> {
         let mut egress = Self { denied: ranges(denied)?, allowed: ranges(allowed)? };
         if egress.denied.is_empty() && !egress.allowed.is_empty() {
-            return Err("there is nothing denied that it could be an exception to".to_string());
+            return Err("exceptions need a deny list; set --notify.deny-egress".to_string());
         }
         if !egress.denied.is_empty() {
             egress.denied.extend(word(WORDS[0].0).unwrap_or_default());
@@ -172,7 +172,9 @@ fn ranges(lists: &[String]) -> Result<Vec<Range>, String> {
             Some(known) => ranges.extend(known),
             None => ranges.push(Range::parse(part).ok_or_else(|| {
                 let words = WORDS.map(|(name, _)| name).join(", ");
-                format!("{part:?} is no range like 10.0.0.0/8, no address, and none of {words}")
+                format!(
+                    "{part:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {words}"
+                )
             })?),
         }
     }

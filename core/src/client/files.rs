@@ -106,7 +106,7 @@ impl Files {
         };
         let text = content.and_then(|bytes| {
             let text = text::decode(&bytes).map(Cow::into_owned);
-            text.map_err(|_| String::from("it does not hold UTF-8 text"))
+            text.map_err(|_| String::from("the file is not valid UTF-8"))
         });
         match text {
             Ok(text) => {

@@ -198,10 +198,10 @@ impl Call {
     /// Takes a frame.
     fn hear(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if !self.has_settings && (frame.kind != kind::SETTINGS || frame.has(flag::ACK)) {
-            return Err("the settings do not come first");
+            return Err("the first frame is not SETTINGS");
         }
         if self.block.is_some() && (frame.kind, frame.stream) != (kind::CONTINUATION, STREAM) {
-            return Err("a header block breaks off");
+            return Err("incomplete header block");
         }
         let is_ours = frame.stream == STREAM;
         match frame.kind {
@@ -219,7 +219,8 @@ impl Call {
                 self.hear_block(content.to_vec(), frame.has(flag::END_STREAM), frame)
             }
             kind::CONTINUATION => {
-                let (mut block, is_last) = self.block.take().ok_or("a block without a head")?;
+                let (mut block, is_last) =
+                    self.block.take().ok_or("CONTINUATION frame without HEADERS")?;
                 block.extend_from_slice(&frame.payload);
                 self.hear_block(block, is_last, frame)
             }
@@ -231,7 +232,7 @@ impl Call {
             kind::GOAWAY if frame.stream == 0 => {
                 let last = frame.number().ok_or("a frame is too short")? & 0x7fff_ffff;
                 if last < STREAM {
-                    self.fail("the server goes away".to_owned());
+                    self.fail("the server sent GOAWAY".to_owned());
                 }
                 Ok(())
             }
@@ -242,18 +243,22 @@ impl Call {
             | kind::HEADERS
             | kind::RST_STREAM
             | kind::GOAWAY
-            | kind::PUSH_PROMISE => Err("a frame out of place"),
+            | kind::PUSH_PROMISE => Err("unexpected frame"),
             _ => Ok(()),
         }
     }
 
     fn hear_settings(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if frame.has(flag::ACK) {
-            return if frame.payload.is_empty() { Ok(()) } else { Err("a wrong confirmation") };
+            return if frame.payload.is_empty() {
+                Ok(())
+            } else {
+                Err("invalid SETTINGS acknowledgement")
+            };
         }
         self.has_settings = true;
         let (settings, []) = frame.payload.as_chunks::<6>() else {
-            return Err("settings of a wrong length");
+            return Err("invalid SETTINGS frame length");
         };
         for &[a, b, c, d, e, f] in settings {
             let value = u32::from_be_bytes([c, d, e, f]);
@@ -261,12 +266,14 @@ impl Call {
                 4 => {
                     let window = i64::from(value);
                     if window > WINDOW_MAX {
-                        return Err("a window that is too large");
+                        return Err("flow-control window too large");
                     }
                     self.windows[1] += window - self.window;
                     self.window = window;
                 }
-                5 if !(16_384..1 << 24).contains(&value) => return Err("a wrong frame size"),
+                5 if !(16_384..1 << 24).contains(&value) => {
+                    return Err("invalid maximum frame size");
+                }
                 // Longer frames would gain nothing.
                 _ => {}
             }
@@ -279,14 +286,14 @@ impl Call {
         let more = frame.number().ok_or("a frame is too short")? & 0x7fff_ffff;
         let window = &mut self.windows[usize::from(frame.stream == STREAM)];
         *window += i64::from(more);
-        if more > 0 && *window <= WINDOW_MAX { Ok(()) } else { Err("a wrong change of the window") }
+        if more > 0 && *window <= WINDOW_MAX { Ok(()) } else { Err("invalid WINDOW_UPDATE") }
     }
 
     /// Passes over data of the answer, and makes room for more.
     fn hear_data(&mut self, frame: &Frame) -> Result<(), &'static str> {
         frame.content().ok_or("too much padding")?;
         if self.status.is_none() {
-            return Err("data before the headers");
+            return Err("DATA frame before HEADERS");
         }
         if frame.has(flag::END_STREAM) {
             self.end();
@@ -306,13 +313,14 @@ impl Call {
         frame: &Frame,
     ) -> Result<(), &'static str> {
         if block.len() > GRPC_HEADERS_MAX {
-            return Err("headers that are too long");
+            return Err("header block too large");
         }
         if !frame.has(flag::END_HEADERS) {
             self.block = Some((block, is_last));
             return Ok(());
         }
-        let fields = self.decoder.decode(&block, GRPC_HEADERS_MAX).ok_or("broken headers")?;
+        let fields =
+            self.decoder.decode(&block, GRPC_HEADERS_MAX).ok_or("malformed header block")?;
         let is_first = self.status.is_none();
         for (name, value) in &fields {
             let text = core::str::from_utf8(value).unwrap_or_default();
@@ -324,7 +332,7 @@ impl Call {
             }
         }
         match self.status {
-            None => return Err("headers without a status"),
+            None => return Err("missing :status header"),
             // The answer is still to come.
             Some(100..200) => self.status = None,
             Some(_) => {}
@@ -345,7 +353,7 @@ impl Call {
                 self.state = State::Over;
                 return;
             }
-            None => "the server does not say how the call went".to_owned(),
+            None => "the response has no grpc-status".to_owned(),
             Some(code) => {
                 let name = usize::try_from(code).ok().and_then(|code| CODES.get(code));
                 let name = name.map_or_else(|| code.to_string(), |name| (*name).to_owned());
@@ -408,7 +416,7 @@ impl Dialogue for Call {
         }
         self.heard_bytes += bytes.len();
         if self.heard_bytes > GRPC_ANSWER_MAX {
-            return self.fail("the server says too much".to_owned());
+            return self.fail("the response is too large".to_owned());
         }
         self.heard.extend_from_slice(bytes);
         while self.state == State::Talking {
@@ -421,7 +429,7 @@ impl Dialogue for Call {
                 self.fail(if self.has_settings {
                     format!("http2: {error}")
                 } else {
-                    "the server does not speak HTTP/2".to_owned()
+                    "the server does not support HTTP/2".to_owned()
                 });
             }
         }

@@ -378,12 +378,12 @@ fn parse(answer: &Answer) -> Result<Token, String> {
         return Err(format!("oauth2: cannot fetch token: {}\nResponse: {text}", answer.status));
     }
     if !is_form && !body.is_object() {
-        return Err("oauth2: cannot parse json: the answer is no JSON object".into());
+        return Err("oauth2: cannot parse json: the response is not a JSON object".into());
     }
     let token = field("access_token")
         .ok_or_else(|| String::from("oauth2: server response missing access_token"))?;
     if token.bytes().any(|b| b < b' ' || b == 0x7f) {
-        return Err("oauth2: the access_token holds control characters".into());
+        return Err("oauth2: the access_token contains control characters".into());
     }
     let scheme = match field("token_type") {
         None => "Bearer",
@@ -391,7 +391,7 @@ fn parse(answer: &Answer) -> Result<Token, String> {
         Some(kind) if kind.eq_ignore_ascii_case("mac") => "MAC",
         Some(kind) if kind.eq_ignore_ascii_case("basic") => "Basic",
         Some(kind) if kind.bytes().all(|b| b.is_ascii_graphic()) => kind,
-        Some(_) => return Err("oauth2: the token_type cannot stand in a header".into()),
+        Some(_) => return Err("oauth2: the token_type is not valid in an HTTP header".into()),
     };
     let seconds = match body.get("expires_in") {
         Some(Json::String(text)) => text.parse().unwrap_or(0),

@@ -110,13 +110,13 @@ impl Proxy {
 
     fn parse(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Self, String> {
         let Some((scheme, rest)) = url.split_once("://") else {
-            return Err("the proxy's URL has no scheme; write http://host:port".into());
+            return Err("the proxy URL has no scheme; use http://host:port".into());
         };
         let (kind, default) = match scheme.to_ascii_lowercase().as_str() {
             "http" => (ProxyKind::Http, 80),
             "https" => (ProxyKind::Https, 443),
             "socks5" | "socks5h" => (ProxyKind::Socks5, 1080),
-            _ => return Err("the proxy URL's scheme is none of http, https and socks5".into()),
+            _ => return Err("the proxy URL's scheme must be http, https or socks5".into()),
         };
         let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
         let (user, authority) = match authority.rsplit_once('@') {
@@ -124,7 +124,7 @@ impl Proxy {
             None => (None, authority),
         };
         let (host, port) =
-            split(authority, default).ok_or("the proxy's URL has no usable host and port")?;
+            split(authority, default).ok_or("the proxy URL has no valid host and port")?;
         let user = user.map(|user| {
             let (user, password) = user.split_once(':').unwrap_or((user, ""));
             (Secret::new(decode(user)), Secret::new(decode(password)))
@@ -136,7 +136,7 @@ impl Proxy {
         connect_header.sort_by(|(a, _), (b, _)| a.cmp(b));
         for (name, value) in &connect_header {
             if !super::header::is_line(name, value.expose()) {
-                return Err("proxy_connect_header holds what cannot be a header line".into());
+                return Err("proxy_connect_header contains an invalid header name or value".into());
             }
         }
         Ok(Self { kind, host: host.to_owned(), port, user, connect_header })

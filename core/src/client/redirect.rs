@@ -196,8 +196,8 @@ impl Exchange {
             dropped.extend(OF_BODY);
         } else if answer.status < 307 && !from.eq_ignore_ascii_case(to) {
             let message = format!(
-                "the answer {} leads to a page of {to}, which may be a login, and nothing was \
-                 delivered",
+                "status {} redirects to {to}, possibly a login page, so nothing was delivered; \
+                 check the URL and the credentials",
                 answer.status
             );
             return Some(Err(failure(message)));

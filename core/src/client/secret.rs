@@ -125,8 +125,8 @@ impl Field for TemplateUrl {
                 // that is read from a file.
                 template::Set::check_bare(text).map_err(|_| {
                     at.fail(
-                        "invalid template syntax: the URL is no template of Go's own functions; \
-                         check its {{ }}",
+                        "invalid template syntax: the URL is not a valid template with Go's \
+                         built-in functions; check its {{ }} actions",
                     )
                 })?;
                 self.0 = Secret::new(text);

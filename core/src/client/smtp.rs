@@ -362,7 +362,7 @@ impl Session {
         // After these, what comes next matters no more.
         let is_last = matches!(stage, Stage::Content | Stage::Quit);
         if !self.buffer.is_empty() && !is_last {
-            return self.end(&stage, "the server spoke out of turn");
+            return self.end(&stage, "the server sent an unexpected reply");
         }
         let code = reply.code;
         match stage {

@@ -17,10 +17,10 @@ impl Target {
     /// Takes a URL apart. The error never quotes it.
     pub(crate) fn parse(url: &str) -> Result<Self, &'static str> {
         if url.contains("{{") {
-            return Err("the URL holds a template, and templates in URLs are not supported");
+            return Err("the URL contains a template, and templates in URLs are not supported");
         }
         if url.contains(|c: char| c.is_ascii_control()) {
-            return Err("the URL holds a control character");
+            return Err("the URL contains a control character");
         }
         let (scheme, rest) = url.split_once("://").ok_or("the URL has no scheme")?;
         let is = |name| scheme.eq_ignore_ascii_case(name);
@@ -40,7 +40,7 @@ impl Target {
         if host.is_empty() || host.starts_with(':') {
             return Err("the URL has no host");
         }
-        let wrong = "the URL's host holds a character that hosts cannot have";
+        let wrong = "the URL's host contains an invalid character";
         let host = punycode::host(host).ok_or(wrong)?;
         if !host.bytes().all(|b| b.is_ascii_alphanumeric() || b"-._~:[]%".contains(&b)) {
             return Err(wrong);

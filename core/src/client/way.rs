@@ -73,7 +73,7 @@ impl Way {
         let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         let authority = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
         let (host, port) = proxy::split(authority, if https { 443 } else { 80 })
-            .ok_or_else(|| invalid("the URL has no usable host and port"))?;
+            .ok_or_else(|| invalid("the URL has no valid host and port"))?;
         let slash = if path.starts_with('/') { "" } else { "/" };
         Ok(Self {
             https,

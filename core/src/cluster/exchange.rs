@@ -154,7 +154,11 @@ impl Cluster {
             // The receiver of records closes when it has read them: that is their receipt. Who
             // sends packets may stop at any time.
             StreamEvent::Closed if exchange.may_close() => self.end_exchange(now, id, Ok(())),
-            StreamEvent::Closed => self.end_exchange(now, id, Err("closed early".into())),
+            StreamEvent::Closed => self.end_exchange(
+                now,
+                id,
+                Err("connection closed before the exchange completed".into()),
+            ),
             StreamEvent::Failed(error) => {
                 self.count_failure(id);
                 self.end_exchange(now, id, Err(error));
@@ -217,7 +221,7 @@ impl Cluster {
         }
         if held > GOSSIP_HELD_BYTES_MAX {
             self.stats.limited.increase();
-            self.end_exchange(now, id, Err("too many bytes of unfinished streams".into()));
+            self.end_exchange(now, id, Err("buffer limit for incomplete streams exceeded".into()));
         }
     }
 
@@ -296,7 +300,7 @@ impl Cluster {
                     self.command(id, StreamCommand::Write(bytes));
                     Ok(())
                 } else {
-                    Err("ping for another name".into())
+                    Err("ping addressed to another member name".into())
                 }
             }
             (Kind::Served, Message::Other(StreamMessage::User(bytes))) => {
@@ -310,7 +314,7 @@ impl Cluster {
                     return self.want_state(id);
                 }
                 self.stats.limited.increase();
-                Err("too many exchanges".into())
+                Err("too many concurrent state exchanges".into())
             }
             (Kind::Sync(why), Message::State(theirs)) => {
                 let why = *why;

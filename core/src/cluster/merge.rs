@@ -52,7 +52,7 @@ impl Cluster {
             None if self.members.len() >= GOSSIP_MEMBERS_MAX => {
                 self.stats.limited.increase();
                 let limit = GOSSIP_MEMBERS_MAX as u64;
-                let event = Event::LimitReached { what: "members of the cluster".into(), limit };
+                let event = Event::LimitReached { what: "cluster members".into(), limit };
                 return self.log_once("members".into(), event);
             }
             None => self.members.insert(now, &mut self.rng, &alive),
@@ -273,7 +273,7 @@ impl Cluster {
         if all().all(|(_, vsn)| fits(vsn)) {
             Ok(())
         } else {
-            Err("a member speaks versions that the others do not understand")
+            Err("a member uses an incompatible gossip protocol version")
         }
     }
 

@@ -230,7 +230,7 @@ impl Cluster {
     /// else to where it came from.
     pub(super) fn on_ping(&mut self, from: SocketAddr, ping: Ping) {
         if !self.is_me(&ping.node) {
-            return self.refuse(from, &"ping for another name");
+            return self.refuse(from, &"ping addressed to another member name");
         }
         let ack = Ack { seq_no: ping.seq_no, payload: Vec::new() };
         self.send_message(ping.source.unwrap_or(from), &Message::Ack(ack));

@@ -84,7 +84,10 @@ impl Settings {
             split_host_port(peer).map_err(|err| format!("--cluster.peer: {err}"))?;
         }
         if self.label.len() > 255 {
-            return Err(format!("--cluster.label has {} bytes, at most 255 fit", self.label.len()));
+            return Err(format!(
+                "--cluster.label is {} bytes long; the maximum is 255",
+                self.label.len()
+            ));
         }
         for (name, span) in
             [("TCP timeout", self.tcp_timeout), ("probe timeout", self.probe_timeout)]

@@ -132,8 +132,8 @@ events! {
         => Error, "configuration", "Loading configuration file failed";
     /// No file was named, so the embedded configuration is used.
     ConfigurationEmbedded {}
-        => Info, "configuration", "No configuration file given; notifications are written to the \
-            log";
+        => Info, "configuration",
+        "No configuration file given; notifications are written to the log";
     /// A reload was asked for.
     ReloadRequested { by: String } => Info, "configuration", "Reload requested";
     /// A receiver is not used by any route.
@@ -227,8 +227,8 @@ events! {
     TemplatesFailed {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         err: Vec<Arc<str>>,
-    } => Warn, "dispatcher", "Template rendering failed; sending the notification with fallback \
-        content";
+    } => Warn, "dispatcher",
+        "Template rendering failed; sending the notification with fallback content";
     /// A service goes by a setting otherwise than it says, or does not tell everybody.
     NotifyRemark {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
@@ -344,8 +344,8 @@ events! {
         => Warn, "cluster", "Gossip queue is full; dropped records";
     /// A member has more state than one exchange carries; notifications wait for it.
     StateFollows { peer: String }
-        => Info, "cluster", "Waiting for cluster state sync (silences and notification log) from a \
-            peer";
+        => Info, "cluster",
+        "Waiting for cluster state sync (silences and notification log) from a peer";
     /// A member's state could not be taken; it is asked again.
     StateNotTaken { peer: String, err: String }
         => Warn, "cluster", "Cluster state sync from a peer failed; will retry";
@@ -376,8 +376,8 @@ events! {
     /// A queue or table is full and something was dropped.
     LimitReached { what: String, limit: u64 } => Warn, "", "Limit reached";
     /// An answer came for something that is no longer waited for.
-    InputIgnored { what: String, id: u64 } => Debug, "", "Discarded an I/O result for a cancelled \
-        or unknown request";
+    InputIgnored { what: String, id: u64 }
+        => Debug, "", "Discarded an I/O result for a cancelled or unknown request";
 
     // Deprecated: kept for programs written against 0.1
 

@@ -10,7 +10,7 @@ const fn meant(c: char) -> Option<&'static str> {
         '＝' => "=",
         '！' => "!",
         '～' | '∼' => "~",
-        '\u{a0}' | '\u{3000}' => "a blank",
+        '\u{a0}' | '\u{3000}' => "a regular space",
         _ => return None,
     })
 }
@@ -29,13 +29,13 @@ pub fn lookalike(text: &str) -> Option<String> {
         let code = u32::from(c);
         if is_invisible(c) {
             return Some(format!(
-                "there is an invisible character in it (U+{code:04X}); remove it"
+                "the input contains an invisible character (U+{code:04X}); remove it"
             ));
         }
         if !is_quoted && let Some(meant) = meant(c) {
             return Some(format!(
-                "{c} (U+{code:04X}) has no meaning here; write {meant}, or put the value in straight \
-                 quotes (\") if it is a part of it"
+                "{c} (U+{code:04X}) is not valid here; write {meant}, or put the value in straight \
+                 quotes (\") if the character is part of the value"
             ));
         }
         if c == '"' && !is_escaped {
@@ -53,9 +53,9 @@ mod tests {
     #[test]
     fn what_looks_like_grammar_is_told() {
         for (text, part) in [
-            ("severity=“critical”", "“ (U+201C) has no meaning here; write \""),
+            ("severity=“critical”", "“ (U+201C) is not valid here; write \""),
             ("severity＝critical", "write ="),
-            ("severity=\u{200b}critical", "invisible character in it (U+200B)"),
+            ("severity=\u{200b}critical", "invisible character (U+200B)"),
             ("severity=\"crit\u{ad}ical\"", "invisible"),
             ("a=~\"b\",c=„d“", "U+201E"),
             ("a\u{a0}=b", "write a blank"),

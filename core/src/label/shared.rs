@@ -15,7 +15,7 @@ pub fn read_shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<str
         type Value = Arc<str>;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a text")
+            f.write_str("a string")
         }
 
         fn visit_str<E: de::Error>(self, text: &str) -> Result<Arc<str>, E> {

@@ -70,10 +70,10 @@ impl fmt::Display for SkipReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NothingFiring => "nothing is firing and nothing was sent before",
-            Self::ClaimedByPeer => "a peer before this one is delivering it",
-            Self::Reconfigured => "a reload changed the integration; the next flush tells it",
-            Self::AlreadyResolved => "the last notification already said that all is resolved",
-            Self::RepeatNotDue { .. } => "nothing is new and the repeat interval has not passed",
+            Self::ClaimedByPeer => "a peer earlier in the notification order is delivering it",
+            Self::Reconfigured => "a reload changed the integration; the next flush notifies it",
+            Self::AlreadyResolved => "the resolved notification was already sent",
+            Self::RepeatNotDue { .. } => "nothing changed and repeat_interval has not elapsed",
         })
     }
 }

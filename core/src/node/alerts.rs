@@ -100,7 +100,7 @@ impl Node {
         self.report(now, &Happened::Posted { firing, ended, errors: &errors });
         let reply = Reply::AlertsPosted(errors);
         if waits {
-            self.promise(Promised::Reply(call, reply, "the alerts were taken"));
+            self.promise(Promised::Reply(call, reply, "the alerts were accepted"));
         } else {
             self.outputs.push_back(Output::Reply(call, reply));
         }

@@ -77,8 +77,8 @@ pub fn load_config(text: &[u8], options: &Options) -> Result<Config, ConfigError
     if !options.features.event_recorder {
         config.event_recorder = None;
     } else if config.event_recorder.iter().any(|it| !it.kafka_outputs.is_empty()) {
-        let text = "event_recorder: kafka_outputs are not available in this version; \
-                    post to a URL (webhook_outputs) that passes events on to Kafka";
+        let text = "event_recorder: kafka_outputs are not available in this version; use \
+            webhook_outputs with an endpoint that forwards events to Kafka";
         return Err(config::refuse(&origin, text));
     }
     Ok(config)

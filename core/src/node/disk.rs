@@ -82,8 +82,8 @@ impl Promised {
         match self {
             Self::Reply(call, reply, holds) if promises(&reply) => {
                 let text = format!(
-                    "{holds}, but could not be written to disk, and is lost if this server ends \
-                     before the disk works again: {err}"
+                    "{holds}, but the change could not be written to disk and will be lost if this \
+                     server stops before the disk recovers: {err}"
                 );
                 Self::Reply(call, Reply::NotStored(text), holds)
             }

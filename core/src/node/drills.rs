@@ -207,11 +207,15 @@ fn alert(now: Now, drill: &Drill) -> Told {
     let labels = Labels::from_pairs(labels);
     let (fingerprint, hash) = (labels.fingerprint(), labels.nflog_hash());
     let receiver = &drill.receiver;
-    let summary = format!("This is a test of the receiver {receiver:?}. Nothing is wrong.");
+    let summary = format!("This is a test of the receiver {receiver:?}. No action is needed.");
     let alert = Alert {
         labels,
         annotations: Labels::from_pairs([
-            ("description", "Somebody asked for this test. Its end is told next."),
+            (
+                "description",
+                "This test was requested manually. A resolved notification follows if \
+                 send_resolved is enabled.",
+            ),
             ("summary", &*summary),
         ]),
         generator_url: Default::default(),

@@ -17,7 +17,7 @@ use crate::{
 impl Node {
     pub(super) fn put_silence(&mut self, now: Now, call: CallId, draft: Draft) {
         let result = self.set_silence(now, draft);
-        self.promise(Promised::Reply(call, Reply::SilencePut(result), "the silence is in force"));
+        self.promise(Promised::Reply(call, Reply::SilencePut(result), "the silence was applied"));
     }
 
     /// Takes the silences of a file. An id that is not known here is one of another server, whose
@@ -34,7 +34,7 @@ impl Node {
             self.set_silence(now, draft).map_err(|error| error.to_string())
         });
         let reply = Reply::SilencesPut(results.collect());
-        self.promise(Promised::Reply(call, reply, "the silences are in force"));
+        self.promise(Promised::Reply(call, reply, "the silences were applied"));
     }
 
     fn set_silence(&mut self, now: Now, draft: Draft) -> Result<Id, SetError> {
@@ -58,7 +58,11 @@ impl Node {
             self.spread_silence(now, id, SilenceChange::Expire);
         }
         let result = result.map(|_| ());
-        self.promise(Promised::Reply(call, Reply::SilenceExpired(result), "the silence has ended"));
+        self.promise(Promised::Reply(
+            call,
+            Reply::SilenceExpired(result),
+            "the silence was expired",
+        ));
     }
 
     /// Records when a silence that was written expires.
@@ -96,7 +100,7 @@ impl Node {
     pub(super) fn tell_unheeded(&mut self, id: &Id) {
         let table = self.silences.table();
         if table.get(&id.0).is_some_and(|silence| silence.is_for_some_receivers()) {
-            let err = "it is for some receivers only, which this version cannot tell apart".into();
+            let err = "the silence applies only to specific receivers".into();
             self.log(Event::SilenceUnheeded { id: id.0.clone(), err });
         }
     }

@@ -339,7 +339,10 @@ fn rejected(answer: &[u8]) -> Option<String> {
             _ => {}
         }
     }
-    (count > 0 || !why.is_empty()).then(|| format!("the collector refused {count} spans: {why}"))
+    (count > 0 || !why.is_empty()).then(|| {
+        let spans = if count == 1 { "span" } else { "spans" };
+        format!("the collector rejected {count} {spans}: {why}")
+    })
 }
 
 impl Node {

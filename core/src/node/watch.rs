@@ -372,7 +372,7 @@ fn event(around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
             Event::AlertsInvalid { count: errors.len() as u64, err: errors.join("\n") }
         }
         Happened::Limited { alertname, max } => {
-            let err = format!("the limit of {max} alerts with this name is reached");
+            let err = format!("the limit of alerts with this name ({max}) is reached");
             Event::AlertLimited { alertname: (*alertname).into(), err }
         }
         // Built for each flush, and rarely wanted.

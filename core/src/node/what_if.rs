@@ -78,7 +78,8 @@ impl Node {
             WhatIfAsk::Cancel(number) => {
                 let state = self.what_ifs.state(number);
                 if state.is_some() && self.what_ifs.is_under_way() {
-                    self.what_ifs.phase = Phase::Ended(Err("it was cancelled".to_string()));
+                    self.what_ifs.phase =
+                        Phase::Ended(Err("the what-if job was cancelled".to_string()));
                 }
                 Ok(self.what_ifs.state(number))
             }
@@ -94,20 +95,20 @@ impl Node {
     ) -> Result<(), String> {
         if self.what_ifs.is_under_way() {
             return Err(format!(
-                "one is under way already: /api/v2/what-if/{}; cancel it or wait",
+                "a what-if job is already running: /api/v2/what-if/{}; cancel it or wait",
                 self.what_ifs.number
             ));
         }
         let since = now.wall - since;
         let Some(history) = &self.watchers.history else {
-            return Err("no history is kept".to_string());
+            return Err("history is disabled".to_string());
         };
         let files = history.files_since(since);
         let bytes: u64 = files.iter().map(|(_, _, bytes)| bytes).sum();
         if bytes > WHAT_IF_BYTES_MAX {
             return Err(format!(
-                "the history of this time has {} MB, and a server goes through {} at most; ask for a \
-                 shorter time, or use campanactl what-if",
+                "the history for this period is {} MB, above the server's limit of {} MB; choose a \
+                 shorter period, or use campanactl what-if",
                 bytes >> 20,
                 WHAT_IF_BYTES_MAX >> 20
             ));
@@ -167,7 +168,9 @@ impl Node {
         let began = self.what_ifs.began.unwrap_or(now.instant);
         match parted {
             Parted::GoesOn(..) if now.instant.since(began) > WHAT_IF_TIME => {
-                self.end_what_if(Err("it took too long; ask for a shorter time".to_string()));
+                self.end_what_if(Err(
+                    "the what-if job timed out; choose a shorter period".to_string()
+                ));
             }
             Parted::GoesOn(done, rest) => self.go_on_with_what_if(done, rest),
             Parted::Ended(answer) => self.end_what_if(answer),

@@ -345,7 +345,7 @@ impl Attempt {
             }
         };
         if self.answers.len() >= ATTEMPT_REQUESTS_MAX {
-            let text = "internal error: the conversation has more steps than any should have";
+            let text = "internal error: the delivery attempt exceeded its step limit";
             return Step::Done(fail(text));
         }
         self.conversation.send(&job.sender(), request).into()

@@ -120,7 +120,7 @@ impl EmailConfig {
             let Err(why) = address::parse_list(text) else { continue };
             match address::valid_mailboxes(text) {
                 (valid, _) if valid.is_empty() || key == "from" => {
-                    let text = format!("no mail can be sent: parse '{key}' addresses: {why}");
+                    let text = format!("cannot send email: parse '{key}' addresses: {why}");
                     context.warn_untold(at, text);
                 }
                 (_, Some(why)) => {
@@ -353,7 +353,7 @@ fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
         return retry(String::from_utf8_lossy(&answer.body)).into();
     }
     for refused in values(smtp::REFUSED) {
-        talk.remark(format!("the mail server refuses a recipient: {refused}"));
+        talk.remark(format!("the mail server rejected a recipient: {refused}"));
     }
     let mut store = talk.job.stored.clone();
     let Some((address, reply)) = deferred.first() else {
@@ -439,7 +439,7 @@ impl Service for EmailConfig {
             let password = (&global.smtp_auth_password, &global.smtp_auth_password_file);
             super::pair::or_global(own, password);
         } else if self.auth_username.is_empty() {
-            return Err("auth_oauth2 needs an auth_username, the mailbox to send from".to_string());
+            return Err("auth_oauth2 needs an auth_username (the mailbox to send from)".to_string());
         } else if !matches!(&*self.auth_mechanism, "" | "XOAUTH2") {
             return Err("auth_oauth2 works with the auth_mechanism XOAUTH2 only".to_string());
         }
@@ -476,8 +476,8 @@ impl Service for EmailConfig {
         if let Some(until) = login.and_then(|it| it.paused_until(talk.memory, talk.now)) {
             let wait = until.since(talk.now).as_secs() + 1;
             return Err(retry(format!(
-                "the mail server refused the login of {}, which is tried again in {wait} s, or at \
-                 once with other credentials",
+                "the mail server refused the login of {}; retrying in {wait} s, or as soon as the \
+                 credentials change",
                 self.auth_username
             )));
         }

@@ -116,9 +116,9 @@ impl Global {
     /// # Errors
     /// The section is null.
     pub fn http(&self) -> Result<HttpConfig, String> {
-        self.http_config.clone().ok_or_else(|| {
-            "the http_config of global is null; give it settings or remove the key".into()
-        })
+        self.http_config
+            .clone()
+            .ok_or_else(|| "global.http_config is null; add settings or remove the key".into())
     }
 
     /// Returns what is set twice: the field, and what is wrong. In Alertmanager's order.

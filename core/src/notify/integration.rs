@@ -213,12 +213,12 @@ macro_rules! kinds {
 
 kinds! {
     Discord(discord::DiscordConfig), "discord_configs", "Posts to a Discord channel.";
-    Email(email::EmailConfig), "email_configs", "Hands in mails at an SMTP server.", no_http;
+    Email(email::EmailConfig), "email_configs", "Sends email through an SMTP server.", no_http;
     Incidentio(incidentio::IncidentioConfig), "incidentio_configs", "Posts to incident.io.";
-    Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", "Keeps a PagerDuty incident.";
+    Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", "Manages a PagerDuty incident.";
     Slack(slack::SlackConfig), "slack_configs", "Posts to a Slack channel.";
     Webhook(webhook::WebhookConfig), "webhook_configs", "Posts JSON to a URL.";
-    Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", "Keeps an OpsGenie alert.";
+    Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", "Creates and closes an OpsGenie alert.";
     Wechat(wechat::WechatConfig), "wechat_configs", "Sends a message on WeChat Work.";
     Pushover(pushover::PushoverConfig), "pushover_configs", "Sends a message over Pushover.";
     Victorops(victorops::VictoropsConfig), "victorops_configs", "Posts to VictorOps.";
@@ -227,7 +227,7 @@ kinds! {
     Webex(webex::WebexConfig), "webex_configs", "Posts to a Webex room.";
     MsTeams(msteams::MsTeamsConfig), "msteams_configs", "Posts a card to Microsoft Teams.";
     MsTeamsV2(msteamsv2::MsTeamsV2Config), "msteamsv2_configs", "Posts an adaptive card to Teams.";
-    Jira(jira::JiraConfig), "jira_configs", "Keeps a Jira issue.";
+    Jira(jira::JiraConfig), "jira_configs", "Creates and updates a Jira issue.";
     Rocketchat(rocketchat::RocketchatConfig), "rocketchat_configs", "Posts to a Rocket.Chat channel.";
     Mattermost(mattermost::MattermostConfig), "mattermost_configs", "Posts to a Mattermost channel.";
     Log(log::LogConfig), "log_configs", "Writes to campana's own log.", no_http;

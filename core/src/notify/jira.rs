@@ -270,7 +270,7 @@ impl JiraConfig {
             return Ok(Outcome::Delivered.into());
         }
         let known: Json = serde_json::from_slice(&known.body)
-            .map_err(|error| fail(format!("the transitions of the issue: {error}")))?;
+            .map_err(|error| fail(format!("failed to read the issue's transitions: {error}")))?;
         let known = known["transitions"].as_array().into_iter().flatten();
         let id = known
             .into_iter()

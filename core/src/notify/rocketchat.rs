@@ -250,7 +250,7 @@ fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     let Ok(json) = json else {
         let body =
             shorten(talk.hide(&String::from_utf8_lossy(&answer.body)), ERROR_DETAIL_BYTES_MAX);
-        return retry(format!("the answer from Rocketchat is no JSON: {body}"));
+        return retry(format!("the response from Rocketchat is not valid JSON: {body}"));
     };
     if json["success"] == true {
         return Outcome::Delivered;

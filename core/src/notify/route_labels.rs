@@ -84,7 +84,9 @@ impl Resolver<'_> {
             return Err(format!("route label cycle detected: {cycle}"));
         }
         if open.len() >= ROUTE_LABEL_DEPTH_MAX {
-            return Err(format!("more than {ROUTE_LABEL_DEPTH_MAX} route labels wait for another"));
+            return Err(format!(
+                "route label references are nested more than {ROUTE_LABEL_DEPTH_MAX} levels deep"
+            ));
         }
         self.open.borrow_mut().push(name);
         let resolve = |other: &str| self.value(other);

@@ -319,7 +319,7 @@ fn borrow(
         return Err(outcome.with_prefix("AWS STS: "));
     }
     let Some((keys, until)) = credentials::lent(&String::from_utf8_lossy(&answer.body)) else {
-        return Err(retry("AWS STS: the answer holds no credentials"));
+        return Err(retry("AWS STS: the response contains no credentials"));
     };
     progress.remember(loan.name, &keys, until);
     Ok(Ok(keys))
@@ -408,7 +408,7 @@ fn judge_publish(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     let is_foreign = body.contains('<') && !body.contains("<PublishResult");
     if outcome == Outcome::Delivered && is_foreign && !answer.is_see_other() {
         let status = answer.status;
-        return retry(format!("the answer ({status}) of SNS has no PublishResult"));
+        return retry(format!("the SNS response (status {status}) has no PublishResult"));
     }
     outcome
 }
@@ -460,7 +460,7 @@ fn request(
     region: &str,
     (service, attempt): (&str, usize),
 ) -> Result<Request, Outcome> {
-    let url = url::parse(url).map_err(|error| fail(format!("the URL of {service}: {error}")))?;
+    let url = url::parse(url).map_err(|error| fail(format!("invalid {service} URL: {error}")))?;
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let rest = rest.split(['?', '#']).next().unwrap_or_default();
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));

@@ -30,7 +30,7 @@ use crate::{
 /// The most characters of a message, as Telegram's API documents them.
 const MESSAGE_CHARS_MAX: usize = 4096;
 /// Why a longer message in HTML is not sent: it cannot be cut without breaking its tags.
-const TOO_LONG: &str = "longer than the 4096 characters that Telegram takes";
+const TOO_LONG: &str = "longer than Telegram's limit of 4096 characters";
 
 schema! {
     /// The settings in `telegram_configs`.
@@ -131,8 +131,9 @@ impl TelegramConfig {
         let text = talk.file(&self.chat_id_file);
         let id: Result<i64, _> = text.parse();
         let path = &self.chat_id_file;
-        id.map(|id| id.to_string())
-            .map_err(|error| retry(format!("chat_id_file {path} holds no chat id: {error}")))
+        id.map(|id| id.to_string()).map_err(|error| {
+            retry(format!("chat_id_file {path} does not contain a valid chat ID: {error}"))
+        })
     }
 }
 
@@ -164,8 +165,8 @@ impl Service for TelegramConfig {
             match Refusal::read(answer) {
                 Some(Refusal::Moved(to)) if to != chat => {
                     talk.remark(format!(
-                        "the chat {chat} has become {to}, which gets its messages from now on; \
-                         write chat_id: {to}"
+                        "the chat {chat} was migrated to {to}, where messages are now sent; set \
+                         chat_id: {to}"
                     ));
                     let until = Timestamp::MAX;
                     memory = Some(talk.memory.with(&name, Secret::new(to.as_str()), until));
@@ -173,8 +174,8 @@ impl Service for TelegramConfig {
                 }
                 Some(Refusal::Markup(why)) if !is_plain && !self.parse_mode.is_empty() => {
                     talk.remark(format!(
-                        "the message is no {} that Telegram takes, so it is sent without markup: \
-                         {}",
+                        "Telegram rejected the message as invalid {}, so it is sent without \
+                         markup: {}",
                         self.parse_mode,
                         talk.hide(&why)
                     ));
@@ -304,7 +305,8 @@ fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
         let cause = Cause::of_status(answer.status);
         let body = String::from_utf8_lossy(&answer.body);
         let body = shorten(talk.hide(&body), ERROR_DETAIL_BYTES_MAX);
-        let error = format!("telegram: the answer ({}) is no JSON: {body}", answer.status);
+        let error =
+            format!("telegram: the response (status {}) is not valid JSON: {body}", answer.status);
         return Outcome::Retry { error, cause, retry_after: talk.retry_after(answer) };
     };
     if json["ok"] == true {

@@ -112,7 +112,7 @@ impl WechatConfig {
         }
         let json = serde_json::from_slice::<Json>(&answer.body).map_err(|_| {
             let status = answer.status;
-            let error = format!("the answer to gettoken is no JSON (status code {status})");
+            let error = format!("the gettoken response is not valid JSON (status code {status})");
             // A gateway answers for a service that is away.
             if (500..600).contains(&status) { retry(error) } else { fail(error) }
         })?;
@@ -182,7 +182,7 @@ impl WechatConfig {
             (Outcome::Delivered, known())
         } else {
             match serde_json::from_slice::<Json>(&answer.body) {
-                Err(_) => (retry("WeChat's answer is no JSON"), known()),
+                Err(_) => (retry("the WeChat response is not valid JSON"), known()),
                 Ok(json) => {
                     let code = json["errcode"].as_i64().unwrap_or_default();
                     let text = json["errmsg"].as_str().unwrap_or_default();
@@ -196,7 +196,7 @@ impl WechatConfig {
                         _ if RATE_LIMITED.contains(&code) => (limited(talk, answer, code), known()),
                         EXPIRED => (retry(text), Some(talk.memory.without(TOKEN))),
                         UNKNOWN if !is_new => (retry(text), Some(talk.memory.without(TOKEN))),
-                        _ if text.is_empty() => (fail(format!("WeChat's error {code}")), known()),
+                        _ if text.is_empty() => (fail(format!("WeChat error {code}")), known()),
                         _ => (fail(text), known()),
                     }
                 }

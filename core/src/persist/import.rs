@@ -42,7 +42,7 @@ pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> 
                 // One that cannot be used mutes nothing in Alertmanager either.
                 let left_out = refused.into_iter().map(|err| Event::RestoreFailed {
                     part: Part::Silences,
-                    err: format!("{SILENCES}: left out: {err}"),
+                    err: format!("{SILENCES}: skipped a silence: {err}"),
                 });
                 events.extend(left_out);
                 (Part::Silences, saved.silences.len(), error)
@@ -57,9 +57,9 @@ pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> 
         if let Some(error) = error {
             if !repair {
                 return Err(format!(
-                    "{name}: importing Alertmanager's file failed after {entries} records: \
-                     {error}. Move the file away, or start once with --storage.repair, which \
-                     imports what can be read"
+                    "{name}: importing Alertmanager's file failed: {error} (readable records: \
+                     {entries}). Move the file away, or start once with --storage.repair to import \
+                     the readable records"
                 ));
             }
             let part_read = format!("{name}: {error}");

@@ -193,7 +193,7 @@ impl Journal {
         let Some(sync) = self.sync.filter(|_| self.takes()) else { return };
         record.encode(&mut self.pending);
         if self.pending.len() > JOURNAL_PENDING_BYTES_MAX {
-            return self.fail("the disk does not keep up with the changes");
+            return self.fail("the disk cannot keep up with journal writes");
         }
         let may_promise = matches!(sync, Sync::Mixed | Sync::Always);
         self.hurry(now, if may_promise { urgency } else { urgency.min(Urgency::Soon) });
@@ -367,7 +367,7 @@ impl Journal {
         let is_late = |flying: &Flying| flying.since + JOURNAL_PATIENCE <= now;
         let gives_up = self.flying.as_ref().is_some_and(is_late) && self.is_good();
         if gives_up {
-            self.fail(&format!("no answer from the disk for {JOURNAL_PATIENCE:?}"));
+            self.fail(&format!("the disk has not responded for {JOURNAL_PATIENCE:?}"));
         }
         gives_up
     }

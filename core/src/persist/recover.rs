@@ -94,9 +94,9 @@ pub fn recover(found: Vec<Found>, repair: bool) -> Result<Recovery, String> {
 /// Says that a newer program wrote a file. It is whole, and nothing may set it aside.
 fn newer(name: &str, version: u32) -> String {
     format!(
-        "{name}: a newer version of this program wrote it, in format {version}, which this one does \
-         not know. Nothing is lost or changed: start the newer version again, or give this one a \
-         copy of the folder from before the upgrade"
+        "{name}: written by a newer version of campana in format {version}, which this version \
+         cannot read. No data was lost or changed: start the newer version again, or restore a \
+         copy of the data directory from before the upgrade"
     )
 }
 
@@ -184,14 +184,16 @@ impl Reading {
         let mut at = match Header::decode(&file.bytes) {
             Ok(header) if header.generation != generation => {
                 let own = header.generation;
-                self.refuse(file, &format!("{name}: it is number {own} under another name"))?;
+                let text = format!("{name}: journal number {own} does not match the file name");
+                self.refuse(file, &text)?;
                 return Ok(());
             }
             Ok(header) => {
                 let missing = header.follows >= first.max(1) && before != Some(header.follows);
                 if missing && !self.lost_checkpoint {
                     let lost = file_name(header.follows);
-                    self.refuse(file, &format!("{lost}: it is missing, and {name} follows it"))?;
+                    let text = format!("{lost}: the file is missing, but {name} depends on it");
+                    self.refuse(file, &text)?;
                 }
                 HEADER
             }
@@ -208,7 +210,7 @@ impl Reading {
             match Record::decode_all(block.records) {
                 Ok(records) => records.into_iter().for_each(|record| replay.apply(record)),
                 Err(error) => {
-                    let text = format!("{name}: offset {at}: records do not decode: {error}");
+                    let text = format!("{name}: offset {at}: cannot decode records: {error}");
                     self.refuse(file, &text)?;
                 }
             }
@@ -230,8 +232,8 @@ impl Reading {
             look = Some(block.end).filter(|end| *end < file.bytes.len());
         }
         if is_damage {
-            let what = if at == 0 { "its header is damaged" } else { "a bad checksum" };
-            let text = format!("{name}: offset {at}: {what}, followed by good data");
+            let what = if at == 0 { "corrupt header" } else { "checksum mismatch" };
+            let text = format!("{name}: offset {at}: {what}, followed by valid data");
             self.refuse(file, &text)?;
             return Ok(next.unwrap_or(None));
         }
@@ -249,9 +251,9 @@ impl Reading {
     fn refuse(&mut self, file: &Found, text: &str) -> Result<(), String> {
         if !self.repair {
             return Err(format!(
-                "{text}. This is damage that no crash of this program leaves behind. Put back a \
-                 copy of the file, or start once with --storage.repair, which keeps it under \
-                 another name and goes on with what can be read"
+                "{text}. A crash of campana cannot cause this corruption. Restore the file from a \
+                 backup, or start once with --storage.repair to rename it and recover the readable \
+                 records"
             ));
         }
         let to = format!("{}.damaged-{:016x}", file.name, xxh64(&file.bytes));

@@ -36,9 +36,9 @@ fn what_is_encoded_decodes() {
 fn damage_is_told_apart() {
     let file = encode(&saved());
     let text = |file: &[u8]| decode(file).expect_err("damaged");
-    assert!(text(b"").contains("cut short"));
-    assert!(text(&file[..file.len() - 1]).contains("cut short"));
-    assert!(text(b"nflog and silences of another").contains("not a checkpoint"));
+    assert!(text(b"").contains("truncated"));
+    assert!(text(&file[..file.len() - 1]).contains("truncated"));
+    assert!(text(b"nflog and silences of another").contains("not a campana checkpoint"));
     let mut newer = file;
     newer[8] = 9;
     assert!(text(&newer).contains("version 9"));
@@ -229,14 +229,14 @@ fn what_a_newer_program_wrote_is_no_damage() {
     let (mut file, _) = three_blocks(true);
     for repair in [false, true] {
         let error = recover(vec![found(CHECKPOINT_FILE, &checkpoint)], repair).expect_err("newer");
-        assert!(error.starts_with("campana.checkpoint: a newer version"), "{error}");
+        assert!(error.starts_with("campana.checkpoint: written by a newer version"), "{error}");
         assert!(error.contains("in format 3") && !error.contains("--storage.repair"), "{error}");
     }
     file[8] = 2;
     let sum = crate::hash::xxh64(&file[..block::HEADER - 8]);
     file[block::HEADER - 8..block::HEADER].copy_from_slice(&sum.to_le_bytes());
     let error = recover(vec![found(FIRST, &file)], true).expect_err("newer");
-    assert!(error.starts_with("campana.journal.00000001: a newer version"), "{error}");
+    assert!(error.starts_with("campana.journal.00000001: written by a newer version"), "{error}");
 }
 
 #[test]
@@ -246,16 +246,16 @@ fn a_damaged_checkpoint_and_a_missing_journal_are_refused() {
     let (file, _) = three_blocks(true);
     let all = || vec![found(CHECKPOINT_FILE, &checkpoint), found(FIRST, &file)];
     let error = recover(all(), false).expect_err("damaged");
-    assert!(error.starts_with("campana.checkpoint: its checksum is wrong"), "{error}");
+    assert!(error.starts_with("campana.checkpoint: checksum mismatch"), "{error}");
     let recovery = recover(all(), true).expect("repaired");
     assert_eq!(entries(&recovery), [1, 2, 3]);
     assert!(matches!(&recovery.events[..], [Event::FileSetAside { .. }]));
 
     let second = journal(2, 1, &[(&[entry(9)], true)]);
     let error = recover(vec![found(SECOND, &second)], false).expect_err("the first is missing");
-    assert!(error.starts_with("campana.journal.00000001: it is missing"), "{error}");
+    assert!(error.starts_with("campana.journal.00000001: the file is missing"), "{error}");
     let renamed = recover(vec![found(FIRST, &second)], false).expect_err("renamed");
-    assert!(renamed.contains("number 2 under another name"), "{renamed}");
+    assert!(renamed.contains("number 2 does not match the file name"), "{renamed}");
 }
 
 #[test]

@@ -183,8 +183,8 @@ fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Ma
             ", so no notifications are sent. "
         }
         @if is_muted {
-            "Notifications are currently muted by " (and(&muted.into_iter().cloned().collect::<Vec<_>>()))
-            ". "
+            "Notifications are currently muted by "
+            (and(&muted.into_iter().cloned().collect::<Vec<_>>())) ". "
         }
         @match on_it {
             Some(mark) => {
@@ -462,10 +462,7 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                     steps.push(Step::new(
                         now,
                         "ok",
-                        format!(
-                            "Acknowledged by \
-                        {who}"
-                        ),
+                        format!("Acknowledged by {who}"),
                         String::new(),
                     ));
                 }
@@ -633,9 +630,9 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
 fn told_together(by: &GroupBy) -> String {
     match by {
         GroupBy::All => "not grouped".to_owned(),
-        GroupBy::Names(names) if names.is_empty() => "grouped with all alerts of this \
-            route"
-            .to_owned(),
+        GroupBy::Names(names) if names.is_empty() => {
+            "grouped with all alerts of this route".to_owned()
+        }
         GroupBy::Names(names) => {
             let names: Vec<String> = names.iter().map(|name| name.to_string()).collect();
             format!("grouped by {}", and(&names))

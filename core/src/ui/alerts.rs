@@ -220,7 +220,9 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
         (search(&made))
         (errors(&made.filters.errors))
         @if let Some(why) = receiver_error {
-            p.error role="alert" { code { (choice.receiver) } " is not a valid receiver regex: " (why) }
+            p.error role="alert" {
+                code { (choice.receiver) } " is not a valid receiver regex: " (why)
+            }
         }
         (tabs(&made, &gathered))
         (list(&made, &mut gathered))
@@ -671,7 +673,10 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
         div.empty #list {
             @if is_new {
                 p { b { "No alerts received yet." } }
-                p { "To send alerts from Prometheus, add these lines to " code { "prometheus.yml" } ":" }
+                p {
+                    "To send alerts from Prometheus, add these lines to "
+                    code { "prometheus.yml" } ":"
+                }
                 pre { code {
                     "alerting:\n  alertmanagers:\n  - static_configs:\n    - targets: ['"
                     span data-host {
@@ -680,8 +685,9 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
                 } }
             } @else if is_searched {
                 p { b { @match (&choice.states, words.is_empty()) {
-                    (States::Firing, false) => { "No firing alert matches \
-                        “" (short(words, 80)) "”." },
+                    (States::Firing, false) => {
+                        "No firing alert matches “" (short(words, 80)) "”."
+                    },
                     _ => "No alerts match the search.",
                 } } }
             } @else {

@@ -470,8 +470,8 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
         div data-sets=[sets.json()] data-count=(affected.len()) data-past=[past] {
             @if is_empty {
                 section.card {
-                    h2 { "No matchers yet" } p.soft { "Add a matcher to select the alerts to \
-                        silence." }
+                    h2 { "No matchers yet" }
+                    p.soft { "Add a matcher to select the alerts to silence." }
                 }
             } @else { (hits(cx, &affected, true)) }
         }
@@ -494,8 +494,9 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
                 @if !is_now { "Would silence " } @else { "Silences " }
                 @if count == 0 { "no alerts now" } @else { (plural(count, "alert")) " now" }
             }
-            @if count == 0 && is_now { p.soft { "It also applies to matching alerts that fire \
-                later." } }
+            @if count == 0 && is_now {
+                p.soft { "It also applies to matching alerts that fire later." }
+            }
             ul.hitlist {
                 @for entry in shown.iter().take(PREVIEW_ALERTS_MAX) {
                     @let labels = &entry.alert.labels;
@@ -520,8 +521,8 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
             p.soft #before hidden {}
             @if is_now && count > MANY {
                 p.warnline {
-                    (severity_sign("warning")) span { "This silence matches many alerts. Check \
-                        that the matchers are not too broad." }
+                    (severity_sign("warning"))
+                    span { "This silence matches many alerts. Check that this is intended." }
                 }
             }
             @if is_now && unattended > 0 {

@@ -168,7 +168,9 @@ fn footer(cx: Context<'_>) -> Markup {
             span #fresh { "As of " (cx.time(cx.now)) }
             span #place { (zone) }
             a href=(cx.link("/settings", &[])) { "Settings" }
-            a href=(format!("{}#keys", cx.link("/settings", &[]))) data-keys { "Shortcuts " kbd { "?" } }
+            a href=(format!("{}#keys", cx.link("/settings", &[]))) data-keys {
+                "Shortcuts " kbd { "?" }
+            }
             a href="https://prometheus.io/docs/alerting/latest/alertmanager/"
                 rel="noopener noreferrer" target="_blank" { "Documentation" }
             span { "campana " (cx.about.build.version) }

@@ -143,8 +143,8 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
                     }
                 }
                 @if choice.state != State::Expired {
-                    div.bulk.only-script role="toolbar" aria-label="Actions for the selected \
-                        silences" {
+                    div.bulk.only-script role="toolbar"
+                        aria-label="Actions for the selected silences" {
                         span.n { "selected" }
                         button type="button" data-longer="chosen" { "Extend 1h" }
                         button.main type="button" data-end="chosen" { "Expire now" }

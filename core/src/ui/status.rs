@@ -66,11 +66,9 @@ fn works(cx: Context<'_>) -> String {
         Some(cluster) if cluster.peers.len() < 2 => {
             format!("No peers have joined yet, and {state}.")
         }
-        Some(cluster) => format!(
-            "The cluster has {}, and \
-            {state}.",
-            plural(cluster.peers.len(), "member")
-        ),
+        Some(cluster) => {
+            format!("The cluster has {}, and {state}.", plural(cluster.peers.len(), "member"))
+        }
     }
 }
 
@@ -140,8 +138,9 @@ fn health(cx: Context<'_>, all: &[Health]) -> Markup {
 
 fn members(cx: Context<'_>) -> Markup {
     let Some(cluster) = &cx.view.cluster else {
-        return html! { section.card #members { h2 { "Cluster members" } p { "Clustering is \
-        disabled." } } };
+        return html! {
+            section.card #members { h2 { "Cluster members" } p { "Clustering is disabled." } }
+        };
     };
     let delay = |place: usize| match place {
         0 => "notifies first".to_string(),
@@ -232,8 +231,7 @@ fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
                 button.main type="submit" { "Test" }
             }
             @match &labels {
-                None => p.soft { "Enter an alert's labels to see which receivers would be \
-                    notified." },
+                None => p.soft { "Enter an alert's labels to see which receivers are notified." },
                 Some(Err(why)) => p.error role="alert" { (why) },
                 Some(Ok(labels)) => (outcome(cx, labels, &lit)),
             }

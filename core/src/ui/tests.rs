@@ -195,7 +195,7 @@ fn who_is_on_a_problem_is_no_silence_and_takes_no_later_one() {
         [(&[("alertname", "Down"), ("service", "a")], "x"), (&[("alertname", "Slow")], "x")];
     let view = view(&alerts, vec![on, old]);
     let page = render(&view, "/", "");
-    assert!(page.contains("<bdi>anna</bdi> is on it") && !page.contains("ben"), "{page}");
+    assert!(page.contains("acknowledged by <bdi>anna</bdi>") && !page.contains("ben"), "{page}");
     assert!(page.contains("Firing <b>2</b>") && page.contains("Silenced <b>0</b>"));
     assert!(render(&view, "/silences", "").contains("Active <b>0</b>"));
 }

@@ -160,7 +160,7 @@ pub(super) fn show(cx: Context<'_>, all: &[To]) -> Markup {
             @let names: Vec<&str> = all[room..].iter().map(|to| &*to.receiver).collect();
             span.to title=(names.join(", ")) { "and " (rest) " more" }
         }
-        @if all.is_empty() { span.to { "not sent" } }
+        @if all.is_empty() { span.to { "not notified" } }
     }
 }
 

@@ -91,8 +91,7 @@ pub(super) fn find(cx: Context<'_>, patience: Duration) -> Vec<Trouble> {
     if cx.view.metrics.has_failed_to_reload() {
         all.push(Trouble {
             what: "The configuration reload failed".to_string(),
-            more: "The previous configuration is still active; see the log for the \
-                error"
+            more: "The previous configuration is still active; see the log for the error"
                 .to_string(),
             place: "#configuration",
         });

@@ -22,39 +22,45 @@ impl ClusterView {
         for (name, help, value) in [
             (
                 "alertmanager_cluster_members",
-                "Members that are there, this instance included.",
+                "Number of live cluster members, including this instance.",
                 self.peers.len(),
             ),
             (
                 "alertmanager_cluster_failed_peers",
-                "Peers that failed, left or were never reached, and are still tried.",
+                "Number of peers that failed, left or were never reached, and are still being \
+                 retried.",
                 self.failed_peers,
             ),
             (
                 "alertmanager_cluster_health_score",
-                "How well this instance keeps up with gossip: 0 is healthy, 7 is worst.",
+                "Gossip health score of this instance, from 0 (healthy) to 7 (worst).",
                 self.health_score as usize,
             ),
             (
                 "alertmanager_cluster_messages_queued",
-                "Records that wait to be gossiped.",
+                "Number of records queued for gossip.",
                 self.queued,
             ),
             (
                 "campana_cluster_states_missing",
-                "Members whose silences and notification log are not all here yet.",
+                "Number of members whose silences and notification log are not fully synced to \
+                 this instance.",
                 self.states_missing,
             ),
             (
                 "alertmanager_peer_position",
-                "This instance's place among the members, from 0.",
+                "Position of this instance in the cluster's notification order, starting at 0.",
                 self.position,
             ),
         ] {
             page.gauge(name, help, value as f64);
         }
-        page.family("alertmanager_cluster_peer_info", Kind::Gauge, "This instance's name.")
-            .number(&[("peer", &*self.name)], 1.0);
+        page.family(
+            "alertmanager_cluster_peer_info",
+            Kind::Gauge,
+            "Constant 1, labelled with this instance's peer name.",
+        )
+        .number(&[("peer", &*self.name)], 1.0);
     }
 
     fn collect_messages(&self, page: &mut Page) {
@@ -94,17 +100,17 @@ impl ClusterView {
         );
         page.counter(
             "alertmanager_cluster_messages_pruned_total",
-            "Records dropped from the queue because too many waited.",
+            "Records dropped because the gossip queue was full.",
             stats.pruned,
         );
         page.counter(
             "campana_cluster_messages_refused_total",
-            "Packets, parts of packets and streams that could not be used.",
+            "Gossip packets, packet parts and streams rejected as invalid.",
             stats.refused,
         );
         page.counter(
             "campana_cluster_limited_total",
-            "Members, relays and streams turned away because there were too many.",
+            "Members, relayed probes and streams rejected because a limit was reached.",
             stats.limited,
         );
     }
@@ -114,12 +120,12 @@ impl ClusterView {
         for (name, help, counter) in [
             (
                 "alertmanager_cluster_peer_name_conflicts_total",
-                "Messages that gave a known name another address.",
+                "Messages that announced a different address for a known peer name.",
                 stats.name_conflicts,
             ),
             (
                 "alertmanager_cluster_peers_joined_total",
-                "Members that joined, this instance included.",
+                "Members that joined, including this instance.",
                 stats.joined,
             ),
             ("alertmanager_cluster_peers_left_total", "Members that failed or left.", stats.left),
@@ -130,22 +136,22 @@ impl ClusterView {
             ),
             (
                 "alertmanager_cluster_reconnections_total",
-                "Failed peers that could be reached again.",
+                "Successful reconnections to failed peers.",
                 stats.reconnections,
             ),
             (
                 "alertmanager_cluster_reconnections_failed_total",
-                "Attempts to reach a failed peer that failed.",
+                "Failed attempts to reconnect to a failed peer.",
                 stats.reconnections_failed,
             ),
             (
                 "alertmanager_cluster_refresh_join_total",
-                "Peers found by resolving their names again, and joined.",
+                "Peers joined after a DNS refresh.",
                 stats.refresh_joins,
             ),
             (
                 "alertmanager_cluster_refresh_join_failed_total",
-                "Peers found by resolving their names again, and not reached.",
+                "Peers that could not be joined after a DNS refresh.",
                 stats.refresh_joins_failed,
             ),
         ] {
@@ -154,7 +160,7 @@ impl ClusterView {
         let family = page.family(
             "alertmanager_cluster_alive_messages_total",
             Kind::Counter,
-            "Alive messages received, by the member they speak of.",
+            "Alive messages received, by the member they refer to.",
         );
         for (peer, &counter) in &stats.alive_messages {
             family.count(&[("peer", &**peer)], counter);
@@ -162,7 +168,7 @@ impl ClusterView {
         let family = page.family(
             "alertmanager_cluster_pings_seconds",
             Kind::Histogram,
-            "Round trips of probes.",
+            "Round-trip time of probes, in seconds.",
         );
         for (peer, histogram) in measured.pings() {
             family.histogram(&[("peer", &**peer)], histogram);
@@ -173,17 +179,17 @@ impl ClusterView {
         for (name, help, read) in [
             (
                 "alertmanager_oversized_gossip_message_sent_total",
-                "Streams of records sent to members.",
+                "Record streams sent to members.",
                 (|o| o.sent) as fn(&crate::cluster::Oversized) -> Counter,
             ),
             (
                 "alertmanager_oversized_gossip_message_failure_total",
-                "Streams of records that failed.",
+                "Record streams that failed.",
                 |o| o.failed,
             ),
             (
                 "alertmanager_oversized_gossip_message_dropped_total",
-                "Records dropped because too many waited for a stream.",
+                "Records dropped because the stream queue was full.",
                 |o| o.dropped,
             ),
         ] {
@@ -195,7 +201,7 @@ impl ClusterView {
         let family = page.family(
             "alertmanager_oversize_gossip_message_duration_seconds",
             Kind::Histogram,
-            "How long a stream of records took.",
+            "Time to send a record stream, in seconds.",
         );
         for (key, histogram) in measured.delivered() {
             family.histogram(&[("key", key)], histogram);
@@ -228,7 +234,7 @@ fn collect_secured(secured: &Secured, page: &mut Page) {
         ),
         (
             "alertmanager_tls_transport_read_errors_total",
-            "Connections of peers that broke, or carried what is no frame.",
+            "Incoming TLS gossip connections that failed or carried an invalid frame.",
             secured.read_errors,
         ),
     ] {
@@ -237,7 +243,7 @@ fn collect_secured(secured: &Secured, page: &mut Page) {
     let family = page.family(
         "alertmanager_tls_transport_write_errors_total",
         Kind::Counter,
-        "Connections over TLS to peers that could not be opened or broke.",
+        "Outgoing TLS gossip connections that could not be opened or failed.",
     );
     family.count(&[("connection_type", "packet")], secured.packet_errors);
     family.count(&[("connection_type", "stream")], secured.stream_errors);

@@ -102,12 +102,12 @@ impl<'a> Reader<'a> {
                 let width = 1 << (marker - 0xd0);
                 let number = self.big_endian(width)?;
                 if number >> (8 * width - 1) != 0 {
-                    return Err(unexpected(start, "a number of at least 0"));
+                    return Err(unexpected(start, "a non-negative integer"));
                 }
                 number
             }
-            0xe0..=0xff => return Err(unexpected(start, "a number of at least 0")),
-            _ => return Err(unexpected(start, "a whole number")),
+            0xe0..=0xff => return Err(unexpected(start, "a non-negative integer")),
+            _ => return Err(unexpected(start, "an integer")),
         };
         T::try_from(number).map_err(|_| unexpected(start, "a smaller number"))
     }
@@ -121,7 +121,7 @@ impl<'a> Reader<'a> {
         match self.byte()? {
             0xc0 | 0xc2 | 0x00 => Ok(false),
             0xc3 | 0x01 => Ok(true),
-            _ => Err(unexpected(start, "a flag")),
+            _ => Err(unexpected(start, "a boolean")),
         }
     }
 
@@ -160,9 +160,9 @@ impl<'a> Reader<'a> {
         let start = self.at;
         let raw = self.raw()?;
         if raw.len() > max {
-            return Err(unexpected(start, "a shorter text"));
+            return Err(unexpected(start, "a shorter string"));
         }
-        String::from_utf8(raw.into_owned()).map_err(|_| unexpected(start, "a text in UTF-8"))
+        String::from_utf8(raw.into_owned()).map_err(|_| unexpected(start, "a UTF-8 string"))
     }
 
     /// Skips one value, however deep it is.
@@ -331,11 +331,11 @@ mod tests {
         ] {
             assert_eq!(number(bytes), Ok(value), "{bytes:x?}");
         }
-        let negative = unexpected(0, "a number of at least 0");
+        let negative = unexpected(0, "a non-negative integer");
         assert_eq!(number(&[0xff]), Err(negative));
         assert_eq!(number(&[0xd1, 0xff, 0]), Err(negative));
         assert_eq!(number(&[0xce, 0, 1, 0, 0]), Err(unexpected(0, "a smaller number")));
-        assert_eq!(number(&[0xa0]), Err(unexpected(0, "a whole number")));
+        assert_eq!(number(&[0xa0]), Err(unexpected(0, "an integer")));
         assert_eq!(number(&[0xce, 0]), Err(MsgpackError::Short(3)));
     }
 
@@ -393,7 +393,7 @@ mod tests {
         assert_eq!(read(&[0x82, 0xa1, b'a', 0x92, 1, 0x81, 2, 3, 0xa1, b'A', 9]), Ok((9, false)));
         assert_eq!(read(&[0xde, 0, 1, 0xd9, 1, b'A', 0xd0, 3]), Ok((3, false)));
         assert_eq!(read(&[0xc0]), Ok((0, false)));
-        assert_eq!(read(&[0x81, 0xa1, b'A', 0xc3]), Err(unexpected(3, "a whole number")));
+        assert_eq!(read(&[0x81, 0xa1, b'A', 0xc3]), Err(unexpected(3, "an integer")));
         assert_eq!(read(&[0xa0]), Err(unexpected(0, "a structure")));
     }
 

@@ -325,7 +325,7 @@ pub fn words(e: Error) -> SendError {
             _ if e.kind() == io::ErrorKind::TimedOut => connection("i/o timeout"),
             _ => connection(plain(&e)),
         },
-        Error::Http(_) | Error::BadUri(_) => invalid("the URL cannot be used"),
+        Error::Http(_) | Error::BadUri(_) => invalid("invalid URL"),
         Error::Other(e) => match e.downcast::<SendError>() {
             Ok(known) => *known,
             Err(e) => connection(e.to_string()),

@@ -31,7 +31,7 @@ pub fn read(path: &str) -> Result<Vec<u8>, String> {
 pub fn read_text(path: &str) -> Result<String, String> {
     let bytes = fs::read(path).map_err(|e| e.to_string())?;
     let text = text::decode(&bytes).map(Cow::into_owned);
-    text.map_err(|_| "it does not hold UTF-8 text".to_owned())
+    text.map_err(|_| "the file is not valid UTF-8".to_owned())
 }
 
 /// Reads a file with a key or certificates, whose tools do not know every way to save a text.
@@ -60,8 +60,8 @@ impl<'a> Reading<'a> {
         if let Some(lasts) = longest.filter(|lasts| *lasts > FILE_PATIENCE) {
             let seconds = lasts.as_secs();
             return Err(format!(
-                "open {path}: an earlier reading has not ended for {seconds} s; does its file \
-                 system answer?"
+                "open {path}: an earlier read has been blocked for {seconds} s; check that the \
+                 file system is responding"
             ));
         }
         of_file.push(now);
@@ -242,7 +242,7 @@ mod tests {
         let second = begin(FILE_PATIENCE).expect("the first may still end");
         let later = FILE_PATIENCE + Duration::from_secs(1);
         let error = begin(later).err().expect("the first hangs");
-        assert!(error.contains("open hangs: an earlier reading has not ended for 11 s"), "{error}");
+        assert!(error.contains("open hangs: an earlier read has been blocked for 11 s"), "{error}");
         assert!(Reading::begin("other", start + later).is_ok());
         drop(first);
         drop(begin(later).expect("the second is young"));

@@ -47,10 +47,10 @@ pub fn gossip_address(given: &str) -> (String, Option<Event>) {
     let first = ips.find(|ip| TcpListener::bind((*ip, 0)).is_ok());
     let (address, reason) = match first {
         Some(ip) => {
-            (format!("[{ip}]:{port}"), "several addresses are given, using the first usable")
+            (format!("[{ip}]:{port}"), "several addresses are given; using the first usable one")
         }
         None if host.is_empty() || resolve(host, 0).is_ok() => return (given.to_owned(), None),
-        None => (format!(":{port}"), "the host does not resolve, using every interface"),
+        None => (format!(":{port}"), "the host does not resolve; listening on all interfaces"),
     };
     let warning = Event::ListenAddressReplaced {
         given: given.to_owned(),

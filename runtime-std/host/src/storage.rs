@@ -82,9 +82,11 @@ fn lock(folder: &Path) -> Result<Lock, String> {
     let file = File::open(folder).map_err(|e| format!("open {}: {e}", folder.display()))?;
     match file.try_lock() {
         Ok(()) => Ok(Lock { _file: Some(file) }),
-        Err(TryLockError::WouldBlock) => {
-            Err(format!("{}: another process uses this data directory", folder.display()))
-        }
+        Err(TryLockError::WouldBlock) => Err(format!(
+            "{}: another process uses this data directory; stop it, or set a different \
+             --storage.path",
+            folder.display()
+        )),
         // Some file systems have no locks.
         Err(TryLockError::Error(_)) => Ok(Lock { _file: None }),
     }

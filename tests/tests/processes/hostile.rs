@@ -614,7 +614,7 @@ fn a_full_disk_is_loud_and_survived(executable: &Path) {
     let alerts: Vec<String> = (0..1000).map(alert).collect();
     let response = test.post(format!("[{}]", alerts.join(",")).as_bytes());
     assert_eq!(response.status, 503, "they are not durable");
-    assert!(String::from_utf8_lossy(&response.body).contains("the alerts were taken"));
+    assert!(String::from_utf8_lossy(&response.body).contains("the alerts were accepted"));
     test.logs("No space left on device");
     test.takes_alerts(503);
 }

@@ -208,7 +208,7 @@ fn strangers_are_survived(executable: &Path) {
     assert!(metric(&a, "alertmanager_cluster_peer_name_conflicts_total") > 0.0);
     let log = a.program.log();
     let told = |text: &str| log.iter().filter(|line| line.contains(text)).count();
-    assert_eq!(told("Refused gossip"), 1);
+    assert_eq!(told("Rejected a gossip message"), 1);
     // Nothing responds at the address that was announced under this member's name.
     assert_eq!(told("Two peers use the same name"), 0);
     // Who is really there finds its way in.

@@ -123,7 +123,8 @@ fn a_page_leaves_although_its_templates_fail(executable: &Path) {
     };
     let counts = ["discord", "pagerduty", "mattermost"].map(replaced);
     assert_eq!(counts, [1.0, 1.0, 0.0]);
-    let is_told = |line: &&String| line.contains("Templates failed") && line.contains("title: ");
+    let is_told =
+        |line: &&String| line.contains("Template rendering failed") && line.contains("title: ");
     assert_eq!(program.log().iter().filter(is_told).count(), 1, "{}", program.log().join("\n"));
 }
 

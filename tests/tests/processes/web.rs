@@ -175,7 +175,7 @@ mod tls {
         pki.issue("ca", "server", "IP:127.0.0.1");
         let second = pki.certificate("server");
         wait("the second certificate is shown", || shown() == second);
-        assert!(program.wait_log("Loaded the changed web configuration", PATIENCE));
+        assert!(program.wait_log("Reloaded the web configuration", PATIENCE));
         ask();
 
         fs::write(pki.path("server.pem"), "nonsense").expect("the folder is ours");
@@ -188,7 +188,7 @@ mod tls {
             assert_eq!(client.status(to), Ok(200));
             program.wait_log("TLS cannot be switched on or off", Duration::from_millis(10))
         });
-        assert!(program.wait_log("keeping the one in force", PATIENCE));
+        assert!(program.wait_log("keeping the previous one", PATIENCE));
         test.write("web.yml", TLS);
         pki.issue("ca", "server", "IP:127.0.0.1");
         let third = pki.certificate("server");

@@ -64,7 +64,7 @@ pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refu
     });
     match (read, invalid) {
         (Err(_), _) if too_many => Err(Refusal::TooMany(format!(
-            "a request may hold {ALERTS_PER_POST_MAX} alerts, and this one holds more"
+            "too many alerts: the limit is {ALERTS_PER_POST_MAX} per request"
         ))),
         (Err(fault), _) => Err(malformed("alerts", &fault)),
         (Ok(_), Some(refusal)) => Err(refusal),

@@ -51,9 +51,9 @@ pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>
         }
         let begins = parser.at();
         let raw = read_silence(parser)
-            .map_err(|fault| Fault(format!("silence {index} cannot be read: {}", fault.0)))?;
+            .map_err(|fault| Fault(format!("silence {index} is invalid: {}", fault.0)))?;
         drafts.push(if parser.at() - begins > SILENCE_BODY_MAX {
-            Err(format!("a silence may have {SILENCE_BODY_MAX} bytes, and this one has more"))
+            Err(format!("silence too large: the limit is {SILENCE_BODY_MAX} bytes"))
         } else {
             draft(raw).map_err(Refusal::into_text)
         });
@@ -61,7 +61,7 @@ pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>
     });
     match read {
         Err(_) if too_many => Err(Refusal::TooMany(format!(
-            "a request may hold {SILENCES_PER_POST_MAX} silences, and this one holds more"
+            "too many silences: the limit is {SILENCES_PER_POST_MAX} per request"
         ))),
         Err(fault) => Err(malformed("silences", &fault)),
         Ok(_) => Ok(drafts),
@@ -174,7 +174,7 @@ fn read_annotations(
             annotations.insert(Arc::from(&*name), Arc::from(&*value.unwrap_or_default()));
             if annotations.len() > LABELS_PER_ALERT_MAX {
                 return Err(Fault(format!(
-                    "there are more than {LABELS_PER_ALERT_MAX} annotations"
+                    "too many annotations: the limit is {LABELS_PER_ALERT_MAX}"
                 )));
             }
             Ok(())
@@ -193,7 +193,7 @@ fn read_matchers<'a>(parser: &mut Parser<'a>) -> Result<Option<Vec<RawMatcher<'a
         |parser, index| {
             if index == MATCHERS_PER_SILENCE_MAX {
                 return Err(Fault(format!(
-                    "there are more than {MATCHERS_PER_SILENCE_MAX} matchers"
+                    "too many matchers: the limit is {MATCHERS_PER_SILENCE_MAX}"
                 )));
             }
             let mut matcher = RawMatcher::default();

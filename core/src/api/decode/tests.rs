@@ -154,7 +154,7 @@ fn what_is_wrong_with_one_silence_keeps_no_other_back() {
             "\"(\",\"isRegex\":true",
             "invalid silence: invalid label matcher 0: invalid regular expression \"(\": ",
         ),
-        ("\"c\"", &long, "a silence may have 1048576 bytes, and this one has more"),
+        ("\"c\"", &long, "silence too large: the limit is 1048576 bytes"),
     ] {
         let wrong = SILENCE.replace(part, instead);
         let body = format!("[{SILENCE},{wrong},{SILENCE}]");
@@ -182,7 +182,7 @@ fn a_list_of_silences_is_read_as_a_whole_or_not() {
     let full = silences(body(SILENCES_PER_POST_MAX).as_bytes()).expect("just fits");
     assert_eq!(full.len(), SILENCES_PER_POST_MAX);
     let text = refused(&body(SILENCES_PER_POST_MAX + 1));
-    assert_eq!(text, "a request may hold 10000 silences, and this one holds more");
+    assert_eq!(text, "too many silences: the limit is 10000 per request");
 }
 
 /// Reads alerts the slow way, from a whole document. Keys must have their usual case and no

@@ -152,7 +152,7 @@ fn what_the_server_says_of_a_failure_is_told() {
 
     let (mut call, _) = begun(Vec::new());
     answer(&mut call, &[("x", "y")]);
-    assert_eq!(error(&call), "the server does not say how the call went");
+    assert_eq!(error(&call), "the response has no grpc-status");
 }
 
 #[test]
@@ -165,27 +165,27 @@ fn broken_connections_and_broken_servers_end_it() {
     };
     ends(&[], "EOF: the server closed the connection");
     ends(&frame(kind::RST_STREAM, 0, 1, &[0, 0, 0, 2]), "the server reset the stream (error 2)");
-    ends(&frame(kind::GOAWAY, 0, 0, &[0; 8]), "the server goes away");
-    ends(&frame(kind::PUSH_PROMISE, 0, 1, &[0; 4]), "http2: a frame out of place");
-    ends(&frame(kind::DATA, 0, 1, &[0; 4]), "http2: data before the headers");
+    ends(&frame(kind::GOAWAY, 0, 0, &[0; 8]), "the server sent GOAWAY");
+    ends(&frame(kind::PUSH_PROMISE, 0, 1, &[0; 4]), "http2: unexpected frame");
+    ends(&frame(kind::DATA, 0, 1, &[0; 4]), "http2: DATA frame before HEADERS");
     ends(&frame(kind::HEADERS, 12, 1, &[200, 0]), "http2: too much padding");
-    ends(&frame(kind::HEADERS, 4, 1, &[0xff]), "http2: broken headers");
-    ends(&frame(kind::WINDOW_UPDATE, 0, 0, &[0; 4]), "http2: a wrong change of the window");
-    ends(&frame(kind::SETTINGS, 0, 0, &[0; 5]), "http2: settings of a wrong length");
+    ends(&frame(kind::HEADERS, 4, 1, &[0xff]), "http2: malformed header block");
+    ends(&frame(kind::WINDOW_UPDATE, 0, 0, &[0; 4]), "http2: invalid WINDOW_UPDATE");
+    ends(&frame(kind::SETTINGS, 0, 0, &[0; 5]), "http2: invalid SETTINGS frame length");
     ends(&[255; 9], "http2: a frame is too long");
     let mut cut = frame(kind::HEADERS, 0, 1, &[]);
     cut.extend(frame(kind::PING, 0, 0, &[0; 8]));
-    ends(&cut, "http2: a header block breaks off");
+    ends(&cut, "http2: incomplete header block");
 
     let mut call = Call::new(settings(false), Vec::new());
     said(&mut call);
     call.feed(b"HTTP/1.1 400 Bad Request\r\n\r\n");
-    assert_eq!(error(&call), "the server does not speak HTTP/2");
+    assert_eq!(error(&call), "the server does not support HTTP/2");
     let (mut call, _) = begun(Vec::new());
     for _ in 0..1000 {
         call.feed(&frame(99, 0, 0, &[0; 10_000]));
     }
-    assert_eq!(error(&call), "the server says too much");
+    assert_eq!(error(&call), "the response is too large");
 }
 
 proptest! {

@@ -148,9 +148,9 @@ fn refusals_say_why_and_hide_secrets() {
         (400, r#"{"error":"invalid_client","error_description":"no"}"#, r#""invalid_client" "no""#),
         (200, r#"{"error":"x","access_token":"t"}"#, "\"x\""),
         (200, "{}", "server response missing access_token"),
-        (200, "<html>", "cannot parse json: the answer is no JSON object"),
+        (200, "<html>", "cannot parse json: the response is not a JSON object"),
         (503, "", "cannot fetch token: 503\nResponse: "),
-        (200, r#"{"access_token":"a\nb"}"#, "the access_token holds control characters"),
+        (200, r#"{"access_token":"a\nb"}"#, "the access_token contains control characters"),
     ] {
         let mut attempt = attempt(0, None);
         attempt.step(&job, Fed::Start);

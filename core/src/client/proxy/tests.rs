@@ -188,7 +188,7 @@ fn connect_may_be_refused() {
         ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "Proxy Authentication Required"),
         ("HTTP/1.1 502\r\n\r\n", "unknown status code"),
         ("SSH-2.0-x\r\n\r\n", "proxyconnect tcp: malformed HTTP response"),
-        (&*"x".repeat(20_000), "proxyconnect tcp: the proxy's answer is too long"),
+        (&*"x".repeat(20_000), "proxyconnect tcp: the proxy's response is too long"),
     ] {
         let error = talk(tunnel(&config, "https://[::1]/"), &[answer.as_bytes()]);
         assert_eq!(error.expect_err("refused").message, want);

@@ -164,8 +164,9 @@ impl Exchange {
         login: &Login,
     ) -> Result<String, &'static str> {
         const UNEXPECTED: &str = "unexpected server challenge";
-        let challenge =
-            STANDARD.decode(challenge.trim()).map_err(|_| "a challenge that is not base64")?;
+        let challenge = STANDARD
+            .decode(challenge.trim())
+            .map_err(|_| "the server challenge is not valid base64")?;
         self.answered += 1;
         match (self.mechanism, self.answered) {
             (Mechanism::CramMd5, 1) => {

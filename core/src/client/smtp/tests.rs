@@ -261,9 +261,9 @@ fn nothing_said_before_tls_counts_after_it() {
     let session = Session::new(settings(Security::Required, None), mail());
     let says = ["220 x\r\n", "250-x\r\n250 STARTTLS\r\n", "220 go\r\n250 injected\r\n"];
     let (_, result) = play(session, &says);
-    assert_eq!(text(result), "send STARTTLS command: the server spoke out of turn");
+    assert_eq!(text(result), "send STARTTLS command: the server sent an unexpected reply");
     let (_, result) = plain(&["220 x\r\n", "250 x\r\n250 x\r\n250 x\r\n"]);
-    assert_eq!(text(result), "send EHLO command: the server spoke out of turn");
+    assert_eq!(text(result), "send EHLO command: the server sent an unexpected reply");
 }
 
 #[test]
@@ -383,7 +383,7 @@ fn passwords_are_not_sent_where_they_can_be_overheard() {
 fn odd_challenges_and_refusals_end_the_session() {
     for (offers, says, expected) in [
         ("LOGIN", &["334 SGVsbG8=\r\n"][..], "LOGIN auth: unexpected server challenge"),
-        ("LOGIN", &["334 ?\r\n"], "LOGIN auth: a challenge that is not base64"),
+        ("LOGIN", &["334 ?\r\n"], "LOGIN auth: the server challenge is not valid base64"),
         ("PLAIN", &["334 \r\n"], "PLAIN auth: unexpected server challenge"),
         (
             "CRAM-MD5",

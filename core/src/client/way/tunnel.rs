@@ -101,7 +101,7 @@ impl Tunnel {
         let head = String::from_utf8_lossy(&self.heard);
         let mut words = head.lines().next().unwrap_or_default().splitn(3, ' ');
         match (words.next(), words.next(), words.next()) {
-            _ if !ended => Err(refused("proxyconnect tcp: the proxy's answer is too long")),
+            _ if !ended => Err(refused("proxyconnect tcp: the proxy's response is too long")),
             (Some(version), Some("200"), _) if version.starts_with("HTTP/1.") => {
                 Ok(TunnelStep::Open)
             }

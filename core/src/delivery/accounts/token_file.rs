@@ -77,8 +77,8 @@ impl fmt::Display for TokenFileError {
             Self::Damaged { line, column } => write!(f, "invalid at line {line}, column {column}"),
             Self::UnknownFormat(format) => write!(
                 f,
-                "the file has format {format} and this version knows only format {FORMAT}, so it \
-                 is not changed; start the version that wrote it, or delete it and restart"
+                "the file has format {format}, but this version supports only format {FORMAT} and \
+                 leaves it unchanged; start the version that wrote it, or delete it and restart"
             ),
         }
     }

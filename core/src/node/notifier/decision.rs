@@ -54,7 +54,7 @@ impl Wait {
     pub(in crate::node) const fn as_str(self) -> &'static str {
         match self {
             Self::ClusterSync => "the cluster state is not synchronized yet",
-            Self::PeerPosition => "cluster members before this one notify first",
+            Self::PeerPosition => "cluster members earlier in the notification order notify first",
             Self::PeerLease => "another cluster member may be sending it",
             Self::OwnLease => "checking that no other cluster member is sending it",
             Self::WarmUp => "an inhibit rule could mute it, and the warm-up is not over",

@@ -124,11 +124,11 @@ impl Fallbacks {
                 let mut time = String::new();
                 write_millis(&mut time, Stamp::utc(since));
                 format!(
-                    "{name} cannot be reached since {time}, so you are notified instead: {error}"
+                    "{name} has been failing since {time}, so you are notified instead: {error}"
                 )
             }
             None => {
-                format!("{name} could not be reached for a while, so you were notified instead")
+                format!("{name} was failing temporarily, so you were notified instead")
             }
         };
         let labels = labels_of(name);

@@ -295,7 +295,7 @@ fn judge(status: Option<u16>) -> Outcome {
     match status {
         Some(200..300) => Outcome::Delivered,
         Some(status) => fail(format!("event recorder returned HTTP {status}")),
-        None => fail("internal error: there is no answer"),
+        None => fail("internal error: missing response"),
     }
 }
 

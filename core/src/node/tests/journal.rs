@@ -192,7 +192,7 @@ fn a_disk_that_fails_breaks_promises_and_no_notification() {
     rig.world.disk_error = Some("no space left on device".into());
     silence(&mut rig, "B");
     let Some(Reply::NotStored(text)) = rig.world.replies.last() else { panic!("a promise") };
-    assert!(text.contains("in force") && text.contains("no space left"), "{text}");
+    assert!(text.contains("was applied") && text.contains("no space left"), "{text}");
     silence(&mut rig, "C");
     assert!(matches!(rig.world.replies.last(), Some(Reply::NotStored(_))), "at once");
     assert_eq!(rig.node.silences.counts(rig.now.wall).active, 2);
@@ -421,7 +421,7 @@ fn a_slow_disk_delays_the_first_post_by_less_than_a_second_and_later_ones_hardly
         assert!(rig.world.replies.is_empty(), "{sync:?}: the disk may still respond");
         rig.until(2499);
         let Some(Reply::NotStored(text)) = rig.world.replies.pop() else { panic!("{sync:?}") };
-        assert!(text.contains("were taken") && text.contains("too slow"), "{text}");
+        assert!(text.contains("were accepted") && text.contains("too slow"), "{text}");
         // Each write takes three seconds, and the end of one is not a recovery.
         for ms in (2500..12_000).step_by(100) {
             if ms % 3000 == 1500 {

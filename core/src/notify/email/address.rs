@@ -154,7 +154,7 @@ impl Scan<'_> {
             let end = self.rest.find(']').ok_or("unclosed domain-literal")?;
             let (literal, rest) = self.rest.split_at(end + 1);
             if literal[1..].contains(|c: char| c.is_whitespace() || c.is_control() || c == '[') {
-                return Err("a blank in a domain-literal".to_string());
+                return Err("whitespace in a domain-literal".to_string());
             }
             self.rest = rest;
             literal.to_string()
@@ -248,7 +248,7 @@ fn check_dots(text: &str, what: &str) -> Result<(), String> {
         return Err(format!("{what} is empty"));
     }
     if text.split('.').any(str::is_empty) {
-        Err(format!("a dot too many in {what}"))
+        Err(format!("misplaced dot in {what}"))
     } else {
         Ok(())
     }
@@ -309,9 +309,9 @@ mod tests {
             ("a@b c@d", "expected a comma"),
             ("a@", "the domain is empty"),
             ("@b", "unexpected character '@'"),
-            ("a..b@c", "dot too many"),
-            (".a@c", "dot too many"),
-            ("a@b.", "dot too many"),
+            ("a..b@c", "misplaced dot"),
+            (".a@c", "misplaced dot"),
+            ("a@b.", "misplaced dot"),
             ("<a@b", "unclosed angle"),
             ("\"a@b", "unclosed quoted"),
             ("a@b (x", "unclosed comment"),

@@ -118,7 +118,7 @@ fn a_full_mailbox_is_deferred_after_the_second_transaction() {
 fn a_refused_recipient_is_not_retried() {
     let first = run(&store(""), &[("b", 550), ("c", 450)]);
     assert_eq!(first.store, Some(store("c@x")));
-    assert_eq!(first.remarks, ["the mail server refuses a recipient: b@x: 550 text"]);
+    assert_eq!(first.remarks, ["the mail server rejected a recipient: b@x: 550 text"]);
 
     let one = run(&store("b@x\nc@x"), &[("b", 550), ("c", 450)]);
     assert!(one.is_retry(), "{one:?}");
@@ -127,7 +127,7 @@ fn a_refused_recipient_is_not_retried() {
     for refused in ["c", "DATA", "content"] {
         let last = run(&store("c@x"), &[(refused, 554)]);
         assert_eq!((last.outcome, last.store), (Outcome::Delivered, Some(store(""))), "{refused}");
-        assert_eq!(last.remarks, ["the mail server refuses a recipient: c@x: 554 text"]);
+        assert_eq!(last.remarks, ["the mail server rejected a recipient: c@x: 554 text"]);
     }
 }
 

@@ -26,7 +26,7 @@ impl Issue {
         let json: Json = serde_json::from_slice(body).map_err(|error| error.to_string())?;
         let Some(issue) = json["issues"].get(0) else { return Ok(None) };
         let key = issue["key"].as_str().filter(|key| !key.is_empty());
-        let key = key.ok_or("the issue found has no key")?.to_string();
+        let key = key.ok_or("the issue in the search response has no key")?.to_string();
         let is_done = issue["fields"]["status"]["statusCategory"]["key"] == "done";
         Ok(Some(Self { key, is_done }))
     }

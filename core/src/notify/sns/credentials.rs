@@ -123,7 +123,7 @@ impl Surroundings<'_> {
         }
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
         if !region.bytes().all(is_plain) {
-            return Err(format!("the region {region:?} is no name of a region"));
+            return Err(format!("{region:?} is not a valid AWS region name"));
         }
         Ok(region.to_string())
     }
@@ -186,7 +186,7 @@ impl Surroundings<'_> {
     fn web_identity(&self, path: &str) -> Result<Source, String> {
         let role = self.variable(&["AWS_ROLE_ARN"]);
         if role.is_empty() {
-            return Err("AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN beside it".to_string());
+            return Err("AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN".to_string());
         }
         let token = (self.file)(path);
         if token.is_empty() {
@@ -203,12 +203,14 @@ impl Surroundings<'_> {
     fn source_of_profile(&self, profile: &str, left: usize) -> Result<Source, String> {
         let get = |key| self.shared(profile, key).unwrap_or_default();
         let refuse = |key: &str, instead: &str| {
-            Err(format!("the profile {profile} has {key}, which is not supported; {instead}"))
+            Err(format!("the profile {profile} uses {key}, which is not supported; {instead}"))
         };
         let before = get("source_profile");
         let source = if !before.is_empty() && before != profile {
             if left == 0 {
-                return Err(format!("more than {PROFILES_MAX} profiles stand behind each other"));
+                return Err(format!(
+                    "the source_profile chain is longer than {PROFILES_MAX} profiles"
+                ));
             }
             self.source_of_profile(before, left - 1)?
         } else if let Some(keys) = self.keys_of_profile(profile) {
@@ -221,20 +223,29 @@ impl Surroundings<'_> {
                 },
                 "EcsContainer" => match self.container()? {
                     Some(container) => container,
-                    None => return Err("there is no container that lends AWS keys".to_string()),
+                    None => {
+                        return Err("credential_source is EcsContainer, but no container \
+                            credentials endpoint is set"
+                            .to_string());
+                    }
                 },
                 "Ec2InstanceMetadata" => self.machine(profile)?,
                 other => {
-                    return Err(format!("the profile {profile} has credential_source = {other}"));
+                    return Err(format!(
+                        "the profile {profile} has an unsupported credential_source: {other}"
+                    ));
                 }
             }
         } else if !get("web_identity_token_file").is_empty() {
             let instead = "set AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN instead";
             return refuse("web_identity_token_file", instead);
         } else if !get("sso_session").is_empty() || !get("sso_start_url").is_empty() {
-            return refuse("a login by SSO", "a server needs keys or a role that last");
+            return refuse("SSO", "SSO sessions expire, so use access keys or a role");
         } else if !get("credential_process").is_empty() {
-            return refuse("credential_process", "no programs are run for notifications");
+            return refuse(
+                "credential_process",
+                "campana runs no external commands, so use access keys or a role",
+            );
         } else if let Some(container) = self.container()? {
             container
         } else {
@@ -273,7 +284,8 @@ impl Surroundings<'_> {
         let is_here = host == "localhost" || address.is_ok_and(|address| address.is_loopback());
         if !url.starts_with("https://") && !is_here && !CONTAINER_HOSTS.contains(&host) {
             return Err(format!(
-                "AWS_CONTAINER_CREDENTIALS_FULL_URI {url} is neither https nor a container's host"
+                "AWS_CONTAINER_CREDENTIALS_FULL_URI {url} must use https, a loopback address or a \
+                 container credentials host"
             ));
         }
         let token = match self.variable(&["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"]) {
@@ -286,7 +298,7 @@ impl Surroundings<'_> {
     /// Returns how the machine lends keys.
     fn machine(&self, profile: &str) -> Result<Source, String> {
         let searched =
-            format!("no AWS credentials in sns.sigv4, the environment and the profile {profile}");
+            format!("no AWS credentials in sns.sigv4, the environment or the profile {profile}");
         if self.variable(&["AWS_EC2_METADATA_DISABLED"]).eq_ignore_ascii_case("true") {
             return Err(searched);
         }

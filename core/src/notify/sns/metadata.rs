@@ -31,7 +31,7 @@ pub(super) fn of_container(
     token: &Secret,
     progress: &mut Progress<'_>,
 ) -> Result<Result<Keys, Turn>, Outcome> {
-    let prefix = "AWS credentials of the container: ";
+    let prefix = "AWS container credentials: ";
     let name = format!("container {url}");
     if let Some(keys) = progress.recall(talk, &name) {
         return Ok(Ok(keys));
@@ -54,7 +54,7 @@ pub(super) fn of_machine(
     searched: &str,
     progress: &mut Progress<'_>,
 ) -> Result<Result<Keys, Turn>, Outcome> {
-    let prefix = &*format!("{searched}, and the machine lends none: ");
+    let prefix = &*format!("{searched}, and none from the EC2 instance metadata service: ");
     let name = format!("machine {endpoint}");
     if let Some(keys) = progress.recall(talk, &name) {
         return Ok(Ok(keys));
@@ -71,12 +71,12 @@ pub(super) fn of_machine(
     };
     let Some(answer) = progress.next() else { return get("") };
     if answer.status == 404 {
-        return Err(retry(format!("{prefix}it has no role")));
+        return Err(retry(format!("{prefix}the instance has no IAM role")));
     }
     let role = text_of(talk, answer, prefix)?;
     let role = role.lines().next().unwrap_or_default().trim();
     if role.is_empty() || role.contains(['/', '?', '#', ' ']) {
-        return Err(retry(format!("{prefix}it has no role")));
+        return Err(retry(format!("{prefix}the instance has no IAM role")));
     }
     let Some(answer) = progress.next() else { return get(role) };
     take(talk, answer, name, prefix, progress)
@@ -109,7 +109,7 @@ fn take(
     let text = text_of(talk, answer, prefix)?;
     let json = serde_json::from_str::<Json>(&text).unwrap_or_default();
     let Some((keys, until)) = lent_here(&json) else {
-        return Err(retry(format!("{prefix}the answer holds no keys")));
+        return Err(retry(format!("{prefix}the response contains no access keys")));
     };
     progress.remember(name, &keys, until);
     Ok(Ok(keys))

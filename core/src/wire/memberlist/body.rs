@@ -274,7 +274,7 @@ fn read_state(r: &mut Reader<'_>) -> Result<NodeState, MsgpackError> {
         1 => NodeState::Suspect,
         2 => NodeState::Dead,
         3 => NodeState::Left,
-        _ => return Err(unexpected(at, "the state of a member")),
+        _ => return Err(unexpected(at, "a member state")),
     })
 }
 
@@ -282,7 +282,7 @@ fn read_meta(r: &mut Reader<'_>) -> Result<Vec<u8>, MsgpackError> {
     let at = r.position();
     let meta = r.raw()?;
     if meta.len() > GOSSIP_META_BYTES_MAX {
-        return Err(unexpected(at, "less metadata"));
+        return Err(unexpected(at, "metadata within the size limit"));
     }
     Ok(meta.into_owned())
 }
@@ -292,7 +292,7 @@ fn read_vsn(r: &mut Reader<'_>) -> Result<Vsn, MsgpackError> {
 }
 
 fn no_address(r: &Reader<'_>) -> MsgpackError {
-    unexpected(r.position(), "an address of 4 or 16 bytes before this")
+    unexpected(r.position(), "a preceding address of 4 or 16 bytes")
 }
 
 fn write_ip(key: &str, ip: IpAddr, w: &mut Writer<'_>) {

@@ -10,13 +10,13 @@ use super::body::kind;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum LabelError {
     /// There is no label, but the cluster has one.
-    #[error("label missing")]
+    #[error("missing cluster label; check --cluster.label")]
     Missing,
     /// It is another cluster's label; or this cluster has none.
-    #[error("label of another cluster")]
+    #[error("cluster label mismatch; check --cluster.label")]
     Foreign,
     /// The label is empty, or the bytes end within it.
-    #[error("label damaged")]
+    #[error("malformed cluster label")]
     Damaged,
 }
 

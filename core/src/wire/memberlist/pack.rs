@@ -22,10 +22,10 @@ pub enum UnpackError {
     #[error("cannot decompress unknown algorithm {0}")]
     Algorithm(u64),
     /// The bytes are no LZW.
-    #[error("compressed bytes are damaged")]
+    #[error("compressed data is corrupt")]
     Damaged,
     /// More came out than allowed.
-    #[error("compressed bytes hold more than {limit} bytes")]
+    #[error("compressed data expands to more than {limit} bytes")]
     TooLarge {
         /// How many bytes were allowed.
         limit: usize,

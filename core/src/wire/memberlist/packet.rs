@@ -43,10 +43,10 @@ pub enum PacketError {
     #[error("checksum does not match")]
     Checksum,
     /// There is no such kind of message, or it does not belong in a packet.
-    #[error("message of kind {0}, which no packet holds")]
+    #[error("message type {0} is not valid in a packet")]
     Kind(u8),
     /// The body of a message could not be read.
-    #[error("message of kind {kind}: {error}")]
+    #[error("message of type {kind}: {error}")]
     Body {
         /// The kind's number on the wire.
         kind: u8,
@@ -54,13 +54,13 @@ pub enum PacketError {
         error: MsgpackError,
     },
     /// A compound ends before its last part.
-    #[error("compound ends too early")]
+    #[error("truncated compound message")]
     Truncated,
     /// Compressed bytes could not be unpacked.
     #[error(transparent)]
     Unpack(#[from] UnpackError),
     /// There are too many layers of compounds and compression.
-    #[error("more than {GOSSIP_NESTING_MAX} layers")]
+    #[error("message nested more than {GOSSIP_NESTING_MAX} levels deep")]
     Nesting,
 }
 

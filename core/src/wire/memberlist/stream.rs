@@ -27,10 +27,10 @@ pub enum StreamError {
     #[error(transparent)]
     Label(#[from] LabelError),
     /// There is no such kind of message, or it does not belong on a stream.
-    #[error("message of kind {0}, which no stream holds")]
+    #[error("message type {0} is not valid in a stream")]
     Kind(u8),
     /// A structure could not be read.
-    #[error("message of kind {kind}: {error}")]
+    #[error("message of type {kind}: {error}")]
     Body {
         /// The kind's number on the wire.
         kind: u8,
@@ -49,7 +49,7 @@ pub enum StreamError {
     #[error(transparent)]
     Unpack(#[from] UnpackError),
     /// Compressed bytes end before the message does.
-    #[error("message ends too early")]
+    #[error("truncated message")]
     Truncated,
 }
 

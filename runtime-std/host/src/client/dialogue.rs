@@ -83,15 +83,15 @@ impl Mailer {
         due: Option<Instant>,
     ) -> Result<Line, SendError> {
         let Line::Plain(mut socket) = line else {
-            return Err(connection("tls: the connection has it already"));
+            return Err(connection("tls: the connection is already encrypted"));
         };
         let wanted = session.tls();
         let protocol = session.protocol();
         let config = trust::client(&wanted, protocol.as_slice(), &|it| self.log.write(it))
             .map_err(|e| connection(format!("tls: {e}")))?;
         let name = wanted.server_name.as_deref().unwrap_or_default().to_owned();
-        let name = ServerName::try_from(name)
-            .map_err(|_| connection("tls: the server's name is no name of a host"))?;
+        let name =
+            ServerName::try_from(name).map_err(|_| connection("tls: invalid server name"))?;
         let mut tls =
             ClientConnection::new(config, name).map_err(|e| connection(format!("tls: {e}")))?;
         socket.limit(Some(CONNECT_WAIT));

@@ -49,10 +49,10 @@ impl Pem {
         let mistake = match parsed {
             Ok(list) if !list.is_empty() => return Ok(list),
             Ok(_) if self.has("PRIVATE KEY-----") => {
-                "holds a private key and no certificate; are certificate and key swapped?"
+                "contains a private key and no certificate; are certificate and key swapped?"
             }
             Ok(_) if self.has("CERTIFICATE REQUEST-----") => {
-                "holds a certificate signing request, not a certificate"
+                "contains a certificate signing request, not a certificate"
             }
             Ok(_) if self.has(BEGIN) => "has no PEM block of type CERTIFICATE",
             _ => self.format_mistake(),
@@ -77,17 +77,17 @@ impl Pem {
             Ok(der) => match any_supported_type(&der) {
                 Ok(key) => return Ok(key),
                 Err(_) => {
-                    "holds a damaged or unsupported key; use RSA with 2048 to 8192 bits, ECDSA \
+                    "contains a corrupt or unsupported key; use RSA with 2048 to 8192 bits, ECDSA \
                      with P-256, P-384 or P-521, or Ed25519"
                 }
             },
             Err(_) if self.has("BEGIN ENCRYPTED PRIVATE KEY") || self.has("4,ENCRYPTED") => {
                 "is encrypted; remove the passphrase with `openssl pkey`"
             }
-            Err(_) if self.has("BEGIN OPENSSH PRIVATE KEY") => "holds an SSH key, not a TLS key",
+            Err(_) if self.has("BEGIN OPENSSH PRIVATE KEY") => "contains an SSH key, not a TLS key",
             Err(_) if self.has("PRIVATE KEY-----") => self.format_mistake(),
             Err(_) if self.has("BEGIN CERTIFICATE-----") => {
-                "holds a certificate and no private key; are certificate and key swapped?"
+                "contains a certificate and no private key; are certificate and key swapped?"
             }
             Err(_) if self.has(BEGIN) => "has no PEM block of type PRIVATE KEY",
             Err(_) => self.format_mistake(),
@@ -133,8 +133,9 @@ impl KeyPair {
         let (chain, key) = (self.cert.certificates()?, self.key.key()?);
         let (cert_origin, key_origin) = (&self.cert.origin, &self.key.origin);
         // Unlike rustls' own check, this parser also reads version 1 certificates.
-        let leaf = webpki::anchor_from_trusted_cert(&chain[0])
-            .map_err(|e| format!("{cert_origin} does not hold a valid X.509 certificate: {e}"))?;
+        let leaf = webpki::anchor_from_trusted_cert(&chain[0]).map_err(|e| {
+            format!("{cert_origin} does not contain a valid X.509 certificate: {e}")
+        })?;
         // The anchor has the public key without its outer SEQUENCE header.
         if !key.public_key().is_some_and(|public| public.ends_with(&leaf.subject_public_key_info)) {
             return Err(format!(

@@ -47,7 +47,7 @@ impl Roots {
     pub(super) fn parse(pem: &Pem) -> Result<Self, String> {
         let roots = Self::new(&pem.bundle()?);
         if roots.certificates.is_empty() {
-            return Err(format!("{} does not hold a valid X.509 certificate", pem.origin));
+            return Err(format!("{} does not contain a valid X.509 certificate", pem.origin));
         }
         Ok(roots)
     }

@@ -267,16 +267,21 @@ fn unusable_files_are_named_with_the_mistake(executable: &Path) {
     site.write("half.pem", &site.read("me.pem")[..200]);
     site.write("empty", "\n");
     for (cert, key_file, expected) in [
-        ("me.key", "me.pem", "me.key holds a private key and no certificate; are certificate and"),
-        ("me.pem", "me.pem", "me.pem holds a certificate and no private key"),
+        (
+            "me.key",
+            "me.pem",
+            "me.key contains a private key and no certificate; are certificate \
+            and",
+        ),
+        ("me.pem", "me.pem", "me.pem contains a certificate and no private key"),
         ("me.pem", "pkcs8.key", "pkcs8.key is encrypted"),
         ("me.pem", "legacy.key", "legacy.key is encrypted"),
         ("me.pem", "line.key", "line.key is not valid PEM"),
-        ("me.pem", "short.key", "short.key holds a damaged or unsupported key"),
+        ("me.pem", "short.key", "short.key contains a corrupt or unsupported key"),
         ("me.pem", "ca.key", "ca.key does not match the first certificate in"),
         ("me.der", "me.key", "me.der is not PEM"),
         ("half.pem", "me.key", "half.pem is not valid PEM"),
-        ("csr", "me.key", "csr holds a certificate signing request"),
+        ("csr", "me.key", "csr contains a certificate signing request"),
         ("empty", "me.key", "empty is empty"),
     ] {
         let pair = json!({"cert_file": cert, "key_file": key_file});

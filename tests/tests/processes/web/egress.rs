@@ -121,7 +121,7 @@ pub(super) fn denied_addresses_are_not_told(name: &'static str) {
     let _program = tell(&test, &receivers[..2], &allowed);
     wait("those allowed are told", || server.count() >= 2);
     let error = test.run(&["--notify.deny-egress=everything"]).expect_err("no range");
-    assert!(error.contains("none of metadata, loopback, private"), "{error}");
+    assert!(error.contains("or one of metadata, loopback, private"), "{error}");
 }
 
 pub(super) fn redirects_proxies_and_mail_are_guarded(name: &'static str) {
