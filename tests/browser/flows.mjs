@@ -367,9 +367,7 @@ export const flows = {
     await to("/silences", "/silences", () => see(page, "The tape robot"));
     await to("/silences?filter=%7Balertname%3D%22BackupMissing%22%7D", "/silences", () => see(page, "The tape robot"));
     await to(`/silences/${silences.active}`, `/silences/${silences.active}`, () => see(page, "maria"));
-    await to(`/silences/${silences.active}/edit`, `/silences/${silences.active}/edit`, () =>
-      see(page, "Edit silence"),
-    );
+    await to(`/silences/${silences.active}/edit`, `/silences/${silences.active}/edit`, () => see(page, "Edit silence"));
     await to("/status", "/status", () => see(page, "Receivers"));
     await to("/settings", "/settings", () => see(page, "First day of the week"));
     for (const filter of [

@@ -58,7 +58,7 @@ mod tests {
             ("severity=\u{200b}critical", "invisible character (U+200B)"),
             ("severity=\"crit\u{ad}ical\"", "invisible"),
             ("a=~\"b\",c=„d“", "U+201E"),
-            ("a\u{a0}=b", "write a blank"),
+            ("a\u{a0}=b", "write a regular space"),
         ] {
             let odd = lookalike(text).expect(text);
             assert!(odd.contains(part), "{text}: {odd}");

@@ -343,7 +343,7 @@ route:
   routes: [{receiver: b, matchers: [team="db", team="web"]}]
 receivers: [{name: a}, {name: b}]
 ---
-#! has no meaning here
+#! is not valid here
 route:
   receiver: a
   routes: [{receiver: b, matchers: ['severity=“page”']}]

@@ -335,7 +335,7 @@ fn refused_recipients_are_explained(executable: &Path) {
     let Some(server) = Server::start(how) else { return };
     let sender = Sender::start(executable, &format!("{}, {ACCOUNT}", server.keys()));
     // The server repeats the password, and nobody else does.
-    sender.wait_log("refuses a recipient: c@d.test: 550 5.1.1 no such user: <redacted>");
+    sender.wait_log("rejected a recipient: c@d.test: 550 5.1.1 no such user: <redacted>");
     assert_eq!(server.mail(&sender.program)["to"], json!(["a@b.test"]), "who is known has it");
 }
 

@@ -173,7 +173,7 @@ fn a_list_of_silences_is_read_as_a_whole_or_not() {
     };
     let damaged = SILENCE.replace("\"c\"", "5");
     let text = refused(&format!("[{SILENCE},{damaged}]"));
-    assert!(text.contains("because silence 1 cannot be read: json: cannot unmarshal"), "{text}");
+    assert!(text.contains("because silence 1 is invalid: json: cannot unmarshal"), "{text}");
     assert!(refused(SILENCE).contains("cannot unmarshal object"));
     assert!(refused("[").contains("unexpected EOF"));
     assert_eq!(silences(b" "), Err(required("silences")));

@@ -34,7 +34,7 @@ fn a_test_is_told_with_its_end_and_leaves_no_trace() {
         let alert = &told["alerts"][0];
         assert_eq!(alert["labels"]["severity"], "page");
         assert_eq!(alert["labels"]["test"], "true");
-        let summary = "This is a test of the receiver \"hook\". Nothing is wrong.";
+        let summary = "This is a test of the receiver \"hook\". No action is needed.";
         assert_eq!(alert["annotations"]["summary"], summary);
     }
     assert!(rig.node.nflog().is_empty() && rig.node.view().groups.is_empty());

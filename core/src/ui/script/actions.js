@@ -78,7 +78,8 @@ async function take(button, word) {
   // A silence that no alert can match: it mutes nothing, and every member knows it.
   const mark = { name: "campana_on_it", value: name, isRegex: false, isEqual: true };
   const post = async (matchers) =>
-    (await json("POST", "/api/v2/silences", silence([...matchers, mark], name, `Acknowledged by ${name}`, SHIFT))).silenceID;
+    (await json("POST", "/api/v2/silences", silence([...matchers, mark], name, `Acknowledged by ${name}`, SHIFT)))
+      .silenceID;
   await carryOut(sets, post, "Acknowledged. Other users can see this; notifications continue.", remove);
 }
 

@@ -24,7 +24,9 @@ async function refresh(force = false) {
   } catch (error) {
     if (error.status === 404) return location.reload();
     const { at } = one("#fresh").dataset;
-    notice(`No response since ${at}. The data shown may be out of date. ${error.message}.`, "Retry", () => refresh(true));
+    notice(`No response since ${at}. The data shown may be out of date. ${error.message}.`, "Retry", () =>
+      refresh(true),
+    );
     root.dataset.stale = "";
     return;
   }

@@ -54,11 +54,7 @@ function dressSilenceForm(form) {
     const word = chosen();
     const length = word === "morning" ? "until 09:00" : `for ${saySpan(span.to.getTime() - span.from.getTime())}`;
     const what = count === 1 ? "1 alert" : `${count} alerts`;
-    send.textContent = form.dataset.id
-      ? "Save changes"
-      : count
-        ? `Silence ${what} ${length}`
-        : `Silence ${length}`;
+    send.textContent = form.dataset.id ? "Save changes" : count ? `Silence ${what} ${length}` : `Silence ${length}`;
   }
   form.addEventListener("change", (event) => {
     if (event.target.name === "for") {
@@ -190,9 +186,7 @@ function dressSilenceForm(form) {
     } catch (error) {
       if (error.status === 404 && form.dataset.id) {
         delete form.dataset.id;
-        say(
-          "This silence no longer exists. Your input is kept; submit again to create a new silence.",
-        );
+        say("This silence no longer exists. Your input is kept; submit again to create a new silence.");
         name();
       } else say(`${error.message}.`);
     } finally {
