@@ -240,7 +240,7 @@ impl Surroundings<'_> {
             let instead = "set AWS_WEB_IDENTITY_TOKEN_FILE and AWS_ROLE_ARN instead";
             return refuse("web_identity_token_file", instead);
         } else if !get("sso_session").is_empty() || !get("sso_start_url").is_empty() {
-            return refuse("SSO", "SSO sessions expire, so use access keys or a role");
+            return refuse("an SSO login", "SSO sessions expire, so use access keys or a role");
         } else if !get("credential_process").is_empty() {
             return refuse(
                 "credential_process",
