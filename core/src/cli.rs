@@ -82,6 +82,11 @@ pub const ENVIRONMENT: &[&str] = &[
     "no_proxy",
 ];
 
+/// Returns every flag of the server, including the hidden ones, in the order of `--help`.
+pub const fn server_flags() -> &'static [Flag] {
+    flags::FLAGS
+}
+
 /// What a command line asks for.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Invocation {

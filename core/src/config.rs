@@ -7,6 +7,7 @@
 
 mod advice;
 mod client;
+mod declarations;
 mod dump;
 mod error;
 pub mod glob;
@@ -31,6 +32,7 @@ use core::time::Duration;
 pub use self::{
     advice::{advise, real_repeat_interval},
     client::http_client,
+    declarations::declarations,
     error::ConfigError,
     share::shareable,
     templates::{Needs, TemplateFile, is_undefined_template},
@@ -184,10 +186,10 @@ pub fn refuse(origin: &Origin<'_>, text: &str) -> ConfigError {
     ConfigError { file: origin.file.to_owned(), problems: Vec::from([whole(text.to_owned())]) }
 }
 
-/// Returns the configuration used without a file: alerts are grouped by name and printed to the
 /// What messages call the configuration of a server that was given no file.
 pub const EMBEDDED: &str = "(embedded default configuration)";
 
+/// Returns the configuration used without a file: alerts are grouped by name and printed to the
 /// log.
 pub const fn default_text() -> &'static str {
     "\

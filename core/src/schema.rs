@@ -5,6 +5,7 @@
 //! empties a field of a struct. The macro `schema!` makes such structs fields again.
 
 mod any;
+mod describe;
 mod field;
 mod span;
 mod structure;
@@ -17,9 +18,13 @@ use alloc::{
 };
 use core::{cell::RefCell, fmt};
 
-pub(crate) use self::structure::schema;
+pub(crate) use self::{
+    describe::{Describe, type_names},
+    structure::schema,
+};
 pub use self::{
     any::{Any, retype},
+    describe::{Declarations, DeclaredKey},
     field::Field,
     span::{GoSpan, Span, TextSpan, read_span},
     url::{Smarthost, Url},

@@ -97,6 +97,11 @@ macro_rules! kinds {
                 })
             }
 
+            /// Declares the settings of every kind.
+            pub(crate) fn declare(declarations: &mut crate::schema::Declarations) {
+                $( <$config as crate::schema::Describe>::describe(declarations); )*
+            }
+
             /// Returns the settings as they are printed.
             pub fn print(&self) -> Out {
                 match self {

@@ -43,6 +43,17 @@ macro_rules! schema {
             }
         }
 
+        impl $crate::schema::Describe for $name {
+            fn describe(declarations: &mut $crate::schema::Declarations) -> alloc::string::String {
+                let defaults = Self::default();
+                let keys = [$( $crate::schema::DeclaredKey::new(
+                    $crate::schema::schema!(@key $field $($key)?), &defaults.$field, declarations,
+                ), )*];
+                declarations.insert(stringify!($name), keys.into());
+                stringify!($name).into()
+            }
+        }
+
         impl $crate::schema::Field for $name {
             fn read(
                 &mut self,

@@ -73,6 +73,9 @@ fn below(command: &Command) -> Vec<String> {
     if command.name == "completion" {
         return ["bash", "zsh", "fish"].map(str::to_owned).to_vec();
     }
+    if command.name == "schema" {
+        return ["config", "test"].map(str::to_owned).to_vec();
+    }
     let commands = if command.name == "help" { PROGRAM.commands } else { command.commands };
     commands.iter().map(|below| below.name.to_owned()).collect()
 }

@@ -18,6 +18,7 @@ mod model;
 mod receiver;
 mod render;
 mod routes;
+mod schema;
 mod server;
 mod session;
 mod silence;
@@ -108,6 +109,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["check-config"] => check::check(session),
         ["cluster", "show"] => server::cluster(session),
         ["config", "show"] => server::config(session),
+        ["config", "schema"] => schema::schema(session),
         ["config", "routes", "show"] => routes::show(session),
         ["config", "routes", "test"] => routes::test(session),
         ["history", "show"] => history::show(session),

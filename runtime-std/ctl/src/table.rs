@@ -268,6 +268,26 @@ const CONFIG: Command = Command {
             default: Some("show"),
             ..Command::new("routes", "Show or try the routing tree.")
         },
+        Command {
+            more: "Editors use the schema (JSON Schema draft 7) to complete keys, show their \
+                   descriptions and flag unknown keys and wrong types. Rules that involve several \
+                   keys are checked only by check-config and test. No server is needed.",
+            examples: &[
+                ("config schema > campana.schema.json", "for configuration files"),
+                ("config schema test > campana-test.schema.json", "for test files"),
+            ],
+            flags: &[
+                Flag::new("markdown", Switch, "false", "Print the configuration reference page.")
+                    .hidden(),
+            ],
+            values: Some(Values {
+                name: "kind",
+                help: "The kind of file: config (the default) or test.",
+                single: true,
+                files: false,
+            }),
+            ..Command::new("schema", "Print the JSON Schema of configuration or test files.")
+        },
     ],
     default: Some("show"),
     ..Command::new("config", "Show the configuration, or try its routes.")

@@ -1,0 +1,68 @@
+//! The description of every key. A new key needs a row in one of these tables.
+
+mod chat;
+mod global;
+mod http;
+mod integrations;
+mod on_call;
+mod routing;
+mod telemetry;
+mod test_file;
+mod web;
+
+use std::collections::BTreeSet;
+
+use campana_core::config::declarations;
+
+use super::{
+    model::{Section, merge, split_type},
+    types::{self, Form},
+};
+
+/// The top-level section of the configuration file.
+pub(super) const CONFIG_FILE: &str = "configuration";
+/// The top-level section of a test file.
+pub(super) const TEST_FILE: &str = "test_file";
+/// The top-level sections of the files that the server reads.
+pub(super) const SERVER_FILES: [&str; 3] = [CONFIG_FILE, "web_config", "cluster_tls_config"];
+
+/// Returns every section, complete with the loader's keys, types and defaults.
+pub(super) fn sections() -> Vec<Section> {
+    let mut sections = descriptions();
+    merge(&mut sections, &declarations());
+    sections
+}
+
+/// Returns every section as the tables describe it, in the order of the reference.
+pub(super) fn descriptions() -> Vec<Section> {
+    let tables = [
+        global::sections(),
+        routing::sections(),
+        integrations::sections(),
+        on_call::sections(),
+        chat::sections(),
+        http::sections(),
+        telemetry::sections(),
+        web::sections(),
+        test_file::sections(),
+    ];
+    tables.into_iter().flatten().collect()
+}
+
+/// Returns the names of the sections and types that can occur in `root`, including itself.
+pub(super) fn reachable(sections: &[Section], root: &str) -> BTreeSet<String> {
+    let mut found = BTreeSet::new();
+    let mut pending = vec![root];
+    while let Some(type_name) = pending.pop() {
+        let (_, name) = split_type(type_name);
+        if !found.insert(name.to_owned()) {
+            continue;
+        }
+        if let Some(Form::Union(names)) = types::find(name).map(|it| &it.form) {
+            pending.extend(*names);
+        }
+        let keys = sections.iter().filter(|it| it.name == name).flat_map(|it| &it.keys);
+        pending.extend(keys.map(|key| key.type_name.as_str()));
+    }
+    found
+}

@@ -1,0 +1,72 @@
+//! The files of `campanactl test`.
+
+use super::TEST_FILE;
+use crate::schema::model::{Section, typed};
+
+#[rustfmt::skip]
+pub(super) fn sections() -> Vec<Section> {
+    vec![
+        Section::new(TEST_FILE, "Tests of a configuration, run by `campanactl test`.", vec![
+            typed("config", "test_config", "The configuration under test: a path relative to this file, or the configuration itself."),
+            typed("templates", "strings", "Glob patterns of template files that replace those of the configuration."),
+            typed("flags", "strings", "Server flags for all tests, such as `--enable-feature=utf8-strict-mode`."),
+            typed("timezone", "string", "Time zone that `Local` stands for, such as `Europe/Berlin`.").or_derived("the zone of the host"),
+            typed("routes", "map of strings", "Routing tests: labels such as `team=db, severity=page`, and the receivers that they must be routed to."),
+            typed("tests", "tests", "Tests of notifications over time."),
+        ]),
+        Section::new("test", "One test. It needs `expect` or `alerts`.", vec![
+            typed("name", "string", "Name of the test in reports and for `--run`.").or("test"),
+            typed("config", "test_config", "The configuration for this test.").or_derived("the file's `config`"),
+            typed("flags", "strings", "Further server flags for this test."),
+            typed("timezone", "string", "Time zone that `Local` stands for.").or_derived("the file's `timezone`"),
+            typed("begins", "string", "Start of the test, as an RFC 3339 timestamp.").or("2026-01-05T00:00:00Z"),
+            typed("members", "unsigned", "Number of cluster members, from 1 to 9.").or(1),
+            typed("events", "events", "The events of the test."),
+            typed("alerts", "routing_checks", "Alerts that fire together, each with its expected receivers or inhibition."),
+            typed("expect", "expectations", "The notifications that must be sent. `[]` means that none may be sent."),
+            typed("others", "string", "Allows notifications that `expect` does not list.").one_of(&["allowed"]),
+            typed("until", "time", "End of the test.").or_derived("when nothing new can be sent"),
+        ]),
+        Section::new("test_event", "One action, and optionally its time.", vec![
+            typed("at", "time", "Time of the event: a duration after the start, or an RFC 3339 timestamp.").or_derived("the time of the previous event"),
+            typed("post", "alerts", "Fires alerts: each is an alert name, a map of labels, or a map with `labels`, `annotations` and `for`."),
+            typed("resolve", "alerts", "Resolves all posted alerts that have this name or these labels."),
+            typed("silence", "silence", "Creates a silence."),
+            typed("expire", "string", "Expires the silence of this name."),
+            typed("fails", "string", "Makes the integrations of this receiver respond with status 503."),
+            typed("works", "string", "Makes the integrations of this receiver succeed again."),
+            typed("reload", "test_config", "Reloads with another configuration."),
+            typed("restart", "string", "Restarts the server: gracefully without a value, or after a crash with `kill`."),
+            typed("lose", "unsigned", "Takes down the cluster member of this number, counted from 1."),
+            typed("return", "unsigned", "Brings back the cluster member of this number."),
+        ]),
+        Section::new("test_alert", "An alert to post.", vec![
+            typed("labels", "map of string", "Labels of the alert.").required(),
+            typed("annotations", "map of string", "Annotations of the alert."),
+            typed("for", "duration", "How long the alert fires.").or_derived("until it is resolved"),
+        ]),
+        Section::new("test_silence", "A silence to create.", vec![
+            typed("name", "string", "Name that `expire` refers to.").or_derived("the matchers"),
+            typed("matchers", "strings", "Matchers of the silence, such as `team=\"db\"`.").required(),
+            typed("starts", "time", "Start of the silence.").or_derived("the time of the event"),
+            typed("for", "duration", "Duration of the silence. Excludes `until`.").or("1h"),
+            typed("until", "time", "End of the silence. Excludes `for`."),
+        ]),
+        Section::new("test_routing", "An alert and its expected routing.", vec![
+            typed("labels", "map of string", "Labels of the alert."),
+            typed("annotations", "map of string", "Annotations of the alert."),
+            typed("expected_receivers", "strings", "The receivers that the alert must be routed to."),
+            typed("expected_inhibited", "boolean", "Whether the alert must be inhibited.").or(false),
+        ]),
+        Section::new("test_expectation", "A notification that must be sent. It needs `firing` or `resolved`.", vec![
+            typed("receiver", "string", "The receiver that is notified.").required(),
+            typed("firing", "alerts", "All firing alerts of the notification, each by name or by some of its labels."),
+            typed("resolved", "alerts", "All resolved alerts of the notification, each by name or by some of its labels."),
+            typed("at", "time", "Time of the notification. Excludes `between`.").or_derived("any time"),
+            typed("between", "list of time", "Earliest and latest time of the notification, such as `[5m, 10m]`."),
+            typed("group", "map of string", "Group labels of the notification."),
+            typed("reason", "string", "Reason for the notification, such as `first notification` or `repeat interval elapsed`."),
+            typed("times", "count", "How often it is sent: a number, or `[minimum, maximum]`.").or(1),
+        ]),
+    ]
+}
