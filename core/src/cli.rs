@@ -293,7 +293,7 @@ impl Options {
         if self.features.auto_gomemlimit {
             events.push(Event::SettingIgnored {
                 setting: "auto-gomemlimit".into(),
-                reason: "there is no garbage collector to limit".into(),
+                reason: "campana has no garbage collector".into(),
             });
         }
         let peers = self.cluster.peers.iter().filter(|peer| has_invalid_port(peer));
@@ -304,7 +304,7 @@ impl Options {
         if self.dispatch_maintenance_interval != Self::default().dispatch_maintenance_interval {
             events.push(Event::SettingIgnored {
                 setting: "dispatch.maintenance-interval".into(),
-                reason: "empty groups are removed at once".into(),
+                reason: "empty groups are removed immediately".into(),
             });
         }
         events

@@ -235,7 +235,7 @@ fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<P
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
     if bytes.len() > CONFIG_BYTES_MAX {
         return Err(whole(alloc::format!(
-            "the configuration has {} bytes; the limit is {CONFIG_BYTES_MAX}",
+            "the configuration is too large: {} bytes; the limit is {CONFIG_BYTES_MAX}",
             bytes.len()
         )));
     }

@@ -35,18 +35,18 @@ pub fn escape(text: &str) -> String {
 
 /// Returns the page of a server.
 pub(super) fn server(program: &str) -> String {
-    let mut out = head(program, "alert manager that takes the place of Prometheus Alertmanager");
+    let mut out = head(program, "drop-in replacement for Prometheus Alertmanager");
     out.push_str(&format!(".SH SYNOPSIS\n.B {program}\n[options]\n.SH DESCRIPTION\n"));
     out.push_str(
-        "Takes alerts from Prometheus and other clients, removes duplicates, groups, routes, silences \
-         and inhibits them, and notifies people.\n.SH OPTIONS\n",
+        "Receives alerts from Prometheus and other clients, deduplicates, groups, routes, \
+         silences and inhibits them, and sends notifications.\n.SH OPTIONS\n",
     );
     option(&mut out, "-h, --help", "Show a short help.");
     for flag in FLAGS.iter().filter(|flag| !flag.hidden) {
         option(&mut out, left(flag, program).trim_start(), &right(flag, program));
     }
     option(&mut out, "--version", "Show the version.");
-    out.push_str(".SH FEATURES\nThese are names for \\-\\-enable\\-feature.\n");
+    out.push_str(".SH FEATURES\nThe values of \\-\\-enable\\-feature.\n");
     for (name, effect) in FEATURES {
         option(&mut out, name, effect);
     }
@@ -54,12 +54,12 @@ pub(super) fn server(program: &str) -> String {
     option(
         &mut out,
         "SIGHUP",
-        "Load the configuration again. When it is wrong, the old one stays.",
+        "Reload the configuration. If it is invalid, the previous one stays active.",
     );
     option(
         &mut out,
         "SIGTERM, SIGINT",
-        "End in order: deliveries under way may end, and state is kept.",
+        "Shut down gracefully: wait for notifications in flight and save the state.",
     );
     out.push_str(".SH SEE ALSO\n.BR campanactl (1)\n");
     out.to_string()

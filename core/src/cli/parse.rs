@@ -215,7 +215,7 @@ impl Values<'_> {
         let number: Option<u64> = number.parse().ok();
         number
             .and_then(|number| number.checked_mul(factor))
-            .ok_or_else(|| invalid(name, text, "not a size; write it like 200MB"))
+            .ok_or_else(|| invalid(name, text, "not a valid size; use a number with a unit, such as 200MB"))
     }
 
     fn choice(&self, name: &'static str) -> Result<&'static str, String> {
@@ -416,7 +416,8 @@ fn listen_address(address: &str) -> Result<(), String> {
     let name = "web.listen-address";
     if address.starts_with("vsock://") {
         return Err(format!(
-            "--{name}={address} is not available in this version: vsock listeners are not built yet"
+            "--{name}={address} is not available in this version: vsock listeners are not \
+             supported"
         ));
     }
     if address.is_empty() {

@@ -67,18 +67,18 @@ pub fn welcome(address: &str, external: &ExternalUrl) -> String {
     let host = if matches!(host, "" | "0.0.0.0" | "[::]") { "localhost" } else { host };
     let url = format!("http://{host}:{port}{}", external.route_prefix.trim_end_matches('/'));
     format!(
-        "\ncampana listens on {url} and prints notifications here. Post a first alert:\n\n  \
-         curl -H 'Content-Type: application/json' {url}/api/v2/alerts \\\n    \
-         -d '[{{\"labels\":{{\"alertname\":\"Hello\"}}}}]'\n\n\
-         A few seconds later it is told in a line that says msg=notification.\n\n"
+        "\ncampana listens on {url} and prints notifications here. Post a first alert:\n\n  curl \
+         -H 'Content-Type: application/json' {url}/api/v2/alerts \\\n    -d \
+         '[{{\"labels\":{{\"alertname\":\"Hello\"}}}}]'\n\nA few seconds later, the notification \
+         is logged with msg=notification.\n\n"
     )
 }
 
 /// Returns the words that name a configuration which lies there and was not used.
 pub fn unused(path: &str) -> String {
     format!(
-        "There is a configuration in {path}, which is not used. This is how it is:\n\n  \
-         campana --config.file={path}\n\n"
+        "Found a configuration in {path}, but it is not loaded. To use it, run:\n\n  campana \
+         --config.file={path}\n\n"
     )
 }
 

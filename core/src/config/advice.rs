@@ -35,7 +35,7 @@ pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
         let column = it.column;
         let path = it.key.to_owned();
         let text = format!(
-            "{} is a comment, and {} is empty; write {}: '{}'",
+            "{} is parsed as a YAML comment, so {} is empty; write {}: '{}'",
             it.text, it.key, it.key, it.text
         );
         Warning(Problem { line, column, path, text })
@@ -66,10 +66,10 @@ fn look_at<'a>(config: &Config, document: Option<&'a Node>) -> Advisor<'a> {
 }
 
 /// Why the services of some integrations will not tell anybody, or not where it is expected.
-const CONNECTORS: &str = "Microsoft has shut down the connectors of Teams, so nothing arrives; make a \
-                          workflow in Teams, and use its URL in msteamsv2_configs";
-const OPSGENIE: &str = "Opsgenie ends on 5 April 2027; Jira Service Management takes the same requests \
-                        at the api_url that it shows for its API integration";
+const CONNECTORS: &str = "Microsoft has retired Teams connectors, so no message is delivered; \
+             create a workflow in Teams and use its URL in msteamsv2_configs";
+const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Management accepts the \
+             same requests, so set api_url to the URL of its API integration";
 
 struct Advisor<'d> {
     document: Option<&'d Node>,
@@ -107,9 +107,9 @@ impl Advisor<'_> {
                         if known.is_some_and(|(_, channel)| *channel != it.channel) {
                             self.note(
                                 &path,
-                                "another receiver posts by the same webhook to another channel; \
-                                 the webhook of a Slack app has one channel and ignores `channel`, \
-                                 so make one for each"
+                                "another receiver uses the same webhook with a different \
+                                 channel; the webhook of a Slack app ignores `channel`, so \
+                                 create one webhook per channel"
                                     .into(),
                             );
                         } else if !it.channel.is_empty() {
@@ -146,8 +146,8 @@ impl Advisor<'_> {
             self.note(
                 path,
                 format!(
-                    "{matcher} holds for every alert, with and without the label; \
-                     {}=~\".+\" asks for the label",
+                    "{matcher} matches every alert, even without the label; use {}=~\".+\" to \
+                     require the label",
                     matcher.name()
                 ),
             );
@@ -225,8 +225,8 @@ impl Advisor<'_> {
         }
         if let Some(name) = rule.equal.iter().find(|name| logic::differ(&source, &target, name)) {
             let text = format!(
-                "this rule never inhibits: source and target cannot agree in {name}, which equal \
-                 asks for"
+                "this rule never inhibits: equal lists {name}, but source and target can never \
+                 have the same value for it"
             );
             self.note(path, text);
         }

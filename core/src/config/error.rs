@@ -28,7 +28,8 @@ impl fmt::Display for ConfigError {
         }
         match self.problems.len().saturating_sub(CONFIG_PROBLEMS_MAX) {
             0 => Ok(()),
-            more => write!(f, "\n{}: and {more} more problems", self.file),
+            1 => write!(f, "\n{}: and 1 more error", self.file),
+            more => write!(f, "\n{}: and {more} more errors", self.file),
         }
     }
 }

@@ -154,8 +154,8 @@ fn regex_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
 
 fn bad_classic_name(at: &At<'_>, name: &str) -> Abort {
     at.fail(format!(
-        "invalid label name {name:?}; names here consist of letters, digits and _, use matchers \
-         for others"
+        "invalid label name {name:?}; only letters, digits and _ are allowed here; use matchers \
+         for other names"
     ))
 }
 
@@ -163,7 +163,7 @@ fn bad_classic_name(at: &At<'_>, name: &str) -> Abort {
 fn add_pairs(all: &mut Vec<(String, String)>, pairs: Vec<(String, String)>, at: &At<'_>) {
     for (name, value) in pairs {
         if all.iter().any(|(known, _)| *known == name) {
-            at.note(format!("key {name:?} already set in map that is merged in"));
+            at.note(format!("key {name:?} already set in a merged map"));
         }
         all.push((name, value));
     }

@@ -189,7 +189,7 @@ impl Checks {
                 0 => String::from("define it under receivers"),
                 1..=10 => {
                     let known: Vec<&str> = receivers.iter().copied().collect();
-                    format!("defined are: {}", known.join(", "))
+                    format!("defined receivers: {}", known.join(", "))
                 }
                 _ => String::from("define it under receivers, or check the spelling"),
             };
@@ -217,7 +217,8 @@ impl Checks {
                 format!("undefined receiver {other:?}; define it under receivers")
             } else if stand_ins(file, &receiver.name).any(|it| it.receiver == receiver.name) {
                 let name = &receiver.name;
-                format!("it leads back to {name:?}, and nobody would be told; name somebody else")
+                format!("the fallback receivers form a cycle back to {name:?}; use a different \
+                         receiver")
             } else {
                 continue;
             };

@@ -74,7 +74,7 @@ impl Config {
                 Err(_) => (String::from_utf8_lossy(&file.text), false),
             };
             if !is_text {
-                let text = "it does not hold UTF-8 text; what is none shows as U+FFFD";
+                let text = "the file is not valid UTF-8; invalid bytes are replaced with U+FFFD";
                 self.warnings.push(Warning(whole(format!("{}: {text}", file.path))));
             }
             set.parse(name, &text).map_err(|error| {
@@ -128,7 +128,7 @@ impl Config {
     fn elsewhere(&self, files: &[TemplateFile]) -> String {
         match &*self.unmatched_globs(files) {
             [] => String::new(),
-            patterns => format!("; templates: no file here matches {}", patterns.join(" and ")),
+            patterns => format!("; templates: no file on this host matches {}", patterns.join(" and ")),
         }
     }
 
@@ -196,16 +196,17 @@ fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: 
         let index = integration.index;
         let place = if field.is_empty() { String::new() } else { format!(" in {field}") };
         return format!(
-            "receiver {receiver:?}: a trial notification of {kind}[{index}] fails{place}: {error}"
+            "receiver {receiver:?}: rendering a sample notification for {kind}[{index}] \
+             fails{place}: {error}"
         );
     }
     let end = match flaw.role {
-        Role::Told => "the plain facts are sent instead",
-        Role::Beside => "the notification is sent without it",
-        Role::Needed => "no notification can be sent",
+        Role::Told => "so the fallback message is sent",
+        Role::Beside => "so the notification is sent without it",
+        Role::Needed => "so no notification can be sent",
     };
     let elsewhere = if is_undefined_template(error) { elsewhere } else { "" };
-    format!("receiver {receiver:?}: this template is certain to fail, {end}: {error}{elsewhere}")
+    format!("receiver {receiver:?}: this template always fails, {end}: {error}{elsewhere}")
 }
 
 /// Returns the paths and nodes of what a flaw of the integration at `path` is about: the texts that

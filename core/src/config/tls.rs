@@ -227,7 +227,8 @@ fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
         return Err(at.fail(format!("no usable TLS version with max_version {max}: {cause}")));
     }
     let wrong = if certs.len() > 1 || keys.len() > 1 || cas.len() > 1 {
-        "at most one of cert and cert_file, key and key_file, client_ca and client_ca_file"
+        "at most one of cert and cert_file, of key and key_file, and of client_ca and \
+         client_ca_file may be set"
     } else if certs.is_empty() {
         "missing one of cert or cert_file"
     } else if keys.is_empty() {
@@ -235,7 +236,7 @@ fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
     } else if client_auth == ClientAuth::None && !cas.is_empty() {
         "Client CA's have been configured without a Client Auth Policy"
     } else if client_auth.is_verified() && cas.is_empty() {
-        "certificates of clients are to be checked without client_ca_file"
+        "client_auth_type verifies client certificates, but no CA is set; add client_ca_file"
     } else if matches!((min_version, max_version), (Some(min), Some(max)) if max < min) {
         "max_version is lower than min_version"
     } else {
@@ -315,7 +316,7 @@ impl Words {
             } else {
                 let what = self.what;
                 let known = self.spoken.join(", ");
-                let text = format!("{what} {text:?} is not available; there are {known}");
+                let text = format!("{what} {text:?} is not supported; use one of {known}");
                 return Err(item.fail(text));
             }
         }
@@ -413,9 +414,9 @@ mod tests {
         assert!(server("cert: a, cert_file: b, key: c").contains("at most one of cert"));
         assert!(server("cert: a, key: b, client_ca: c").contains("without a Client Auth Policy"));
         let auth = |kind: &str| server(&format!("cert: a, key: b, client_auth_type: {kind}"));
-        assert!(auth("RequireAndVerifyClientCert").contains("without client_ca_file"));
+        assert!(auth("RequireAndVerifyClientCert").contains("add client_ca_file"));
         assert!(auth("x").contains("invalid ClientAuth: x"));
         let suites = server("cert: a, key: b, cipher_suites: [TLS_RSA_WITH_RC4_128_SHA]");
-        assert!(suites.contains("is not available"), "{suites}");
+        assert!(suites.contains("is not supported"), "{suites}");
     }
 }

@@ -98,7 +98,7 @@ fn read_http(at: &At<'_>, context: &Context<'_>, web: &mut Web) -> Result<(), Ab
                 let known: Vec<&str> = HEADERS.iter().map(|(name, _)| *name).collect();
                 let known = known.join(", ");
                 return Err(value.fail(format!(
-                    "HTTP header {name:?} can not be configured; those that can are {known}"
+                    "HTTP header {name:?} can not be configured; allowed headers: {known}"
                 )));
             };
             let text = value.text().unwrap_or_default();
@@ -122,11 +122,11 @@ fn read_users(at: &At<'_>, users: &mut BTreeMap<String, Secret>) -> Result<(), A
     at.entries(|name, value| {
         let hash = value.text().unwrap_or_default();
         if !is_bcrypt(hash) {
-            let advice = "make it with `htpasswd -nBC 10 USER` or another bcrypt tool";
+            let advice = "generate one with `htpasswd -nBC 10 USER` or another bcrypt tool";
             return Err(value.fail(format!("not a bcrypt hash; {advice}")));
         }
         if users.len() >= WEB_USERS_MAX {
-            return Err(value.fail(format!("more than {WEB_USERS_MAX} users")));
+            return Err(value.fail(format!("too many users; the maximum is {WEB_USERS_MAX}")));
         }
         users.insert(name.to_string(), Secret::new(hash));
         Ok(())
@@ -165,7 +165,7 @@ fn read_rate(at: &At<'_>, context: &Context<'_>) -> Result<Option<Rate>, Abort> 
         return Ok(None);
     }
     if burst > WEB_RATE_BURST_MAX {
-        return Err(at.fail(format!("burst is more than {WEB_RATE_BURST_MAX}")));
+        return Err(at.fail(format!("burst is too large; the maximum is {WEB_RATE_BURST_MAX}")));
     }
     Ok(Some(Rate { interval: interval.0, burst }))
 }

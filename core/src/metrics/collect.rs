@@ -21,12 +21,12 @@ impl Metrics {
         }
         page.gauge(
             "alertmanager_cluster_enabled",
-            "Whether this instance gossips with others.",
+            "Whether clustering is enabled (1) or not (0).",
             f64::from(self.cluster_enabled),
         );
         page.counter(
             "campana_ignored_inputs_total",
-            "Answers that came too late or for nothing.",
+            "I/O results discarded because their request was cancelled or unknown.",
             self.ignored_inputs,
         );
     }
@@ -45,7 +45,7 @@ impl Metrics {
         page.family(
             "alertmanager_alerts_invalid_total",
             Kind::Counter,
-            "Alerts refused because they are not valid.",
+            "Received alerts that were rejected as invalid.",
         )
         .count(&[("version", "v2")], self.invalid);
         let family = page.family(
@@ -65,13 +65,13 @@ impl Metrics {
         }
         page.gauge(
             "alertmanager_alerts_per_alert_limit",
-            "Most alerts one name may have. 0: no limit.",
+            "Maximum number of alerts per alertname; 0 means no limit.",
             self.alert_limit as f64,
         );
         let family = page.family(
             "alertmanager_alerts_limited_total",
             Kind::Counter,
-            "Alerts refused because too many share their name.",
+            "Alerts rejected because their alertname reached the limit.",
         );
         for (name, &counter) in &*self.limited {
             let label = [("alertname", &**name)];
@@ -80,7 +80,7 @@ impl Metrics {
         let family = page.family(
             "alertmanager_alerts_subscriber_channel_writes_total",
             Kind::Counter,
-            "Alerts handed on inside the server, by recipient.",
+            "Alerts passed to the dispatcher and the inhibitor, by subscriber.",
         );
         for subscriber in ["dispatcher", "inhibitor"] {
             family.count(&[("subscriber", subscriber)], self.subscriber_writes);
@@ -89,31 +89,31 @@ impl Metrics {
 
     fn collect_config(&self, page: &mut Page) {
         for (name, help, value) in [
-            ("alertmanager_receivers", "Receivers that routes use.", self.receivers as f64),
+            ("alertmanager_receivers", "Number of receivers that routes refer to.", self.receivers as f64),
             (
                 "alertmanager_integrations",
-                "Integrations of these receivers.",
+                "Number of integrations in receivers that are in use.",
                 self.integrations as f64,
             ),
-            ("alertmanager_inhibition_rules", "Inhibition rules.", self.inhibition_rules as f64),
+            ("alertmanager_inhibition_rules", "Number of configured inhibit rules.", self.inhibition_rules as f64),
             (
                 "alertmanager_config_hash",
-                "Hash of the configuration in force.",
+                "Hash of the active configuration.",
                 self.config_hash as f64,
             ),
             (
                 "campana_config_broken_templates",
-                "Templates of receivers in use that are certain to fail.",
+                "Number of templates that always fail, in receivers that are in use.",
                 self.broken_templates as f64,
             ),
             (
                 "alertmanager_config_last_reload_successful",
-                "Whether the last configuration was accepted.",
+                "Whether the last configuration reload succeeded (1) or failed (0).",
                 f64::from(self.reload_ok),
             ),
             (
                 "alertmanager_config_last_reload_success_timestamp_seconds",
-                "When a configuration was last accepted.",
+                "Unix time of the last successful configuration reload.",
                 self.reload_ok_at.map_or(0.0, |at| at.as_nanos() as f64 / 1e9),
             ),
         ] {
@@ -124,7 +124,7 @@ impl Metrics {
     fn collect_dispatcher(&self, page: &mut Page) {
         page.gauge(
             "alertmanager_dispatcher_aggregation_groups",
-            "Groups, empty ones not yet removed included.",
+            "Number of aggregation groups.",
             self.groups as f64,
         );
         page.summary(
@@ -135,17 +135,17 @@ impl Metrics {
         for (name, help, counter) in [
             (
                 "alertmanager_dispatcher_aggregation_group_limit_reached_total",
-                "Groups not made because there are too many.",
+                "Aggregation groups not created because the group limit was reached.",
                 self.group_limit_reached,
             ),
             (
                 "alertmanager_dispatcher_aggregation_group_creation_retries_total",
-                "Repeated attempts to make a group.",
+                "Retries of creating an aggregation group.",
                 self.group_retries,
             ),
             (
                 "alertmanager_dispatcher_aggregation_group_creation_given_up_total",
-                "Alerts dropped because their group could not be made.",
+                "Alerts dropped because their aggregation group could not be created.",
                 self.group_given_up,
             ),
         ] {
@@ -167,10 +167,10 @@ fn build(page: &mut Page) {
     for (name, help, version) in [
         (
             "alertmanager_build_info",
-            "What was built; the version is that of the Alertmanager it is compatible with.",
+            "Build information, always 1. The version is the compatible Alertmanager version.",
             build.compatible,
         ),
-        ("campana_build_info", "What was built.", build.version),
+        ("campana_build_info", "Build information, always 1. The version is campana's own.", build.version),
     ] {
         let labels: alloc::vec::Vec<_> = labels.into_iter().chain([("version", version)]).collect();
         page.family(name, Kind::Gauge, help).number(&labels, 1.0);
@@ -179,22 +179,22 @@ fn build(page: &mut Page) {
 
 impl Silences {
     fn collect(&self, page: &mut Page) {
-        let family = page.family("alertmanager_silences", Kind::Gauge, "Silences by state.");
+        let family = page.family("alertmanager_silences", Kind::Gauge, "Number of silences, by state.");
         for (state, n) in
             [("active", self.active), ("expired", self.expired), ("pending", self.pending)]
         {
             family.number(&[("state", state)], n as f64);
         }
         for (name, help, n) in [
-            ("alertmanager_silences_state_size", "Silences in the state.", self.state_size),
+            ("alertmanager_silences_state_size", "Number of stored silences, including expired ones.", self.state_size),
             (
                 "alertmanager_silences_matcher_index_size",
-                "Silences with compiled matchers.",
+                "Number of silences in the index of compiled matchers.",
                 self.matcher_index_size,
             ),
             (
                 "alertmanager_silences_version_index_size",
-                "Entries of the index by version.",
+                "Number of entries in the version index of silences.",
                 self.version_index_size,
             ),
         ] {
@@ -203,17 +203,17 @@ impl Silences {
         for (name, help, counter) in [
             (
                 "alertmanager_silences_gc_errors_total",
-                "Silences that garbage collection could not judge.",
+                "Silences that garbage collection failed to process.",
                 self.gc_errors,
             ),
             (
                 "alertmanager_silences_query_silences_scanned_total",
-                "Silences that queries looked at.",
+                "Silences scanned by queries.",
                 self.scanned,
             ),
             (
                 "alertmanager_silences_query_silences_skipped_total",
-                "Silences that queries did not need to look at.",
+                "Silences that queries skipped.",
                 self.skipped,
             ),
         ] {
@@ -264,22 +264,22 @@ const NFLOG: Names = names!("alertmanager_nflog");
 
 impl Store {
     fn collect(&self, names: &Names, page: &mut Page) {
-        page.summary(names.gc, "Time a garbage collection took.", self.gc);
-        page.summary(names.snapshot, "Time a snapshot took.", self.snapshot);
-        page.gauge(names.snapshot_bytes, "Size of the last snapshot.", self.snapshot_bytes as f64);
-        page.counter(names.maintenance, "Rounds of maintenance.", self.maintenance);
+        page.summary(names.gc, "Duration of garbage collection runs.", self.gc);
+        page.summary(names.snapshot, "Duration of snapshot writes.", self.snapshot);
+        page.gauge(names.snapshot_bytes, "Size of the last snapshot in bytes.", self.snapshot_bytes as f64);
+        page.counter(names.maintenance, "Maintenance runs (garbage collection and snapshot).", self.maintenance);
         page.counter(
             names.maintenance_errors,
-            "Rounds of maintenance that failed.",
+            "Maintenance runs that failed.",
             self.maintenance_errors,
         );
-        page.counter(names.queries, "Queries.", self.queries);
+        page.counter(names.queries, "Queries of this store.", self.queries);
         page.counter(
             names.query_errors,
             "Queries that failed or found nothing.",
             self.query_errors,
         );
-        page.histogram(names.query_seconds, "Time a query took.", &self.query_seconds);
-        page.counter(names.propagated, "Received messages passed on to peers.", self.propagated);
+        page.histogram(names.query_seconds, "Duration of queries.", &self.query_seconds);
+        page.counter(names.propagated, "Received gossip messages that were forwarded to peers.", self.propagated);
     }
 }

@@ -40,7 +40,7 @@ impl Journal {
 
     pub(super) fn collect(&self, page: &mut Page) {
         page.counter("campana_journal_appends_total", "Writes to the journal.", self.appends);
-        page.counter("campana_journal_syncs_total", "Syncs of the journal.", self.syncs);
+        page.counter("campana_journal_syncs_total", "Calls of fsync on the journal.", self.syncs);
         page.counter("campana_journal_bytes_total", "Bytes written to the journal.", self.bytes);
         page.counter(
             "campana_journal_failures_total",
@@ -49,7 +49,7 @@ impl Journal {
         );
         page.gauge(
             "campana_journal_healthy",
-            "Whether changes can be written to disk.",
+            "Whether journal writes succeed (1) or fail (0).",
             f64::from(!self.has_failed),
         );
     }

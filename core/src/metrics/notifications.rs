@@ -222,27 +222,29 @@ impl Notifications {
         let counters: [(_, _, Read); 6] = [
             (
                 "alertmanager_notifications_total",
-                "Notifications begun, by integration.",
+                "Notifications started, by integration.",
                 |counts| counts.total,
             ),
             (
                 "alertmanager_notification_requests_total",
-                "Attempts to notify, by integration.",
+                "Delivery attempts including retries, by integration.",
                 |counts| counts.requests,
             ),
             (
                 "alertmanager_notification_requests_failed_total",
-                "Attempts to notify that failed, by integration.",
+                "Failed delivery attempts, by integration.",
                 |counts| counts.requests_failed,
             ),
             (
                 "campana_notification_requests_with_broken_templates_total",
-                "Attempts to notify without a text whose template failed, by integration.",
+                "Delivery attempts in which a template failed, so that a field was omitted or \
+                 replaced with the fallback message, by integration.",
                 |counts| counts.replaced,
             ),
             (
                 "campana_notification_remarks_total",
-                "Settings that a service does not go by, and recipients it refuses, by integration.",
+                "Warnings about settings that a service ignores and recipients that it rejects, \
+                 by integration.",
                 |counts| counts.remarks,
             ),
             (
@@ -258,7 +260,8 @@ impl Notifications {
         let family = page.family(
             "alertmanager_notifications_failed_total",
             Kind::Counter,
-            "Notifications given up, by integration and reason.",
+            "Notifications that failed after their last attempt in a flush, by integration and \
+             reason.",
         );
         for ((integration, receiver), counts) in &*self.counts {
             for (reason, &counter) in FailureReason::ALL.iter().zip(&counts.failed) {
@@ -273,13 +276,13 @@ impl Notifications {
         let family = page.family(
             "alertmanager_notification_latency_seconds",
             Kind::Histogram,
-            "Time one attempt to notify took.",
+            "Duration of delivery attempts.",
         );
         self.each(|labels, counts| family.histogram(labels, &counts.latency));
         let family = page.family(
             "alertmanager_notifications_suppressed_total",
             Kind::Counter,
-            "Alerts left out of notifications, by reason.",
+            "Alerts omitted from notifications because they were muted, by reason.",
         );
         for (reason, &counter) in &self.suppressed {
             family.count(&[("reason", reason.as_str())], counter);

@@ -59,7 +59,7 @@ impl Process {
     /// Puts the figures on a page.
     pub fn collect(&self, page: &mut Page) {
         for (name, help, value) in [
-            ("process_cpu_seconds_total", "Time spent on processors.", self.cpu_seconds_total),
+            ("process_cpu_seconds_total", "User and system CPU time in seconds.", self.cpu_seconds_total),
             (
                 "process_network_receive_bytes_total",
                 "Bytes received over the network.",
@@ -78,18 +78,18 @@ impl Process {
         for (name, help, value) in [
             (
                 "process_start_time_seconds",
-                "Start of the process since the epoch.",
+                "Unix time at which the process started.",
                 self.start_time_seconds,
             ),
-            ("process_resident_memory_bytes", "Memory in use.", self.resident_memory_bytes),
-            ("process_virtual_memory_bytes", "Address space in use.", self.virtual_memory_bytes),
+            ("process_resident_memory_bytes", "Resident memory (RSS) in bytes.", self.resident_memory_bytes),
+            ("process_virtual_memory_bytes", "Virtual memory size in bytes.", self.virtual_memory_bytes),
             (
                 "process_virtual_memory_max_bytes",
-                "Most address space that may be in use.",
+                "Limit on the virtual memory size in bytes.",
                 self.virtual_memory_max_bytes,
             ),
-            ("process_open_fds", "Open file descriptors.", self.open_fds),
-            ("process_max_fds", "Most open file descriptors.", self.max_fds),
+            ("process_open_fds", "Number of open file descriptors.", self.open_fds),
+            ("process_max_fds", "Limit on the number of open file descriptors.", self.max_fds),
         ] {
             if let Some(value) = value {
                 page.gauge(name, help, value);

@@ -51,7 +51,7 @@ impl Recorder {
         let family = page.family(
             "alertmanager_events_recorded_total",
             Kind::Counter,
-            "Events given to outputs of the event recorder.",
+            "Events passed to event recorder outputs.",
         );
         for ((event, output, ok), &counter) in &self.recorded {
             let result = if *ok { "success" } else { "error" };
@@ -61,20 +61,20 @@ impl Recorder {
         let family = page.family(
             "alertmanager_event_recorder_bytes_written_total",
             Kind::Counter,
-            "Bytes given to outputs of the event recorder.",
+            "Bytes passed to event recorder outputs.",
         );
         for ((event, output), &counter) in &self.bytes {
             family.count(&[("event_type", *event), ("output", output)], counter);
         }
         page.gauge(
             "alertmanager_event_recorder_queue_length",
-            "Events that wait to be given to the outputs.",
+            "Number of events in the event recorder's queue.",
             self.waiting as f64,
         );
         let family = page.family(
             "alertmanager_events_dropped_total",
             Kind::Counter,
-            "Events dropped because too many wait.",
+            "Events dropped because the event recorder's queue was full.",
         );
         for (event, &counter) in &self.dropped {
             family.count(&[("event_type", *event)], counter);
@@ -82,7 +82,7 @@ impl Recorder {
         let family = page.family(
             "alertmanager_event_output_drops_total",
             Kind::Counter,
-            "Events dropped because too many wait for an output.",
+            "Events dropped because the queue of an output was full.",
         );
         for (output, &counter) in &self.output_drops {
             family.count(&[("output", &**output)], counter);

@@ -96,7 +96,7 @@ impl Traffic {
         let family = page.family(
             "alertmanager_http_request_duration_seconds",
             Kind::Histogram,
-            "Time a request took.",
+            "Duration of HTTP requests.",
         );
         for ((handler, method, code), histogram) in &self.durations {
             let code = alloc::format!("{code}");
@@ -106,31 +106,31 @@ impl Traffic {
         let family = page.family(
             "alertmanager_http_response_size_bytes",
             Kind::Histogram,
-            "Size of an answer's body.",
+            "Size of HTTP response bodies in bytes.",
         );
         for ((handler, method), histogram) in &self.sizes {
             family.histogram(&[("handler", handler), ("method", method)], histogram);
         }
         let get = [("method", "get")];
-        page.family("alertmanager_http_requests_in_flight", Kind::Gauge, "Requests being served.")
+        page.family("alertmanager_http_requests_in_flight", Kind::Gauge, "Number of GET requests in flight.")
             .number(&get, f64::from(self.running));
         page.family(
             "alertmanager_http_concurrency_limit_exceeded_total",
             Kind::Counter,
-            "Requests turned away because too many were being served.",
+            "GET requests rejected because --web.get-concurrency was reached.",
         )
         .count(&get, self.exceeded);
         let family = page.family(
             "promhttp_metric_handler_requests_total",
             Kind::Counter,
-            "Scrapes by status.",
+            "Scrapes, by HTTP status code.",
         );
         for (code, &counter) in &self.scrapes {
             family.count(&[("code", &alloc::format!("{code}"))], counter);
         }
         page.gauge(
             "promhttp_metric_handler_requests_in_flight",
-            "Scrapes being served: this one.",
+            "Number of scrapes in flight; always 1.",
             1.0,
         );
     }

@@ -312,7 +312,7 @@ impl<'a> At<'a> {
             _ => None,
         };
         if value.is_none() {
-            self.mistyped("uint64", "write a whole number from 0 on, without quotes");
+            self.mistyped("uint64", "write a non-negative integer, without quotes");
         }
         value
     }
@@ -345,7 +345,7 @@ fn advice(name: &str, keys: &[&str]) -> String {
         Some((steps, key)) if steps <= 2 && steps * 3 <= name.chars().count() => {
             format!("did you mean {key}?")
         }
-        _ => format!("known here: {}", keys.join(", ")),
+        _ => format!("valid keys: {}", keys.join(", ")),
     }
 }
 

@@ -116,7 +116,7 @@ impl<'a> Builder<'a> {
 
     fn alias(&mut self, id: usize, span: Span, depth: usize) -> Result<Built, Problem> {
         let Some((node, height, size)) = self.anchors.get(&id) else {
-            let text = if self.open.contains(&id) { "contains itself" } else { "is not known" };
+            let text = if self.open.contains(&id) { "contains itself" } else { "is not defined" };
             return Err(problem(span, &format!("the anchor of this alias {text}")));
         };
         self.alias_nodes += size;

@@ -109,7 +109,7 @@ impl Scan {
         }
         if self.inside == Inside::Block && self.depth == 0 && spaces < lead {
             if !self.after_plain {
-                let text = "found character that cannot start any token; use blanks, not tabs";
+                let text = "found character that cannot start any token; use spaces, not tabs";
                 return Err(problem(self.line, spaces, text));
             }
             if spaces <= self.indent {

@@ -107,7 +107,7 @@ receivers:
   - name: slack
     slack_configs: [{app_token: xoxb-1, channel: alerts, post_updates_to_thread: true}]
 ---
-#! is a comment, and channel is empty
+#! is parsed as a YAML comment, so channel is empty
 route: {receiver: slack}
 receivers:
   - name: slack
@@ -131,7 +131,7 @@ receivers:
           firing: '{{ template "pagerduty.default.instances" .Alerts.Firing }}'
           cluster: '{{ .CommonLabels.cluster }}'
 ---
-#! Opsgenie ends on 5 April 2027
+#! Opsgenie shuts down on 5 April 2027
 route:
   receiver: 'null'
   routes:
@@ -146,7 +146,7 @@ receivers:
         priority: '{{ if eq .CommonLabels.severity "critical" }}P1{{ else }}P3{{ end }}'
         tags: '{{ .CommonLabels.team }},{{ .CommonLabels.env }}'
 ---
-#! Opsgenie ends on 5 April 2027
+#! Opsgenie shuts down on 5 April 2027
 global: {opsgenie_api_key: abc}
 route: {receiver: opsgenie}
 receivers: [{name: opsgenie, opsgenie_configs: [{update_alerts: true, details: {k: v}}]}]
@@ -170,7 +170,7 @@ receivers: [{name: telegram, telegram_configs: [{bot_token: '1:a', chat_id: 5, m
 route: {receiver: discord}
 receivers: [{name: discord, discord_configs: [{webhook_url: 'https://discord.com/api/webhooks/1/a', title: '{{ .CommonLabels.alertname }}'}]}]
 ---
-#! Microsoft has shut down the connectors of Teams
+#! Microsoft has retired Teams connectors
 route: {receiver: teams}
 receivers: [{name: teams, msteams_configs: [{webhook_url: 'https://x.webhook.office.com/webhookb2/a'}]}]
 ---
@@ -349,7 +349,7 @@ route:
   routes: [{receiver: b, matchers: ['severity=“page”']}]
 receivers: [{name: a}, {name: b}]
 ---
-#! there is no such month
+#! invalid month
 route: {receiver: a}
 receivers: [{name: a}]
 time_intervals: [{name: odd, time_intervals: [{months: ['13']}]}]

@@ -35,7 +35,7 @@ impl Address {
             _ => (host, None),
         };
         if name.is_empty() || (name.contains(':') && !name.starts_with('[')) {
-            return wrong("its host cannot be read; write an IPv6 address in brackets");
+            return wrong("its host is not valid; write an IPv6 address in brackets");
         }
         if port.is_some_and(|port| port.parse::<u16>().is_err()) {
             return wrong("its port is not a number from 0 to 65535");

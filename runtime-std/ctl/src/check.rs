@@ -59,7 +59,7 @@ fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
                     let is_strict = session.switch("strict");
                     if is_strict && !config.untold.is_empty() {
                         failed += 1;
-                        let why = "somebody will not be told, or not as it is written";
+                        let why = "some notifications will not be sent, or not as configured";
                         out.push_str(&format!("  FAILED: {why}:\n{}\n", config.untold_text(file)));
                     }
                     let advice = campana_core::config::advise(&config, &text);

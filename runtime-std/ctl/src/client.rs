@@ -135,7 +135,7 @@ impl Client {
     fn send(&self, method: &str, path: &str, body: Option<&str>) -> Result<Answer, Failure> {
         let (status, body, shown) = self.exchange(method, path, "application/json", body)?;
         let body = String::from_utf8(body)
-            .map_err(|_| format!("{method} {}: the answer is not UTF-8", quote(&shown)))?;
+            .map_err(|_| format!("{method} {}: the response is not valid UTF-8", quote(&shown)))?;
         Ok(Answer { status, body, shown })
     }
 
@@ -198,8 +198,8 @@ impl Client {
             let span = campana_core::time::duration::format_go_span(span);
             let side = if ahead > 0 { "ahead of" } else { "behind" };
             session.warn(format_args!(
-                "this host's clock is {span} {side} the server's; start and end count from this \
-                 host's, so give --start and --end, or set the clock"
+                "this host's clock is {span} {side} the server's; start and end are computed \
+                 from this host's clock, so pass --start and --end, or correct the clock"
             ));
         }
     }
@@ -213,11 +213,11 @@ impl Answer {
         serde_json::from_str(&self.body).map_err(|e| {
             let is_page = self.body.trim_start().starts_with('<');
             let advice = if is_page {
-                "; it is a web page: the URL may be wrong, or a proxy asks for a login"
+                "; it is an HTML page, so the URL may be wrong or a proxy requires a login"
             } else {
                 ""
             };
-            format!("the answer of {} is not what an alert manager says: {e}{advice}", self.shown)
+            format!("the response from {} is not a valid Alertmanager API response: {e}{advice}", self.shown)
         })
     }
 
@@ -243,14 +243,13 @@ impl Answer {
             return message;
         }
         match self.status {
-            _ if body.starts_with('<') => "the answer is a web page: the URL may be wrong, or a \
-                                           proxy stands in between"
+            _ if body.starts_with('<') => "the response is an HTML page, so the URL may be wrong or a proxy responded"
                 .to_owned(),
-            401 => "the server asks for a user and a password; see --http.config.file".to_owned(),
-            403 => format!("not allowed: {}", first_line(body)),
+            401 => "the server requires authentication; see --http.config.file".to_owned(),
+            403 => format!("forbidden: {}", first_line(body)),
             404 if body.is_empty() => "not found".to_owned(),
-            300..=399 => "the answer leads elsewhere; check --alertmanager.url".to_owned(),
-            _ if body.is_empty() => "without a reason".to_owned(),
+            300..=399 => "the server responded with a redirect; check --alertmanager.url".to_owned(),
+            _ if body.is_empty() => "empty response body".to_owned(),
             _ => first_line(body).to_owned(),
         }
     }
@@ -300,7 +299,7 @@ fn headers(http: &HttpConfig) -> Result<Vec<(String, String)>, Failure> {
             all.push(("Authorization".to_owned(), format!("{kind} {credentials}")));
         }
         Auth::OAuth2(_) => {
-            return Err("oauth2 is not available in this tool; get a token and give it as \
+            return Err("oauth2 is not supported by this tool; fetch a token and set \
                         authorization.credentials_file"
                 .to_owned());
         }

@@ -36,7 +36,7 @@ pub(crate) fn help(program: &str, line: &Scanned) -> String {
     out.push_str(if line.commands.is_empty() {
         "\nFlags:\n"
     } else {
-        "\nFlags of all commands:\n"
+        "\nGlobal flags:\n"
     });
     row(&mut out, "  -h, --help", "Show this help.");
     row(&mut out, "      --version", "Show the version.");

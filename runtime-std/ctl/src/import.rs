@@ -202,7 +202,7 @@ fn results(answer: Result<Imported, Failure>, count: usize) -> Vec<Result<String
             *result = Err(refused.message);
         }
     }
-    results.resize(count, Err("the server does not say what became of it".to_owned()));
+    results.resize(count, Err("the server's response has no result for this silence".to_owned()));
     results
 }
 
@@ -321,7 +321,7 @@ mod tests {
     fn every_silence_has_a_result() {
         let answer = |text: &str| serde_json::from_str(text).map_err(|e| e.to_string());
         let some = r#"{"silenceIDs":["x",""],"errors":[{"index":1,"message":"bad"}]}"#;
-        let missing = "the server does not say what became of it".to_owned();
+        let missing = "the server's response has no result for this silence".to_owned();
         let want = vec![Ok("x".to_owned()), Err("bad".to_owned()), Err(missing)];
         assert_eq!(results(answer(some), 3), want);
         assert_eq!(results(Err("away".to_owned()), 2), vec![Err("away".to_owned()); 2]);

@@ -144,6 +144,6 @@ fn completion(shell: &str, program: &str) -> Result<(), Failure> {
     let script = shell::script(shell, program);
     print(
         &script
-            .ok_or_else(|| format!("no completion for {shell:?}; there is bash, zsh and fish"))?,
+            .ok_or_else(|| format!("no completion for {shell:?}; use bash, zsh or fish"))?,
     )
 }

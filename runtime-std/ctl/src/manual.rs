@@ -16,7 +16,7 @@ pub(crate) fn page(program: &str) -> String {
     out.push_str(&format!(".SH SYNOPSIS\n.B {}\n", escape(&usage(program, &[], &PROGRAM))));
     out.push_str(".SH DESCRIPTION\n");
     paragraphs(&mut out, PROGRAM.more);
-    out.push_str(".SH OPTIONS\nThese go with every command.\n");
+    out.push_str(".SH OPTIONS\nThese options apply to every command.\n");
     out.push_str(".TP\n.B \\-h, \\-\\-help\nShow the help of a command.\n");
     out.push_str(".TP\n.B \\-\\-version\nShow the version.\n");
     flags(&mut out, PROGRAM.flags);
@@ -25,8 +25,8 @@ pub(crate) fn page(program: &str) -> String {
         section(&mut out, program, words, command);
     });
     out.push_str(
-        ".SH EXIT STATUS\n0 when all went well, also when nothing was found; 1 otherwise.\n\
-         .SH SEE ALSO\n.BR campana (1)\n",
+        ".SH EXIT STATUS\n0 on success, including a query without results; 1 otherwise.\n.SH SEE \
+         ALSO\n.BR campana (1)\n",
     );
     out
 }

@@ -89,7 +89,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
     let wanted = session.values();
     if let Some(name) = wanted.iter().find(|name| !all.iter().any(|it| it.receiver == **name)) {
         let known: Vec<&str> = all.iter().map(|it| &*it.receiver).collect();
-        return Err(format!("no receiver {name:?} is used; there are {}", known.join(", ")));
+        return Err(format!("no route uses a receiver {name:?}; receivers in use: {}", known.join(", ")));
     }
     all.retain(|it| wanted.is_empty() || wanted.contains(&it.receiver));
     if session.form() == Form::Json {
@@ -111,19 +111,19 @@ impl Health {
             more.push(format!("for {span}: {}", self.error.as_deref().unwrap_or_default()));
         }
         if let Some(until) = &self.paused_until {
-            more.push(format!("wants to be left alone until {until}"));
+            more.push(format!("rate limited until {until}"));
         }
         match (self.waiting, past(&self.waiting_since)) {
             (0, _) | (_, None) => {}
-            (1, Some(span)) => more.push(format!("1 group waits, for {span}")),
-            (count, Some(span)) => more.push(format!("{count} groups wait, the first for {span}")),
+            (1, Some(span)) => more.push(format!("1 group pending for {span}")),
+            (count, Some(span)) => more.push(format!("{count} groups pending, the oldest for {span}")),
         }
         match past(&self.delivered_at) {
             Some(span) => {
                 let count = self.delivered_in_last_day;
-                more.push(format!("told {count} times in a day, last {span} ago"));
+                more.push(format!("{count} delivered in 24h, last {span} ago"));
             }
-            None => more.push("never told".to_owned()),
+            None => more.push("nothing delivered yet".to_owned()),
         }
         let state = if self.state == "fails" { "FAILS" } else { &self.state };
         format!("{}\t{}\t{state}\t{}\n", self.receiver, self.integration, more.join("; "))
@@ -193,11 +193,11 @@ impl Tester {
         };
         if config.receiver(name).is_none() {
             let known = self.receivers()?.join(", ");
-            return Err(format!("no such receiver: {name:?}; there are {known}"));
+            return Err(format!("no such receiver: {name:?}; defined receivers: {known}"));
         }
         let pairs: Option<Vec<(&str, &str)>> =
             labels.iter().map(|label| label.split_once('=')).collect();
-        let pairs = pairs.ok_or("labels are written NAME=VALUE")?;
+        let pairs = pairs.ok_or("labels must be written as NAME=VALUE")?;
         let results = offline::test(config, name, Labels::from_pairs(pairs))?;
         Ok(results.into_iter().map(Drilled::from).collect())
     }
@@ -231,21 +231,21 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         let (name, labels) = session
             .values()
             .split_first()
-            .ok_or_else(|| "which receiver? Give its name, or --all".to_owned())?;
+            .ok_or_else(|| "no receiver specified; pass its name, or --all".to_owned())?;
         BTreeMap::from([(name.clone(), tester.test(name, labels)?)])
     };
     print(&if session.form() == Form::Json { to_json(&results) + "\n" } else { text(&results) })?;
     let tests = results.values().flatten();
     match tests.clone().filter(|one| one.integration == UNKNOWN).count() {
         0 => {}
-        1 => return Err("one receiver could not be tested".to_owned()),
+        1 => return Err("1 receiver could not be tested".to_owned()),
         n => return Err(format!("{n} receivers could not be tested")),
     }
     let failed = tests.filter(|one| !one.firing.delivered || one.fails_to_end()).count();
     match failed {
         0 => Ok(()),
-        1 => Err("one integration does not deliver".to_owned()),
-        n => Err(format!("{n} integrations do not deliver")),
+        1 => Err("1 integration failed to deliver".to_owned()),
+        n => Err(format!("{n} integrations failed to deliver")),
     }
 }
 
@@ -275,7 +275,7 @@ fn text(results: &BTreeMap<String, Vec<Drilled>>) -> String {
     let mut out = String::new();
     for (name, tests) in results {
         if tests.is_empty() {
-            out += &format!("{name}\tno integrations: nobody is told\n");
+            out += &format!("{name}\tno integrations, so nothing is sent\n");
         }
         for test in tests {
             let place = format!("{name}\t{}", test.integration);

@@ -200,10 +200,10 @@ impl Session {
             parse::matcher(self.mode, text).map_err(|error| error.to_string())?;
         match warning {
             Some(Warning::Suggestion { error, suggestion, .. }) => self.warn(format_args!(
-                "{text} is written by old rules, which will go away ({error}); write {suggestion}"
+                "{text} uses the deprecated classic matcher syntax ({error}); write {suggestion}"
             )),
             Some(Warning::Disagreement { .. }) => self.warn(format_args!(
-                "{text} means something else by old rules, which count here: {matcher}"
+                "{text} is ambiguous; using its meaning in the classic matcher syntax: {matcher}"
             )),
             None => {}
         }
@@ -302,7 +302,7 @@ fn parse_defaults(text: &str) -> Result<BTreeMap<String, String>, Failure> {
         match (name.text(), value.text()) {
             (Some(name), Some(value)) => drop(all.insert(name.to_owned(), value.to_owned())),
             _ if value.is_null() => {}
-            _ => return Err(format!("{}:{}: expected a text", value.line, value.column)),
+            _ => return Err(format!("{}:{}: expected a string", value.line, value.column)),
         }
     }
     // The name the flag had long ago.

@@ -118,24 +118,24 @@ fn foresee(session: &Session, client: &Client, body: SilenceBody) -> Result<(), 
         return print(&to_json(&forecast));
     }
     let mut out = match forecast.alerts {
-        1 => "1 alert would be silent".to_owned(),
-        count => format!("{count} alerts would be silent"),
+        1 => "1 alert would be silenced".to_owned(),
+        count => format!("{count} alerts would be silenced"),
     };
     out += &format!(" until {}.\n", ends_at.format(date_format));
     let is_complete = forecast.complete.unwrap_or(forecast.until.0.at > ends_at.0.at);
     let (nothing_held, nothing_after) = if is_complete {
-        ("Nothing would be held back.", "Nothing comes at its end.")
+        ("No notification would be suppressed.", "No notification would be sent when it expires.")
     } else {
         let until = forecast.until.format(date_format);
         out += &format!("The forecast is incomplete: it only reaches {until}.\n");
-        ("No notification is due before then.", "The notifications at its end are not known.")
+        ("No notification is due before then.", "The notifications after it expires are not known.")
     };
     for (items, count, title, none) in [
-        (&forecast.held_back, forecast.held_back_count, "Nobody would hear of this:", nothing_held),
+        (&forecast.held_back, forecast.held_back_count, "These notifications would be suppressed:", nothing_held),
         (
             &forecast.at_its_end,
             forecast.at_its_end_count,
-            "And at its end, if nothing changes:",
+            "These would be sent when it expires, if nothing changes:",
             nothing_after,
         ),
     ] {
@@ -191,8 +191,8 @@ pub(crate) fn expire(session: &Session) -> Result<(), Failure> {
 /// Names the silence that a refusal is about.
 fn explained(id: &str, status: u16, error: Failure) -> Failure {
     match status {
-        404 => format!("{error}: there is no silence {id}; it may have been removed meanwhile"),
-        422 => format!("{error}: {id} is not the id of a silence"),
+        404 => format!("{error}: silence {id} does not exist; it may have been garbage collected"),
+        422 => format!("{error}: {id} is not a valid silence ID"),
         _ => error,
     }
 }

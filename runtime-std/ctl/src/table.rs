@@ -11,31 +11,31 @@ use campana_core::cli::{
 const DATE_FORMAT: &str = "2006-01-02 15:04:05 MST";
 
 const GLOBAL: &[Flag] = &[
-    Flag::new("date.format", Text, DATE_FORMAT, "Layout of dates, as Go writes layouts."),
-    Flag::new("verbose", Switch, "false", "Tell on standard error what is asked and understood.")
+    Flag::new("date.format", Text, DATE_FORMAT, "Date format, as a Go time layout."),
+    Flag::new("verbose", Switch, "false", "Log requests and parsed arguments to standard error.")
         .short('v'),
-    Flag::new("alertmanager.url", Text, "http://localhost:9093", "The server to talk to."),
+    Flag::new("alertmanager.url", Text, "http://localhost:9093", "URL of the server."),
     Flag::new(
         "output",
         Choice(&["simple", "extended", "json"]),
         "simple",
-        "Form of the output: simple, extended or json.",
+        "Output format: simple, extended or json.",
     )
     .short('o'),
-    Flag::new("timeout", Duration, "30s", "The longest the command may take."),
-    Flag::new("http.config.file", File, "", "File that says how to talk HTTP to the server.")
+    Flag::new("timeout", Duration, "30s", "Timeout of the command."),
+    Flag::new("http.config.file", File, "", "HTTP client configuration file (TLS, authentication, proxy).")
         .of("FILE"),
     Flag::new(
         "version-check",
         Switch,
         "true",
-        "Warn when the server is of another version than this program.",
+        "Warn if the server's version differs from this tool's.",
     ),
-    Flag::new("enable-feature", Text, "", "Features to switch on, separated by commas.").of("LIST"),
+    Flag::new("enable-feature", Text, "", "Features to enable, separated by commas.").of("LIST"),
     Flag::new("help-long", Switch, "false", "Show the help of all commands.").hidden(),
     Flag::new("help-man", Switch, "false", "Print the manual page.").hidden(),
-    Flag::new("completion-script-bash", Switch, "false", "Print the completion for bash.").hidden(),
-    Flag::new("completion-script-zsh", Switch, "false", "Print the completion for zsh.").hidden(),
+    Flag::new("completion-script-bash", Switch, "false", "Print the bash completion script.").hidden(),
+    Flag::new("completion-script-zsh", Switch, "false", "Print the zsh completion script.").hidden(),
 ];
 
 const fn values(name: &'static str, help: &'static str) -> Option<Values> {
@@ -43,29 +43,28 @@ const fn values(name: &'static str, help: &'static str) -> Option<Values> {
 }
 
 const START: Flag =
-    Flag::new("start", Text, "", "When it starts, such as 2026-01-31T08:00:00+01:00.").of("TIME");
+    Flag::new("start", Text, "", "Start time, such as 2026-01-31T08:00:00+01:00.").of("TIME");
 const END: Flag =
-    Flag::new("end", Text, "", "When it ends, such as 2026-01-31T18:00:00+01:00.").of("TIME");
+    Flag::new("end", Text, "", "End time, such as 2026-01-31T18:00:00+01:00.").of("TIME");
 const SILENCE_END: Flag =
-    Flag::new("end", Text, "", "When it ends; counts more than the duration.").of("TIME");
+    Flag::new("end", Text, "", "End time; overrides --duration.").of("TIME");
 const ANNOTATION: Flag =
     Flag::new("annotation", Text, "", "An annotation, NAME=VALUE. May be repeated.")
         .of("NAME=VALUE")
         .repeated();
-const COMMENT: Flag = Flag::new("comment", Text, "", "Why.").of("TEXT").short('c');
+const COMMENT: Flag = Flag::new("comment", Text, "", "Reason for the silence.").of("TEXT").short('c');
 
 const ALERT: Command = Command {
     commands: &[
         Command {
             more: "Each value is a matcher: NAME=VALUE, NAME!=VALUE, NAME=~REGEX or NAME!~REGEX. \
-                   All of them must hold. A first value without an operator is the name of the \
-                   alert.\n\n\
-                   Without a flag for a state, active alerts are shown.",
+                   All must match. A first value without an operator is the alert \
+                   name.\n\nWithout a state flag, active alerts are shown.",
             examples: &[
                 ("alert query", "all active alerts"),
-                ("alert query DiskFull team=db", "those of this name and team"),
+                ("alert query DiskFull team=db", "alerts with this name and team"),
                 ("alert query 'instance=~web.*' -s -i", "silenced and inhibited ones"),
-                ("alert query -o json -r 'db-.*'", "what a receiver gets, for programs"),
+                ("alert query -o json -r 'db-.*'", "the alerts of some receivers, as JSON"),
             ],
             flags: &[
                 Flag::new("inhibited", Switch, "false", "Show inhibited alerts.").short('i'),
@@ -76,22 +75,22 @@ const ALERT: Command = Command {
                     .of("REGEX")
                     .short('r'),
             ],
-            values: values("matchers", "Which alerts to show."),
-            ..Command::new("query", "Show the alerts the server holds.")
+            values: values("matchers", "Matchers that select alerts."),
+            ..Command::new("query", "List the current alerts.")
         },
         Command {
             more: "Each value is a label, NAME=VALUE. A first value without an operator is the \
-                   name of the alert.",
+                   alert name.",
             examples: &[
                 ("alert add DiskFull instance=db1", "an alert that starts now"),
                 (
                     "alert add alertname=Maintenance --annotation=summary='Be patient' \
                      --end=2026-01-31T18:00:00Z",
-                    "with an annotation and an end",
+                    "with an annotation and an end time",
                 ),
             ],
             flags: &[
-                Flag::new("generator-url", Text, "", "Where the alert comes from.").of("URL"),
+                Flag::new("generator-url", Text, "", "URL of the alert's source.").of("URL"),
                 START,
                 END,
                 ANNOTATION,
@@ -107,12 +106,12 @@ const ALERT: Command = Command {
 const SILENCE: Command = Command {
     commands: &[
         Command {
-            more: "Each value is a matcher, as for `alert query`; all of them must hold. A silence \
-                   needs a comment unless the configuration file says require-comment: false.",
+            more: "Each value is a matcher, as for `alert query`; all must match. A comment is \
+                   required unless the tool's configuration file sets require-comment: false.",
             examples: &[
                 ("silence add DiskFull -c 'new disk is coming'", "for an hour"),
                 ("silence add team=db 'env!=prod' -d 2h30m -c test", "for longer"),
-                ("silence add team=db -d 12h -c night --dry-run", "what it would hold back"),
+                ("silence add team=db -d 12h -c night --dry-run", "preview the suppressed notifications"),
                 (
                     "silence add team=db -c move --start=2026-01-31T08:00:00Z \
                      --end=2026-01-31T18:00:00Z",
@@ -120,12 +119,12 @@ const SILENCE: Command = Command {
                 ),
             ],
             flags: &[
-                Flag::new("author", Text, "", "Who adds it; by default the user.")
+                Flag::new("author", Text, "", "Author of the silence; defaults to the current user.")
                     .of("NAME")
                     .short('a'),
-                Flag::new("require-comment", Switch, "true", "Refuse to add without a comment.")
+                Flag::new("require-comment", Switch, "true", "Require a comment.")
                     .hidden(),
-                Flag::new("duration", Text, "1h", "How long it lasts.").short('d'),
+                Flag::new("duration", Text, "1h", "Duration of the silence.").short('d'),
                 START,
                 SILENCE_END,
                 COMMENT,
@@ -134,92 +133,94 @@ const SILENCE: Command = Command {
                     "dry-run",
                     Switch,
                     "false",
-                    "Add nothing, and tell what it would hold back and what would come at its end.",
+                    "Do not add the silence; show the notifications that it would suppress and \
+                     those that would be sent when it expires.",
                 ),
             ],
-            values: values("matchers", "Which alerts to silence."),
-            ..Command::new("add", "Add a silence and print its id.")
+            values: values("matchers", "Matchers that select the alerts to silence."),
+            ..Command::new("add", "Add a silence and print its ID.")
         },
         Command {
             examples: &[
-                ("silence expire 8e0b2f7a-5d64-4c4b-8a2b-0a1b2c3d4e5f", "end one"),
-                ("silence expire $(campanactl silence query -q team=db)", "end all that match"),
+                ("silence expire 8e0b2f7a-5d64-4c4b-8a2b-0a1b2c3d4e5f", "expire one silence"),
+                ("silence expire $(campanactl silence query -q team=db)", "expire all that match"),
             ],
-            values: values("ids", "The silences to end."),
-            ..Command::new("expire", "End silences.")
+            values: values("ids", "IDs of the silences to expire."),
+            ..Command::new("expire", "Expire silences.")
         },
         Command {
             more: "The input is a JSON array of silences, as `silence query -o json` prints it.",
             examples: &[
-                ("silence query -o json > silences.json", "save them"),
-                ("silence import silences.json", "and bring them back"),
-                ("silence import --force < silences.json", "as new ones"),
+                ("silence query -o json > silences.json", "export silences"),
+                ("silence import silences.json", "import them again"),
+                ("silence import --force < silences.json", "import them as new silences"),
             ],
             flags: &[
-                Flag::new("force", Switch, "false", "Add new silences whatever their ids.")
+                Flag::new("force", Switch, "false", "Ignore the IDs and add all silences as new.")
                     .short('f'),
-                Flag::new("worker", Integer, "8", "Silences sent at once.").short('w'),
+                Flag::new("worker", Integer, "8", "Number of concurrent requests.").short('w'),
             ],
             values: Some(Values {
                 name: "file",
-                help: "The file; without one, standard input.",
+                help: "File to import; defaults to standard input.",
                 single: true,
                 files: true,
             }),
-            ..Command::new("import", "Add silences from JSON and print their ids.")
+            ..Command::new("import", "Add silences from JSON and print their IDs.")
         },
         Command {
-            more: "Each value is a matcher; all of them must hold for one of the silence's own. A \
-                   first value without an operator is the name of the alert.",
+            more: "Each value is a matcher; each must match one of the silence's own matchers. A \
+                   first value without an operator is the alert name.",
             examples: &[
                 ("silence query", "active and pending ones"),
-                ("silence query --within 2h", "those that end within two hours"),
-                ("silence query --expired --within 24h -o extended", "what ended yesterday"),
+                ("silence query --within 2h", "silences that expire within two hours"),
+                ("silence query --expired --within 24h -o extended", "silences that expired in the last day"),
             ],
             flags: &[
-                Flag::new("expired", Switch, "false", "Show expired ones instead of the others."),
-                Flag::new("quiet", Switch, "false", "Print ids only.").short('q'),
-                Flag::new("created-by", Text, "", "Show those of this author only.").of("NAME"),
-                Flag::new("id", Text, "", "Show the one with this id only.").of("ID"),
-                Flag::new("within", Duration, "", "Show those that end within this time only.")
+                Flag::new("expired", Switch, "false", "Show expired silences instead of active and pending ones."),
+                Flag::new("quiet", Switch, "false", "Print IDs only.").short('q'),
+                Flag::new("created-by", Text, "", "Show only silences by this author.").of("NAME"),
+                Flag::new("id", Text, "", "Show only the silence with this ID.").of("ID"),
+                Flag::new("within", Duration, "", "Show only silences that expire within this duration, or with \
+                             --expired that expired within it.")
                     .of("DURATION"),
             ],
-            values: values("matchers", "Which silences to show."),
+            values: values("matchers", "Matchers that select silences."),
             ..Command::new("query", "Show silences.")
         },
         Command {
             more: "A duration counts from the start of the silence. The server may give the \
-                   changed silence a new id.",
+                   updated silence a new ID.",
             examples: &[(
                 "silence update -d 4h 8e0b2f7a-5d64-4c4b-8a2b-0a1b2c3d4e5f",
                 "make it last four hours from its start",
             )],
             flags: &[
-                Flag::new("quiet", Switch, "false", "Print ids only.").short('q'),
-                Flag::new("duration", Text, "", "How long it lasts.").of("DURATION").short('d'),
+                Flag::new("quiet", Switch, "false", "Print IDs only.").short('q'),
+                Flag::new("duration", Text, "", "Duration of the silence.").of("DURATION").short('d'),
                 START,
                 SILENCE_END,
                 COMMENT,
             ],
-            values: values("ids", "The silences to change."),
-            ..Command::new("update", "Change silences.")
+            values: values("ids", "IDs of the silences to update."),
+            ..Command::new("update", "Update silences.")
         },
     ],
     default: Some("query"),
-    ..Command::new("silence", "Show, add, change or end silences.")
+    ..Command::new("silence", "List, add, update or expire silences.")
 };
 
 const CONFIG_FILE: Flag =
-    Flag::new("config.file", File, "", "Read this file instead of asking the server.").of("FILE");
+    Flag::new("config.file", File, "", "Read this configuration file instead of querying the server.").of("FILE");
 
 const CONFIG: Command = Command {
     commands: &[
         Command {
-            examples: &[("config show -o extended", "with the versions and the start")],
-            ..Command::new("show", "Show the configuration the server runs on.")
+            examples: &[("config show -o extended", "with version information and the start time")],
+            ..Command::new("show", "Show the server's active configuration.")
         },
         Command {
-            more: "The configuration is that of a file or, without one, of the server.",
+            more: "Uses the file of --config.file, or else the server's configuration.",
             flags: &[CONFIG_FILE],
             commands: &[
                 Command {
@@ -228,14 +229,14 @@ const CONFIG: Command = Command {
                         (
                             "config routes show --config.file=alertmanager.yml --format=dot | \
                              dot -Tsvg > routes.svg",
-                            "as a picture",
+                            "as an SVG image",
                         ),
                     ],
                     flags: &[Flag::new(
                         "format",
                         Choice(&["tree", "mermaid", "dot"]),
                         "tree",
-                        "Form of the output: tree, mermaid or dot.",
+                        "Output format: tree, mermaid or dot.",
                     )],
                     ..Command::new("show", "Show the routing tree.")
                 },
@@ -244,11 +245,11 @@ const CONFIG: Command = Command {
                     examples: &[
                         (
                             "config routes test --config.file=alertmanager.yml team=db",
-                            "who is told",
+                            "the receivers of an alert",
                         ),
                         (
                             "config routes test --tree --verify.receivers=db-page,audit team=db",
-                            "why; and fail unless it is these",
+                            "show the matching routes, and fail on other receivers",
                         ),
                     ],
                     flags: &[
@@ -256,17 +257,18 @@ const CONFIG: Command = Command {
                             "verify.receivers",
                             Text,
                             "",
-                            "Fail unless it is these, separated by commas.",
+                            "Fail unless the alert is routed to exactly these receivers, \
+                             separated by commas.",
                         )
                         .of("LIST"),
                         Flag::new("tree", Switch, "false", "Show the routes that match as well."),
                     ],
                     values: values("labels", "The labels of an alert, NAME=VALUE each."),
-                    ..Command::new("test", "Tell which receivers an alert goes to.")
+                    ..Command::new("test", "Show the receivers that an alert is routed to.")
                 },
             ],
             default: Some("show"),
-            ..Command::new("routes", "Show or try the routing tree.")
+            ..Command::new("routes", "Show or test the routing tree.")
         },
         Command {
             more: "Editors use the schema (JSON Schema draft 7) to complete keys, show their \
@@ -290,7 +292,7 @@ const CONFIG: Command = Command {
         },
     ],
     default: Some("show"),
-    ..Command::new("config", "Show the configuration, or try its routes.")
+    ..Command::new("config", "Show the configuration or its schema, or test its routes.")
 };
 
 const TEMPLATE: Command = Command {
@@ -304,39 +306,39 @@ const TEMPLATE: Command = Command {
             (
                 "template render --template.glob='*.tmpl' --template.text='{{ len .Alerts }}' \
                  --template.data=data.json",
-                "with your own",
+                "with your own data",
             ),
         ],
         flags: &[
-            Flag::new("template.glob", Text, "", "Files of templates. May be repeated.")
+            Flag::new("template.glob", Text, "", "Glob pattern of template files. May be repeated.")
                 .of("PATTERN")
                 .repeated()
                 .required(),
-            Flag::new("template.text", Text, "", "The text to render.").of("TEXT").required(),
+            Flag::new("template.text", Text, "", "The template to render.").of("TEXT").required(),
             Flag::new(
                 "template.type",
                 Choice(&["text", "html"]),
                 "text",
-                "How to escape: text or html.",
+                "Escaping mode: text or html.",
             ),
-            Flag::new("template.data", File, "", "File with data in the form of a webhook's body.")
+            Flag::new("template.data", File, "", "JSON file with template data, in the webhook payload format.")
                 .of("FILE"),
         ],
-        ..Command::new("render", "Render a text with the templates of files.")
+        ..Command::new("render", "Render a template, using the definitions in template files.")
     }],
-    ..Command::new("template", "Try templates.")
+    ..Command::new("template", "Test notification templates.")
 };
 
 const TIMELINE: Command = Command {
-    more: "Runs the server's own state machine on this configuration, in a time that passes at \
-           once: an alert with these labels fires at time zero, is posted again as Prometheus \
-           does, and resolves later if told so. Every look at its groups is shown, with what is \
-           sent, what is not, and why.",
+    more: "Simulates the server with this configuration in virtual time. An alert with these \
+           labels fires at time zero, is posted again periodically as by Prometheus, and \
+           resolves after --resolve-after. Each flush of its groups is shown with the \
+           notifications sent, or the reason why none is sent.",
     examples: &[
-        ("timeline --config.file=alertmanager.yml severity=page", "an alert that stays"),
+        ("timeline --config.file=alertmanager.yml severity=page", "an alert that keeps firing"),
         (
             "timeline --config.file=alertmanager.yml severity=page --resolve-after=7m",
-            "and one that goes",
+            "an alert that resolves",
         ),
         (
             "timeline --config.file=alertmanager.yml team=db --from=2026-01-31T17:50:00+01:00",
@@ -345,89 +347,90 @@ const TIMELINE: Command = Command {
     ],
     flags: &[
         CONFIG_FILE,
-        Flag::new("for", Duration, "", "How far to look; by default past the second repetition.")
+        Flag::new("for", Duration, "", "Duration to simulate; defaults to just past the second repeat.")
             .of("DURATION"),
-        Flag::new("resolve-after", Duration, "", "When the alert resolves; by default never.")
+        Flag::new("resolve-after", Duration, "", "Time until the alert resolves; defaults to never.")
             .of("DURATION"),
-        Flag::new("resend", Duration, "1m", "How often the alert is posted again."),
-        Flag::new("from", Text, "", "The time at which it fires; by default now.").of("TIME"),
+        Flag::new("resend", Duration, "1m", "Interval at which the alert is posted again."),
+        Flag::new("from", Text, "", "Time at which the alert fires; defaults to now.").of("TIME"),
     ],
     values: values("labels", "The labels of the alert, NAME=VALUE each."),
-    ..Command::new("timeline", "Tell when an alert's notifications would be sent.")
+    ..Command::new("timeline", "Show when an alert's notifications would be sent.")
 };
 
 const HISTORY_FILE: Flag = Flag::new(
     "history",
     File,
     "",
-    "Read this folder of data or this bundle instead of asking the server.",
+    "Read this data directory or bundle instead of querying the server.",
 )
 .of("PATH");
-const SINCE: Flag = Flag::new("since", Text, "24h", "From when on: a span or a time.").of("TIME");
-const UNTIL: Flag = Flag::new("until", Text, "", "Up to when: a span or a time.").of("TIME");
+const SINCE: Flag = Flag::new("since", Text, "24h", "Start of the period: a duration ago or an RFC 3339 timestamp.").of("TIME");
+const UNTIL: Flag = Flag::new("until", Text, "", "End of the period: a duration ago or an RFC 3339 timestamp.").of("TIME");
 const TOLD: Flag =
-    Flag::new("receiver", Text, "", "Only what these receivers were told.").of("REGEX").short('r');
+    Flag::new("receiver", Text, "", "Show only notifications to these receivers.").of("REGEX").short('r');
 
 const HISTORY: Command = Command {
     commands: &[
         Command {
-            more: "A timeline of alerts, notifications, silences, configurations and members. With \
-                   matchers only what is about such alerts.",
+            more: "Prints a timeline of alerts, notifications, silences, configuration reloads \
+                   and cluster membership. Matchers restrict it to the matching alerts.",
             examples: &[
                 ("history --since=12h", "last night"),
                 ("history show DiskFull instance=db1 --since=7d", "one alert's week"),
                 (
                     "history show --receiver=team-db --since=24h -o json",
-                    "who was told, for programs",
+                    "the notifications to one receiver, as JSON",
                 ),
             ],
             flags: &[SINCE, UNTIL, TOLD, HISTORY_FILE],
-            values: values("matchers", "Which alerts."),
-            ..Command::new("show", "Show what happened and who was told.")
+            values: values("matchers", "Matchers that select alerts."),
+            ..Command::new("show", "Show the history of alerts and notifications.")
         },
         Command {
             examples: &[("history export --since=7d > week.jsonl", "a week for other tools")],
             flags: &[SINCE, UNTIL, TOLD, HISTORY_FILE],
-            values: values("matchers", "Which alerts."),
-            ..Command::new("export", "Write what happened as lines of JSON.")
+            values: values("matchers", "Matchers that select alerts."),
+            ..Command::new("export", "Export the history as JSON Lines.")
         },
         Command {
-            more: "Labels that decide nothing are left out. What is expected is what the \
-                   configuration of then tells, or the one that --config.file names, which the test \
-                   then refers to.",
+            more: "Labels that affect no decision are omitted. The test expects the \
+                   notifications of the configuration that was active at the time. With \
+                   --config.file, it refers to that file and expects its notifications instead.",
             examples: &[
                 ("history test DiskFull --since=2h > incident.yml", "last night as a test"),
-                ("history test team=db --since=2h --anonymise > incident.yml", "to give away"),
+                ("history test team=db --since=2h --anonymise > incident.yml", "anonymised, for sharing"),
             ],
             flags: &[
                 SINCE,
                 UNTIL,
                 HISTORY_FILE,
-                Flag::new("config.file", File, "", "The configuration that the test is for.")
+                Flag::new("config.file", File, "", "Configuration file that the test refers to.")
                     .of("FILE"),
                 Flag::new(
                     "anonymise",
                     Switch,
                     "false",
-                    "Replace the values in labels and silences.",
+                    "Replace label values in alerts and silences with placeholders.",
                 ),
             ],
-            values: values("matchers", "Which alerts."),
-            ..Command::new("test", "Write an incident as a test of configurations.")
+            values: values("matchers", "Matchers that select alerts."),
+            ..Command::new("test", "Convert an incident into a configuration test.")
         },
     ],
     default: Some("show"),
-    ..Command::new("history", "Show what happened and who was told.")
+    ..Command::new("history", "Show the history of alerts and notifications.")
 };
 
 const TEST: Command = Command {
-    more: "A file says what happens and who must be told what; docs/TESTING-CONFIGS.md shows how. Time \
-           is virtual, and nothing is sent. The exit status is 1 if a test fails.",
+    more: "A test file lists events and the expected notifications; `config schema test` prints \
+           its schema. Tests run in virtual time, and nothing is sent. The exit status is 1 if a \
+           test fails.",
     examples: &[
         ("test alerts.test.yml", "the tests of a file"),
-        ("test alerts.test.yml --config.file=new.yml", "the same for another configuration"),
+        ("test alerts.test.yml --config.file=new.yml", "the same tests against another configuration"),
         ("test *.test.yml --report=junit > report.xml", "for continuous integration"),
-        ("test alerts.test.yml --watch", "again whenever a file changes"),
+        ("test alerts.test.yml --watch", "rerun whenever a file changes"),
     ],
     flags: &[
         Flag::new(
@@ -437,12 +440,12 @@ const TEST: Command = Command {
             "Test this configuration instead of those that the tests name.",
         )
         .of("FILE"),
-        Flag::new("run", Text, "", "Play only tests whose names hold this text.").of("TEXT"),
+        Flag::new("run", Text, "", "Run only tests whose names contain this string.").of("TEXT"),
         Flag::new(
             "report",
             Choice(&["text", "junit", "tap"]),
             "text",
-            "Form of the report: text, junit or tap.",
+            "Report format: text, junit or tap.",
         ),
         Flag::new(
             "coverage",
@@ -454,35 +457,35 @@ const TEST: Command = Command {
             "coverage-min",
             Text,
             "",
-            "Fail if the tests reach less than this share of them.",
+            "Fail if coverage is below this percentage.",
         )
         .of("PERCENT"),
-        Flag::new("watch", Switch, "false", "Test again whenever a file changes."),
+        Flag::new("watch", Switch, "false", "Rerun the tests whenever a file changes."),
     ],
-    values: Some(Values { name: "file", help: "The tests.", single: false, files: true }),
-    ..Command::new("test", "Test who is told what by a configuration.")
+    values: Some(Values { name: "file", help: "Test files.", single: false, files: true }),
+    ..Command::new("test", "Run unit tests of a configuration's routing and notifications.")
 };
 
 const WHAT_IF: Command = Command {
-    more: "The alerts and silences of the past run through both configurations, the one of then and \
-           the new one, on virtual time: nothing is sent. The first line names the worst change. \
-           Then come the period that history covers, the notifications of each receiver, and each \
-           difference with its cause.\n\n\
-           --fail-if also fails if it cannot check: if history has no alert, or covers less than \
-           half of --since.",
+    more: "Replays the recorded alerts and silences in virtual time, with the configuration that \
+           was active and with the new one. Nothing is sent. The output starts with the most \
+           serious change, followed by the period that the history covers, the notifications of \
+           each receiver, and each difference with its cause.\n\n--fail-if also fails if it \
+           cannot check: if the history has no alert, or covers less than half of --since.",
     examples: &[
         ("what-if new.yml --since=7d", "the last week under another configuration"),
         ("what-if new.yml --since=7d --fail-if='dropped,more>20%'", "as a check before a change"),
     ],
     flags: &[
-        Flag::new("since", Text, "7d", "From when on: a span or a time.").of("TIME"),
+        Flag::new("since", Text, "7d", "Start of the period: a duration ago or an RFC 3339 timestamp.").of("TIME"),
         HISTORY_FILE,
         Flag::new(
             "fail-if",
             Text,
             "",
             "Fail if a receiver or integration would lose an alert (dropped), if an alert would \
-             reach nobody (lost), or for so many more notifications (more>20%).",
+             reach no receiver (lost), or if notifications would increase by more than a \
+             percentage (more>20%).",
         )
         .of("LIST"),
         Flag::new(
@@ -498,54 +501,56 @@ const WHAT_IF: Command = Command {
         single: true,
         files: true,
     }),
-    ..Command::new("what-if", "Tell what another configuration would have changed.")
+    ..Command::new("what-if", "Show how another configuration would have changed past notifications.")
 };
 
 const BUNDLE: Command = Command {
-    more: "It holds what is needed to see the same decisions again: history, the state when it \
-           began, and the configuration without the settings of its integrations.",
-    examples: &[("bundle incident.campana --since=1h", "the last hour, for somebody else")],
+    more: "A bundle contains everything needed to reproduce the server's decisions: the history, \
+           the state at its start, and the configuration without the settings of its \
+           integrations.",
+    examples: &[("bundle incident.campana --since=1h", "the last hour, for a bug report")],
     flags: &[
-        Flag::new("since", Text, "1h", "From when on: a span or a time.").of("TIME"),
+        Flag::new("since", Text, "1h", "Start of the period: a duration ago or an RFC 3339 timestamp.").of("TIME"),
         HISTORY_FILE,
     ],
-    values: Some(Values { name: "file", help: "Where to write it.", single: true, files: true }),
-    ..Command::new("bundle", "Put history into one file.")
+    values: Some(Values { name: "file", help: "Output file.", single: true, files: true }),
+    ..Command::new("bundle", "Write a period of history to a single file.")
 };
 
 const REPLAY: Command = Command {
-    more: "What happened runs once more through the configurations of then, on virtual time, and is \
-           compared with what was told. The exit status is 1 where it differs.",
-    examples: &[("replay --history=incident.campana", "whether this version decides the same")],
+    more: "Replays the recorded events in virtual time with the configurations that were active, \
+           and compares the result with the recorded notifications. The exit status is 1 if they \
+           differ.",
+    examples: &[("replay --history=incident.campana", "check that this version sends the same notifications")],
     flags: &[SINCE, UNTIL, HISTORY_FILE],
-    ..Command::new("replay", "Play history again and compare what is told.")
+    ..Command::new("replay", "Replay the history and compare the notifications.")
 };
 
 const RECEIVER: Command = Command {
     commands: &[
         Command {
-            more: "Whether each integration works, what is waiting for it and for how long, and \
-                   what it delivered within a day.",
+            more: "Shows the state of each integration, the number and age of its pending \
+                   notifications, and its deliveries in the last 24 hours.",
             examples: &[
-                ("receiver show", "all that are used"),
-                ("receiver show team-db -o json", "one of them, for programs"),
+                ("receiver show", "all receivers in use"),
+                ("receiver show team-db -o json", "one receiver, as JSON"),
             ],
-            values: values("receiver", "Which receivers to show."),
-            ..Command::new("show", "Show whether the receivers can be reached.")
+            values: values("receiver", "Names of the receivers to show."),
+            ..Command::new("show", "Show the health of receivers.")
         },
         Command {
-            more: "Each integration of the receiver sends a made-up alert and then its end, in the \
-                   same way as real notifications. The alert has the labels \
-                   alertname=CampanaTest and test=true, and those that are given. What the \
-                   service answered is shown; the exit status is 1 where one does not deliver.\n\n\
-                   The first value is the receiver's name, unless --all is given.",
+            more: "Each integration of the receiver sends a firing and then a resolved \
+                   notification for a test alert, in the same way as real notifications. The \
+                   alert has the labels alertname=CampanaTest and test=true, and any that you \
+                   pass. The responses are shown; the exit status is 1 if a delivery \
+                   fails.\n\nThe first value is the receiver's name, unless --all is given.",
             examples: &[
-                ("receiver test team-db", "is anybody there?"),
-                ("receiver test team-db severity=critical", "with a label that templates look at"),
+                ("receiver test team-db", "test one receiver"),
+                ("receiver test team-db severity=critical", "with a label that its templates use"),
                 ("receiver test --all", "every receiver of the server"),
                 (
                     "receiver test --all --config.file=alertmanager.yml",
-                    "every receiver of a file, from here and without a server",
+                    "every receiver of a file, from this host and without a server",
                 ),
             ],
             flags: &[
@@ -553,7 +558,7 @@ const RECEIVER: Command = Command {
                 CONFIG_FILE,
             ],
             values: values("receiver", "The receiver, then labels of the alert, NAME=VALUE each."),
-            ..Command::new("test", "Send test notifications and show what the services answer.")
+            ..Command::new("test", "Send test notifications and show the responses.")
         },
     ],
     default: Some("show"),
@@ -562,33 +567,36 @@ const RECEIVER: Command = Command {
 
 /// The whole program.
 pub(crate) const PROGRAM: Command = Command {
-    more: "Flags can be given in a file as well, one `NAME: VALUE` on a line, for example \
-           `alertmanager.url: http://alerts.example:9093` or `require-comment: false`. It is read \
-           from $HOME/.config/amtool/config.yml, $HOME/.config/prometheus/amtool.yml, \
-           /etc/amtool/config.yml and /etc/prometheus/amtool.yml; the first that has a name counts, \
-           and the command line counts more.\n\n\
-           An argument @FILE stands for the lines of that file.",
+    more: "Defaults for flags can be set in a configuration file, one `NAME: VALUE` per line, \
+           for example `alertmanager.url: http://alerts.example:9093` or `require-comment: \
+           false`. It is read from $HOME/.config/amtool/config.yml, \
+           $HOME/.config/prometheus/amtool.yml, /etc/amtool/config.yml and \
+           /etc/prometheus/amtool.yml; the first file that sets a flag wins, and the command \
+           line overrides all files.\n\nAn argument @FILE is replaced with the lines of that \
+           file.",
     examples: &[
         ("alert", "the active alerts"),
         ("silence add DiskFull -c 'new disk is coming' -d 2h", "a silence"),
-        ("check-config alertmanager.yml", "errors and advice"),
+        ("check-config alertmanager.yml", "errors and lint warnings"),
     ],
     flags: GLOBAL,
     commands: &[
         Command {
-            values: values("command", "The command to explain."),
-            ..Command::new("help", "Explain a command.")
+            values: values("command", "The command to show help for."),
+            ..Command::new("help", "Show the help of a command.")
         },
         ALERT,
         SILENCE,
         Command {
-            more: "Errors are told with their place, and the exit status is 1 when there are any. \
-                   Advice on what is legal but likely not meant goes to standard error.",
+            more: "Errors are reported with line and column, and the exit status is 1 if there \
+                   are any. Lint warnings about valid but suspicious settings go to standard \
+                   error.",
             flags: &[Flag::new(
                 "strict",
                 Switch,
                 "false",
-                "Fail on what keeps somebody from being told, such as a template that always fails.",
+                "Also fail on warnings that mean lost or altered notifications, such as a \
+                 template that always fails.",
             )],
             examples: &[
                 ("check-config alertmanager.yml", "one file"),
@@ -597,7 +605,7 @@ pub(crate) const PROGRAM: Command = Command {
             ],
             values: Some(Values {
                 name: "files",
-                help: "The files; without one, standard input.",
+                help: "Configuration files; defaults to standard input.",
                 single: false,
                 files: true,
             }),
@@ -639,7 +647,7 @@ pub(crate) const PROGRAM: Command = Command {
             ..Command::new("manual", "Print the manual page.")
         },
     ],
-    ..Command::new("campanactl", "Asks and changes a running alert manager; checks configurations.")
+    ..Command::new("campanactl", "Query and manage a running alert manager, and check configurations.")
 };
 
 #[cfg(test)]

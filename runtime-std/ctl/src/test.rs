@@ -41,7 +41,7 @@ struct Suite {
 /// Plays the tests of files and reports what came of them.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
-        return Err("which files with tests?".to_owned());
+        return Err("no test files specified".to_owned());
     }
     let minimum = coverage_minimum(session)?;
     loop {
@@ -123,7 +123,7 @@ fn play(
     let wanted = session.text("run");
     let outcomes = match load(session, file, files) {
         Err(failure) => {
-            let name = "the file can be read".to_owned();
+            let name = "the test file is valid".to_owned();
             vec![Outcome { name, took: began.elapsed(), failure: Some(failure) }]
         }
         Ok(scenarios) => {

@@ -67,7 +67,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
         show(&mut out, &looks, &plan, layout);
     }
     if run.cut {
-        let _ = writeln!(out, "\nStopped after {LOOKS_MAX} looks; --for makes it shorter.");
+        let _ = writeln!(out, "\nStopped after {LOOKS_MAX} flushes; use --for to shorten the timeline.");
     }
     print(&out)
 }
@@ -95,7 +95,7 @@ fn head(labels: &Pairs, plan: &Plan, layout: &str) -> String {
     }
     let _ = writeln!(
         out,
-        "It is posted again every {}; receivers answer at once.",
+        "It is posted again every {}; receivers respond immediately.",
         format_prometheus(plan.resend),
     );
     out
@@ -123,7 +123,7 @@ fn about(out: &mut String, route: &Route) {
 /// Shows looks; those in a row at which nothing happened share a line.
 fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
     if looks.is_empty() {
-        out.push_str("  Nothing in this time.\n");
+        out.push_str("  No flush in this period.\n");
     }
     let mut at = 0;
     while let Some(look) = looks.get(at) {
@@ -136,7 +136,7 @@ fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
             let _ = write!(out, "nothing is sent: {}", look.why);
             if count > 1 {
                 let until = format_go_span(rounded(last.at.since(plan.start)));
-                let _ = write!(out, " ({count} looks, to +{until})");
+                let _ = write!(out, " ({count} flushes, until +{until})");
             }
             out.push('\n');
         } else {
@@ -144,13 +144,13 @@ fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
                 .told
                 .iter()
                 .map(|told| {
-                    format!("{} is told {}: {}", told.integration, told.status, told.reason)
+                    format!("{} sends {}: {}", told.integration, told.status, told.reason)
                 })
                 .collect();
             let _ = writeln!(out, "{}", told.join("; "));
         }
         if last.gone {
-            let _ = writeln!(out, "  {:<14}the group ends", "");
+            let _ = writeln!(out, "  {:<14}the group is removed", "");
         }
         at += count;
     }

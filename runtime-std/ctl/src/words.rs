@@ -37,7 +37,7 @@ fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
     let name = format!("alertname={}", quote(first));
     if session.is_amtool() {
         if first.contains(['=', '{', '}', '"', '~', '!', ',', ':']) {
-            session.warn(format_args!("{} is taken as the name of an alert: {name}", quote(first)));
+            session.warn(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
         }
         return Ok(vec![name]);
     }
@@ -49,13 +49,13 @@ fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
     }
     if first.contains('=') || first.contains("!~") || first.starts_with('{') {
         return Err(format!(
-            "cannot read the matcher {}: {error}; for the alert of that name write {}",
+            "cannot parse the matcher {}: {error}; for the alert of that name write {}",
             quote(first),
             shell(&name)
         ));
     }
     if first.contains(['{', '}', '"', '~', '!', ',', ':']) {
-        session.warn(format_args!("{} is taken as the name of an alert: {name}", quote(first)));
+        session.warn(format_args!("{} is interpreted as an alert name: {name}", quote(first)));
     }
     Ok(vec![name])
 }
@@ -72,7 +72,7 @@ pub(crate) fn labels(session: &Session) -> Result<Pairs, Failure> {
         let matcher = match session.matcher(text) {
             Err(_) if i == 0 && (session.is_amtool() || !text.contains('=')) => {
                 if text.contains('=') {
-                    session.warn(format_args!("{} is taken as the name of an alert", quote(text)));
+                    session.warn(format_args!("{} is interpreted as an alert name", quote(text)));
                 }
                 labels.insert("alertname".to_owned(), text.clone());
                 continue;

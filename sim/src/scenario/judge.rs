@@ -91,7 +91,7 @@ pub fn judge(
         let mark = match (*count < e.least, e.least) {
             (false, _) => None,
             (true, 1) => Some("MISSING".to_owned()),
-            (true, least) => Some(format!("CAME {count} TIMES INSTEAD OF {least}")),
+            (true, least) => Some(format!("SENT {count} OF {least} TIMES")),
         };
         lines.push(Line { at: e.window.from, order: 1, text: e.text(), mark });
     }
@@ -103,9 +103,9 @@ pub fn judge(
         let reason = notice.body["notification_reason"].as_str().unwrap_or_default();
         let status = match notice.status {
             200 => String::new(),
-            status => format!(", answered with {status}"),
+            status => format!(", response status {status}"),
         };
-        let text = format!("came    {sink}: {alerts} ({reason}{status})");
+        let text = format!("sent    {sink}: {alerts} ({reason}{status})");
         lines.push(Line { at: notice.at, order: 2, text, mark });
     }
     lines.sort_by(|a, b| (a.at, a.order).partial_cmp(&(b.at, b.order)).expect("times are numbers"));
@@ -151,13 +151,13 @@ fn why_not(
     let distance = |e: &Expected| (e.window.from - notice.at).max(notice.at - e.window.to).max(0.0);
     let same_sink = expected.iter().zip(counts).filter(|(e, _)| e.sink == notice.sink);
     let nearest = same_sink.min_by(|(a, _), (b, _)| distance(a).total_cmp(&distance(b)));
-    let Some((nearest, count)) = nearest else { return "nothing is expected here".into() };
+    let Some((nearest, count)) = nearest else { return "no notification is expected for this receiver".into() };
     match nearest.told.difference(&notice.body) {
         None if nearest.is_capped && *count >= nearest.most => {
             format!("more than {} {}", nearest.most, nearest.window)
         }
-        _ if *count >= nearest.most => format!("the one expected {} has come", nearest.window),
-        Some(difference) => format!("{difference} than expected {}", nearest.window),
+        _ if *count >= nearest.most => format!("the one expected {} was already sent", nearest.window),
+        Some(difference) => format!("{difference}, unlike the one expected {}", nearest.window),
         None if tolerance.admits(nearest, notice) => "too many".into(),
         None => format!("{} off", span_text(distance(nearest))),
     }

@@ -112,7 +112,7 @@ pub fn read(
 /// # Errors
 /// Everything that is wrong, with its place.
 pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Vec<Problem>> {
-    const NO_TESTS: &str = "there are no tests in it; they stand below `tests:` and `routes:`";
+    const NO_TESTS: &str = "no tests found; add them under `tests:` or `routes:`";
     let log = RefCell::new(Vec::new());
     let mut scenarios = Vec::new();
     for document in documents::split(text) {
@@ -224,7 +224,8 @@ fn items(value: &At<'_>) -> Vec<Item> {
 fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
     let items = items(value);
     if items.iter().any(|item| item.lasts.is_some() || !item.annotations.is_empty()) {
-        value.note("only labels name an alert here; `annotations:` and `for:` belong to `post:`");
+        value.note("only labels identify an alert here; `annotations:` and `for:` are valid only \
+                    in `post:`");
     }
     items.into_iter().map(|item| item.labels).collect()
 }
@@ -233,7 +234,7 @@ fn span(value: &At<'_>) -> Option<f64> {
     match parse_prometheus(value.text()?) {
         Ok(span) => Some(span.as_secs_f64()),
         Err(error) => {
-            value.note(format!("{error}; write a span such as 1h30m"));
+            value.note(format!("{error}; write a duration such as 1h30m"));
             None
         }
     }
@@ -253,7 +254,7 @@ fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
     let text = value.text()?;
     if let Ok(stamp) = parse_rfc3339(text) {
         if stamp.at < begins {
-            value.note("this is before the test begins; `begins:` says when it does");
+            value.note("this time is before the start of the test; set `begins:` to start earlier");
             return None;
         }
         return Some(stamp.at.since(begins).as_secs_f64());
@@ -262,7 +263,7 @@ fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
         Ok(span) => Some(span.as_secs_f64()),
         Err(error) => {
             value.note(format!(
-                "{error}; write a span after the beginning such as 5m, or a time such as \
+                "{error}; write a duration since the start such as 5m, or a timestamp such as \
                  2026-01-31T18:00:00+01:00"
             ));
             None
@@ -280,7 +281,7 @@ fn sample(value: &At<'_>, text: &str) -> Option<Vec<(String, String)>> {
         }
     };
     if matchers.iter().any(|matcher| matcher.op() != Op::Equal) {
-        value.note("an alert has labels, so only = stands here");
+        value.note("these are the labels of an alert, so only = is allowed");
         return None;
     }
     let labels = matchers.iter().map(|it| (it.name().to_owned(), it.value().to_owned()));
@@ -372,7 +373,7 @@ impl Reader<'_, '_> {
     fn begin(&self, value: &At<'_>, name: &str, flags: &[String]) -> Option<(Scenario, Setup)> {
         let Some(setup) = self.config.clone() else {
             value.note(
-                "there is no configuration; `config:` names its file, here or for the whole file",
+                "missing configuration; add `config:` to this test or at the top of the file",
             );
             return None;
         };
@@ -421,7 +422,7 @@ impl Reader<'_, '_> {
         let begins = fields.get("begins").and_then(|value| {
             let read = parse_rfc3339(value.text()?);
             let read = read.map_err(|error| {
-                value.note(format!("{error}; write a time such as 2026-01-31T18:00:00+01:00"));
+                value.note(format!("{error}; write a timestamp such as 2026-01-31T18:00:00+01:00"));
             });
             Some(read.ok()?.at)
         });
@@ -433,7 +434,7 @@ impl Reader<'_, '_> {
         if let Some(members) = fields.get("members") {
             match members.unsigned().and_then(|count| u32::try_from(count).ok()) {
                 Some(count @ 1..=9) => scenario.members = count,
-                _ => members.note("a cluster of a test has 1 to 9 members"),
+                _ => members.note("the number of members must be from 1 to 9"),
             }
         }
         let mut setups = vec![setup];
@@ -455,13 +456,14 @@ impl Reader<'_, '_> {
         } else if fields.contains_key("alerts") {
             scenario.may_tell_others = true;
         } else {
-            value.note("nothing is expected; write `expect: []` if nobody is to be told");
+            value.note("missing `expect:`; write `expect: []` if no notification may be sent");
         }
         match fields.get("others").map(|value| (value, value.text())) {
             None => {}
             Some((_, Some("allowed"))) => scenario.may_tell_others = true,
             Some((value, _)) => {
-                value.note("write `others: allowed`, or leave it out so that anything else fails");
+                value.note("the only valid value is `allowed`; omit the key to fail on \
+                            unexpected notifications");
             }
         }
         let is_open = |it: &Expected| it.window.to >= ANY_TIME;
@@ -501,7 +503,7 @@ impl Reader<'_, '_> {
         let mut fields = fields.into_iter();
         let (Some((action, value)), None) = (fields.next(), fields.next()) else {
             if value.complaints() == complaints {
-                value.note(format!("an event is one of these: {}", actions.join(", ")));
+                value.note(format!("an event needs exactly one of these keys: {}", actions.join(", ")));
             }
             return;
         };
@@ -524,7 +526,7 @@ impl Reader<'_, '_> {
                 return Some(number);
             }
             value.note(format!(
-                "the members are counted from 1, and `members:` is {}",
+                "no such member; members are numbered from 1, and `members:` is {}",
                 scenario.members
             ));
             None
@@ -547,7 +549,7 @@ impl Reader<'_, '_> {
                     let meant: Vec<&AlertSpec> =
                         posted.iter().filter(|alert| has(alert, &labels)).collect();
                     if meant.is_empty() {
-                        value.note(format!("no alert above is like {}", named(&labels)));
+                        value.note(format!("no alert posted earlier matches {}", named(&labels)));
                     }
                     ended.extend(meant.into_iter().map(|alert| alert.clone().ends(0.0)));
                 }
@@ -559,7 +561,7 @@ impl Reader<'_, '_> {
                 let is =
                     |timed: &Timed| matches!(&timed.step, Step::Silence(it) if it.name == name);
                 if !scenario.steps.iter().any(is) {
-                    value.note(format!("there is no silence {name:?} above"));
+                    value.note(format!("no earlier event creates the silence {name:?}"));
                 }
                 Step::ExpireSilence(name.to_owned())
             }
@@ -576,7 +578,7 @@ impl Reader<'_, '_> {
                 Some("kill") => Step::Restart { clean: false },
                 Some(_) => {
                     value.note(
-                        "write `restart:` alone, or `restart: kill` for one without a warning",
+                        "write `restart:` for a graceful restart, or `restart: kill` for a crash",
                     );
                     return None;
                 }
@@ -614,7 +616,7 @@ fn check_receivers(value: &At<'_>, names: &[String], setups: &[Setup]) {
     let receivers = setups.iter().flat_map(|setup| &setup.config.receivers);
     let known: Vec<&str> = receivers.map(|receiver| &*receiver.name).collect();
     for name in names.iter().filter(|name| !known.contains(&name.as_str())) {
-        value.note(format!("there is no receiver {name:?}; there are {}", known.join(", ")));
+        value.note(format!("unknown receiver {name:?}; defined receivers: {}", known.join(", ")));
     }
 }
 
@@ -643,7 +645,7 @@ fn silence(value: &At<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> 
     let until = fields.get("until").and_then(|value| moment(value, begins));
     let ends = match (until, fields.get("for").and_then(span)) {
         (Some(_), Some(_)) => {
-            value.note("either `for:` or `until:`");
+            value.note("set only one of `for:` and `until:`");
             return None;
         }
         (Some(until), None) => until - time,
@@ -683,7 +685,7 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
         }
     }
     if checks.is_empty() {
-        value.note("nothing is expected; write `expected_receivers:` or `expected_inhibited:`");
+        value.note("nothing is checked; add `expected_receivers:` or `expected_inhibited:`");
     }
     for step in [Step::Post(posted)].into_iter().chain(checks) {
         scenario.steps.push(Timed { at: 0.0, step, audience: Audience::All });
@@ -710,7 +712,7 @@ fn expectation(
                 labels.remove("undelivered");
                 if !posted.iter().any(|alert| has(alert, &labels)) {
                     let is = named(&wanted);
-                    value.note(format!("no alert of this test is like {is}, so it cannot come"));
+                    value.note(format!("no alert posted in this test matches {is}"));
                 }
                 Named::Labels(wanted)
             })
@@ -718,7 +720,7 @@ fn expectation(
     };
     let mut told = Told::of(alerts("firing"), alerts("resolved"));
     if told.named().next().is_none() && value.complaints() == complaints {
-        value.note("which alerts? `firing:` and `resolved:` name them");
+        value.note("missing alerts; add `firing:` or `resolved:`");
     }
     if let Some(value) = fields.get("group") {
         told = told.group(pairs(value));
@@ -728,7 +730,7 @@ fn expectation(
     }
     let Some(receiver) = fields.get("receiver") else {
         if value.complaints() == complaints {
-            value.note("who is told? `receiver:` names it");
+            value.note("missing receiver; add `receiver:`");
         }
         return None;
     };
@@ -743,13 +745,13 @@ fn expectation(
             match ends[..] {
                 [from, to] if from <= to => between(from, to),
                 _ => {
-                    value.note("write the first and the last moment, such as [30s, 5m]");
+                    value.note("write the earliest and the latest time, such as [30s, 5m]");
                     return None;
                 }
             }
         }
         (Some(value), Some(_)) => {
-            value.note("either `at:` or `between:`");
+            value.note("set only one of `at:` and `between:`");
             return None;
         }
     };
@@ -765,7 +767,7 @@ fn expectation(
             [least, most] if least <= most && most > 0 => {
                 (expected.least, expected.most) = (least, most);
             }
-            _ => value.note("write how often, such as 3, or [1, 3] for the least and the most"),
+            _ => value.note("write a count such as 3, or a minimum and a maximum such as [1, 3]"),
         }
     }
     Some(expected)

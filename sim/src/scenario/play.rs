@@ -112,7 +112,7 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
     match step {
         Step::Behave(sink, behaviour) => target.behave(sink, behaviour.clone()),
         Step::ExpireSilence(name) => {
-            let id = silences.get(name).ok_or("there is no silence of this name")?;
+            let id = silences.get(name).ok_or("no silence has this name")?;
             ask(target, "DELETE", &format!("/api/v2/silence/{id}"), "", 200)?;
         }
         Step::Lose(member) => target.member(*member, false)?,
@@ -195,7 +195,7 @@ fn check_routes(
         wanted.sort();
         wanted.dedup();
         if goes != wanted {
-            return Err(format!("it goes to {}", goes.join(", ")));
+            return Err(format!("it is routed to {}", goes.join(", ")));
         }
     }
     let by = texts(&found["status"]["inhibitedBy"], "");
@@ -231,7 +231,7 @@ fn filled(text: &str, silences: &Ids) -> String {
 fn describe(step: &Step) -> String {
     match step {
         Step::Behave(sink, Behaviour::Answers(200)) => format!("{sink} works"),
-        Step::Behave(sink, Behaviour::Answers(status)) => format!("{sink} answers {status}"),
+        Step::Behave(sink, Behaviour::Answers(status)) => format!("{sink} responds with {status}"),
         Step::Behave(sink, behaviour) => format!("{sink}: {behaviour:?}"),
         Step::ExpireSilence(name) => format!("expire silence {name}"),
         Step::Lose(member) => format!("member {member} is lost"),
@@ -240,7 +240,7 @@ fn describe(step: &Step) -> String {
             let key = super::expect::key(labels.iter().map(|(name, value)| (&**name, &**value)));
             let inhibited = if *is_inhibited { " and is inhibited" } else { "" };
             match receivers {
-                Some(receivers) => format!("{key} goes to {}{inhibited}", receivers.join(", ")),
+                Some(receivers) => format!("{key} is routed to {}{inhibited}", receivers.join(", ")),
                 None => format!("{key} is inhibited"),
             }
         }

@@ -123,7 +123,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     let alerts = target.json("/api/v2/alerts")?;
     let alerts = alerts.as_array()?;
     let Some(alert) = alerts.iter().find(|alert| named.is(alert)) else {
-        return Some(format!("{named} does not fire then"));
+        return Some(format!("{named} is not firing at that time"));
     };
     let names = |list: &Value| -> Vec<String> {
         let texts = list.as_array().into_iter().flatten();
@@ -131,7 +131,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     };
     let receivers = names(&alert["receivers"]);
     if !receivers.contains(&expected.sink) {
-        return Some(format!("{named} goes to {}", receivers.join(", ")));
+        return Some(format!("{named} is routed to {}", receivers.join(", ")));
     }
     let status = &alert["status"];
     if let Some(id) = names(&status["silencedBy"]).first() {
@@ -160,7 +160,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
             let at = last["at"].as_str()?;
             format!("{} at {at}: {}", last["what"].as_str()?, last["detail"].as_str()?)
         }
-        None => "its group has not had its turn yet".to_owned(),
+        None => "its group has not been flushed yet".to_owned(),
     })
 }
 
@@ -367,7 +367,7 @@ impl Target for Simulated {
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Result<(u16, Vec<u8>), String> {
         let runs: Vec<HostId> =
             self.hosts.iter().filter(|host| self.world.node(**host).is_some()).copied().collect();
-        let first = runs.first().ok_or("no member runs")?;
+        let first = runs.first().ok_or("no cluster member is running")?;
         let response = self.world.request(*first, method, path, body)?;
         // Alerts are posted to every member, as Prometheus does it.
         for host in runs.iter().skip(1).filter(|_| path == "/api/v2/alerts" && method == "POST") {
@@ -420,8 +420,8 @@ impl Target for Simulated {
                 self.world.kill(host);
                 Ok(())
             }
-            (true, true) => Err(format!("member {number} is there")),
-            (false, false) => Err(format!("member {number} is lost already")),
+            (true, true) => Err(format!("member {number} is already running")),
+            (false, false) => Err(format!("member {number} is already down")),
         }
     }
 

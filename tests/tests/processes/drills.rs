@@ -79,7 +79,7 @@ fn receivers_are_tested(executable: &Path) {
     assert!(lines[0].ends_with(" ms: 200") && lines[1].contains("resolved  delivered"), "{out}");
     let failed = "team  webhook[1]  firing    FAILED: unexpected status code 404";
     assert!(lines[2].starts_with(failed), "{out}");
-    assert_eq!(err, "campanactl: error: one integration does not deliver\n");
+    assert_eq!(err, "campanactl: error: 1 integration failed to deliver\n");
     let bodies: Vec<Value> = good
         .received()
         .iter()
@@ -94,7 +94,7 @@ fn receivers_are_tested(executable: &Path) {
     let lines: Vec<&str> = shown.lines().collect();
     assert_eq!((code, lines.len()), (Some(0), 2), "{shown}{err}");
     assert!(
-        lines[0].starts_with("team  webhook[0]  works    told 2 times in a day, last "),
+        lines[0].starts_with("team  webhook[0]  works    2 delivered in 24h, last "),
         "{shown}"
     );
     let (code, out, _) = test(&["--all", "-o", "json"]);
@@ -121,7 +121,7 @@ fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
     let program = program.unwrap_or_else(|why| panic!("{why}"));
     let server = format!("--alertmanager.url={}", program.url());
     for (timeout, cause, error) in [
-        ("--timeout=18s", "503", "3 integrations do not deliver"),
+        ("--timeout=18s", "503", "3 integrations failed to deliver"),
         ("--timeout=5s", "no result", "3 receivers could not be tested"),
     ] {
         let (code, out, err) = receiver(folder.path(), &["test", "--all", &server, timeout]);

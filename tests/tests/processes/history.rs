@@ -107,8 +107,8 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
     let (code, out, err) =
         ctl(home, &[&url, "silence", "add", "team=db", "-d9h", "-cx", "--dry-run"]);
     assert_eq!(code, Some(0), "{out}{err}");
-    assert!(out.starts_with("1 alert would be silent until "), "{out}");
-    assert!(out.contains("Nobody would hear of this:"), "{out}");
+    assert!(out.starts_with("1 alert would be silenced until "), "{out}");
+    assert!(out.contains("These notifications would be suppressed:"), "{out}");
     assert_eq!(json_of(&ask("GET", "/api/v2/silences", &Value::Null).1), json!([]));
 
     // Another configuration, asked of the server.

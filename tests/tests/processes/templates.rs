@@ -85,8 +85,8 @@ fn a_page_leaves_although_its_templates_fail(executable: &Path) {
     assert_eq!(answer.status, 200);
     let name = file.to_str().expect("a plain path");
     for (place, why, end) in [
-        ("6:12: receivers[0].discord_configs[0].title", "team.title", "plain facts are sent"),
-        ("8:", "field Sumary in type template.Data", "plain facts are sent"),
+        ("6:12: receivers[0].discord_configs[0].title", "team.title", "fallback message is sent"),
+        ("8:", "field Sumary in type template.Data", "fallback message is sent"),
         ("10:", "team.room", "no notification can be sent"),
     ] {
         let text = answer.text();

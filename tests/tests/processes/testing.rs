@@ -41,12 +41,12 @@ fn the_example_passes_and_another_configuration_fails() {
         out,
         "alerts.test.yml\n  FAILED  on-call hears of a page after 30 seconds, and of its end
           0s  do      post DiskFull db1 page
-         30s  expect  on-call: firing DiskFull at 30s   <-- MISSING: DiskFull goes to mail
-         30s  came    mail: firing DiskFull db1 page (first notification)   \
-         <-- UNEXPECTED: nothing is expected here
+         30s  expect  on-call: firing DiskFull at 30s   <-- MISSING: DiskFull is routed to mail
+         30s  sent    mail: firing DiskFull db1 page (first notification)   \
+         <-- UNEXPECTED: no notification is expected for this receiver
          20m  do      post DiskFull db1 page (resolved)
       20m30s  expect  on-call: resolved DiskFull at 20m30s   \
-      <-- MISSING: DiskFull does not fire then
+      <-- MISSING: DiskFull is not firing at that time
 1 test, 1 failed\n"
     );
 }
@@ -66,15 +66,14 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
         [
             "bad.yml:4:3: tests[0]: field event not found; did you mean events?",
             "bad.yml:6:10: tests[0].events[0].at: unknown unit \" minutes\" in duration \"5 \
-             minutes\"; write a span after the beginning such as 5m, or a time such as \
+             minutes\"; write a duration since the start such as 5m, or a timestamp such as \
              2026-01-31T18:00:00+01:00",
-            "bad.yml:7:23: tests[0].events[1].resolve: no alert above is like B",
-            "bad.yml:9:24: tests[0].expect[0].receiver: there is no receiver \"mial\"; there are \
-             mail, on-call, db-chat",
-            "bad.yml:9:38: tests[0].expect[0].firing: no alert of this test is like C, so it \
-             cannot come",
-            "bad.yml:10:3: tests[1]: nothing is expected; write `expect: []` if nobody is to be \
-             told",
+            "bad.yml:7:23: tests[0].events[1].resolve: no alert posted earlier matches B",
+            "bad.yml:9:24: tests[0].expect[0].receiver: unknown receiver \"mial\"; defined \
+             receivers: mail, on-call, db-chat",
+            "bad.yml:9:38: tests[0].expect[0].firing: no alert posted in this test matches C",
+            "bad.yml:10:3: tests[1]: missing `expect:`; write `expect: []` if no notification \
+             may be sent",
             "missing.yml: No such file or directory (os error 2)",
         ]
     );

@@ -326,7 +326,7 @@ mod tls {
             (&*TLS.replace("server.key", "gone.key"), "gone.key"),
             (&*TLS.replace("server.key", "ca.key"), "unable to use the server certificate"),
             (&*TLS.replace('}', ", max_version: TLS11}"), "no usable TLS version"),
-            (&*TLS.replace('}', ", cipher_suites: [TLS_RSA_WITH_RC4_128_SHA]}"), "not available"),
+            (&*TLS.replace('}', ", cipher_suites: [TLS_RSA_WITH_RC4_128_SHA]}"), "not supported"),
             (&*TLS.replace('}', ", curve_preferences: [CurveP999]}"), "CurveP999"),
             ("basic_auth_users: {me: secret}", "not a bcrypt hash"),
             ("nonsense: 1", "field nonsense not found"),

@@ -12,7 +12,7 @@ pub(super) fn contradiction(matchers: &[&Matcher]) -> Option<String> {
         let same: Vec<&Matcher> =
             matchers.iter().copied().filter(|other| other.name() == matcher.name()).collect();
         if is_never(matcher) {
-            return Some(format!("{matcher} holds for no value"));
+            return Some(format!("{matcher} matches no value"));
         }
         match values(matcher) {
             // Each value of a condition that has few is refused by another one.
@@ -23,7 +23,7 @@ pub(super) fn contradiction(matchers: &[&Matcher]) -> Option<String> {
                     continue;
                 }
                 let Some(first) = values.first() else {
-                    return Some(format!("{matcher} holds for no value"));
+                    return Some(format!("{matcher} matches no value"));
                 };
                 let other = same.iter().find(|other| !other.matches_value(first.as_bytes()))?;
                 return Some(both(matcher, other));

@@ -94,7 +94,7 @@ fn conditions_that_exclude_each_other_are_found() {
     }
     let below = routes("  - matchers: [a=x]\n    routes:\n    - matchers: [a=y]");
     told(&below, "6:7: route.routes[0].routes[0]: ", "a=\"x\" and a=\"y\" exclude each other");
-    told(&routes("  - {matchers: ['a=~\".*\"']}"), "4:5: ", "holds for every alert");
+    told(&routes("  - {matchers: ['a=~\".*\"']}"), "4:5: ", "matches every alert");
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn inhibition_is_looked_at() {
     told(
         &rule("{source_matchers: [s=p], target_matchers: [s=w], equal: [s]}"),
         "4:3: inhibit_rules[0]: ",
-        "cannot agree in s",
+        "equal lists s, but",
     );
     told(
         &rule("{source_matchers: [s=p, s=q], target_matchers: [s=w]}"),

@@ -83,7 +83,7 @@ pub fn read_spec(at: &At<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
                 for item in items {
                     let range = parse_month_range(item.text().unwrap_or_default());
                     if range.is_ok_and(|range| !range.is_real()) {
-                        let text = "there is no such month: write names, or numbers from 1 to 12";
+                        let text = "invalid month; use a name, or a number from 1 to 12";
                         context.warn(&item, text);
                     }
                 }

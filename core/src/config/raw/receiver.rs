@@ -62,7 +62,7 @@ pub struct Entry {
 pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
     let mut receiver = Receiver { spot: at.spot(), ..Receiver::default() };
     if at.node.is_null() {
-        context.warn(at, "a receiver that is null has no name and cannot be used");
+        context.warn(at, "this receiver is null, so it has no name and cannot be used");
         return Ok(receiver);
     }
     let before = at.complaints();
@@ -106,7 +106,7 @@ fn read_on_failure(at: &At<'_>) -> Result<OnFailure, Abort> {
         Ok(())
     })?;
     if on_failure.receiver.is_empty() && at.complaints() == before {
-        return Err(at.fail("on_failure does not say whom to notify; add receiver: NAME"));
+        return Err(at.fail("missing fallback receiver in on_failure; add receiver: NAME"));
     }
     Ok(on_failure)
 }

@@ -79,7 +79,7 @@ fn play(
         let deadline = drive::turn(node, hands.clock.now(), take, hands);
         match hands.reply.take() {
             Some(Reply::Drilled(Ok(results))) => return Ok(results),
-            Some(reply) => return Err(format!("there is no test: {reply:?}")),
+            Some(reply) => return Err(format!("cannot start the receiver test: {reply:?}")),
             None => {}
         }
         let wait = deadline.map_or(Duration::from_secs(1), |it| hands.clock.until(it.at));

@@ -185,8 +185,8 @@ fn why(run: &Run<Watcher>, look: &Look) -> String {
     }
     let resolved = view.alerts.iter().all(|(_, entry)| entry.alert.is_resolved(run.now.wall));
     if resolved {
-        "the alert has resolved, and that is told to nobody".to_owned()
+        "the alert has resolved, and no resolved notification is due".to_owned()
     } else {
-        "nothing is new, and repeat_interval has not passed".to_owned()
+        "the group is unchanged, and repeat_interval has not elapsed".to_owned()
     }
 }

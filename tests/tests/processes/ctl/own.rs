@@ -163,7 +163,7 @@ receivers:
         "c.yml:9:12: receivers[0].slack_configs[0].title: receiver \"a\": ",
         "t.tmpl:1:28: ",
         "template \"c\" not defined",
-        "no file here matches elsewhere/*.tmpl",
+        "no file on this host matches elsewhere/*.tmpl",
     ] {
         assert!(lax.err.contains(text) && !lax.out.contains(text), "{text}: {lax:?}");
         assert!(strict.out.contains(text) && !strict.err.contains(text), "{text}: {strict:?}");

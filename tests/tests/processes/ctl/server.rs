@@ -85,13 +85,13 @@ fn servers_that_misbehave_are_told_of() {
     };
     let page = "<!DOCTYPE html><title>Log in</title>";
     for (answer, text) in [
-        (http_answer("200 OK", "", page), "a proxy asks for a login"),
-        (http_answer("502 Bad Gateway", "", page), "[GET /alerts][502] the answer is a web page"),
+        (http_answer("200 OK", "", page), "a proxy requires a login"),
+        (http_answer("502 Bad Gateway", "", page), "[GET /alerts][502] the response is an HTML page"),
         (http_answer("500 Oh", "", "{\"code\":500,\"message\":\"no\"}"), "[GET /alerts][500] no"),
-        (http_answer("401 Who", "", ""), "[401] the server asks for a user"),
+        (http_answer("401 Who", "", ""), "[401] the server requires authentication"),
         (http_answer("404 No", "", ""), "[404] not found"),
-        (http_answer("200 OK", "", "{}"), "is not what an alert manager says"),
-        (http_answer("200 OK", "", ""), "is not what an alert manager says"),
+        (http_answer("200 OK", "", "{}"), "is not a valid Alertmanager API response"),
+        (http_answer("200 OK", "", ""), "is not a valid Alertmanager API response"),
         ("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n[".to_owned(), "Get \"http://127.0.0.1:"),
         ("SSH-2.0-x\r\n\r\n".to_owned(), "Get \"http://127.0.0.1:"),
         (String::new(), "Get \"http://127.0.0.1:"),

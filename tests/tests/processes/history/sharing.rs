@@ -50,7 +50,7 @@ fn mark(config: &mut Value, pointer: &str) {
     };
     let keys_at = |config: &Value| {
         let error = error(config)?;
-        let keys = error.split_once("known here: ")?.1.lines().next()?;
+        let keys = error.split_once("valid keys: ")?.1.lines().next()?;
         Some(keys.split(", ").map(str::to_owned).collect::<Vec<_>>())
     };
     let unknown = "unknown-to-the-schema";

@@ -54,17 +54,17 @@ fn a_test_continues_until_only_repeats_can_follow() {
     check(
         CONFIG,
         &[
-            (quiet("{post: A}"), "30s  came    pager: firing A"),
+            (quiet("{post: A}"), "30s  sent    pager: firing A"),
             (quiet("{post: {alertname: A, team: slow}}"), "3d  came"),
             (quiet("{post: {alertname: A, team: weekend}}"), "5d30s  came"),
             (quiet("{silence: {matchers: alertname=A, for: 2d}}, {post: A}"), "2d  came"),
             (quiet("{silence: {matchers: alertname=A, for: 2y}}, {post: A}"), "add `until:`"),
-            (quiet("{fails: backed}, {post: {alertname: A, team: backed}}"), "came    pager"),
-            (quiet("{fails: pager}, {post: A}, {at: 1h, works: pager}"), "came    pager"),
-            (paged("{post: Down}, {at: 1m, resolve: Down}", ""), "came    pager: resolved Down"),
+            (quiet("{fails: backed}, {post: {alertname: A, team: backed}}"), "sent    pager"),
+            (quiet("{fails: pager}, {post: A}, {at: 1h, works: pager}"), "sent    pager"),
+            (paged("{post: Down}, {at: 1m, resolve: Down}", ""), "sent    pager: resolved Down"),
             (
                 paged(&format!("{{post: [A, {down}]}}"), ", {receiver: pager, resolved: Down}"),
-                "came    pager: firing A",
+                "sent    pager: firing A",
             ),
             (paged("{post: Down}, {at: 5h, post: Down}", ""), "repeat interval elapsed"),
             (paged("{post: [Down, A]}", ""), ""),
@@ -86,11 +86,11 @@ fn everything_in_a_file_is_checked_or_refused() {
     check(
         CONFIG,
         &[
-            (second("---", "config: c.yml\nroutes: {a=b: backed}"), "it goes to pager"),
-            (second("...", "config: c.yml\nroutes: {a=b: backed}"), "it goes to pager"),
-            (second("--- {config: c.yml, routes: {a=b: backed}}", ""), "it goes to pager"),
+            (second("---", "config: c.yml\nroutes: {a=b: backed}"), "it is routed to pager"),
+            (second("...", "config: c.yml\nroutes: {a=b: backed}"), "it is routed to pager"),
+            (second("--- {config: c.yml, routes: {a=b: backed}}", ""), "it is routed to pager"),
             (second("---", "config: c.yml\nrotes: {}"), "t.yml:5:1: field rotes not found"),
-            (second("---", "config: c.yml"), "t.yml:4:1: there are no tests"),
+            (second("---", "config: c.yml"), "t.yml:4:1: no tests found"),
             (second("---", "config: c.yml\nroutes: {a=c: pager}\n---\n# The end."), ""),
             (format!("{alerts}, expect: []}}]"), "UNEXPECTED"),
             (format!("{alerts}}}]"), ""),
@@ -105,7 +105,7 @@ fn everything_in_a_file_is_checked_or_refused() {
             (expecting("{receiver: pager, firing: [A, ~]}"), "value is missing"),
             (
                 expecting("{receiver: pager, firing: {labels: {}, annotations: {a: b}}}"),
-                "only labels name an alert",
+                "only labels identify an alert",
             ),
         ],
     );
