@@ -18,16 +18,16 @@ use alloc::{
 };
 use core::{cell::RefCell, fmt};
 
-pub(crate) use self::{
-    describe::{Describe, type_names},
-    structure::schema,
-};
 pub use self::{
     any::{Any, retype},
     describe::{Declarations, DeclaredKey},
     field::Field,
     span::{GoSpan, Span, TextSpan, read_span},
     url::{Smarthost, Url},
+};
+pub(crate) use self::{
+    describe::{Describe, type_names},
+    structure::schema,
 };
 use crate::{
     label::Mode,

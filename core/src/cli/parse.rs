@@ -213,9 +213,9 @@ impl Values<'_> {
         });
         let (number, factor) = split.unwrap_or((text, 1));
         let number: Option<u64> = number.parse().ok();
-        number
-            .and_then(|number| number.checked_mul(factor))
-            .ok_or_else(|| invalid(name, text, "not a valid size; use a number with a unit, such as 200MB"))
+        number.and_then(|number| number.checked_mul(factor)).ok_or_else(|| {
+            invalid(name, text, "not a valid size; use a number with a unit, such as 200MB")
+        })
     }
 
     fn choice(&self, name: &'static str) -> Result<&'static str, String> {

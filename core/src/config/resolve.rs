@@ -217,8 +217,10 @@ impl Checks {
                 format!("undefined receiver {other:?}; define it under receivers")
             } else if stand_ins(file, &receiver.name).any(|it| it.receiver == receiver.name) {
                 let name = &receiver.name;
-                format!("the fallback receivers form a cycle back to {name:?}; use a different \
-                         receiver")
+                format!(
+                    "the fallback receivers form a cycle back to {name:?}; use a different \
+                         receiver"
+                )
             } else {
                 continue;
             };

@@ -128,7 +128,9 @@ impl Config {
     fn elsewhere(&self, files: &[TemplateFile]) -> String {
         match &*self.unmatched_globs(files) {
             [] => String::new(),
-            patterns => format!("; templates: no file on this host matches {}", patterns.join(" and ")),
+            patterns => {
+                format!("; templates: no file on this host matches {}", patterns.join(" and "))
+            }
         }
     }
 

@@ -89,13 +89,21 @@ impl Metrics {
 
     fn collect_config(&self, page: &mut Page) {
         for (name, help, value) in [
-            ("alertmanager_receivers", "Number of receivers that routes refer to.", self.receivers as f64),
+            (
+                "alertmanager_receivers",
+                "Number of receivers that routes refer to.",
+                self.receivers as f64,
+            ),
             (
                 "alertmanager_integrations",
                 "Number of integrations in receivers that are in use.",
                 self.integrations as f64,
             ),
-            ("alertmanager_inhibition_rules", "Number of configured inhibit rules.", self.inhibition_rules as f64),
+            (
+                "alertmanager_inhibition_rules",
+                "Number of configured inhibit rules.",
+                self.inhibition_rules as f64,
+            ),
             (
                 "alertmanager_config_hash",
                 "Hash of the active configuration.",
@@ -170,7 +178,11 @@ fn build(page: &mut Page) {
             "Build information, always 1. The version is the compatible Alertmanager version.",
             build.compatible,
         ),
-        ("campana_build_info", "Build information, always 1. The version is campana's own.", build.version),
+        (
+            "campana_build_info",
+            "Build information, always 1. The version is campana's own.",
+            build.version,
+        ),
     ] {
         let labels: alloc::vec::Vec<_> = labels.into_iter().chain([("version", version)]).collect();
         page.family(name, Kind::Gauge, help).number(&labels, 1.0);
@@ -179,14 +191,19 @@ fn build(page: &mut Page) {
 
 impl Silences {
     fn collect(&self, page: &mut Page) {
-        let family = page.family("alertmanager_silences", Kind::Gauge, "Number of silences, by state.");
+        let family =
+            page.family("alertmanager_silences", Kind::Gauge, "Number of silences, by state.");
         for (state, n) in
             [("active", self.active), ("expired", self.expired), ("pending", self.pending)]
         {
             family.number(&[("state", state)], n as f64);
         }
         for (name, help, n) in [
-            ("alertmanager_silences_state_size", "Number of stored silences, including expired ones.", self.state_size),
+            (
+                "alertmanager_silences_state_size",
+                "Number of stored silences, including expired ones.",
+                self.state_size,
+            ),
             (
                 "alertmanager_silences_matcher_index_size",
                 "Number of silences in the index of compiled matchers.",
@@ -266,8 +283,16 @@ impl Store {
     fn collect(&self, names: &Names, page: &mut Page) {
         page.summary(names.gc, "Duration of garbage collection runs.", self.gc);
         page.summary(names.snapshot, "Duration of snapshot writes.", self.snapshot);
-        page.gauge(names.snapshot_bytes, "Size of the last snapshot in bytes.", self.snapshot_bytes as f64);
-        page.counter(names.maintenance, "Maintenance runs (garbage collection and snapshot).", self.maintenance);
+        page.gauge(
+            names.snapshot_bytes,
+            "Size of the last snapshot in bytes.",
+            self.snapshot_bytes as f64,
+        );
+        page.counter(
+            names.maintenance,
+            "Maintenance runs (garbage collection and snapshot).",
+            self.maintenance,
+        );
         page.counter(
             names.maintenance_errors,
             "Maintenance runs that failed.",
@@ -280,6 +305,10 @@ impl Store {
             self.query_errors,
         );
         page.histogram(names.query_seconds, "Duration of queries.", &self.query_seconds);
-        page.counter(names.propagated, "Received gossip messages that were forwarded to peers.", self.propagated);
+        page.counter(
+            names.propagated,
+            "Received gossip messages that were forwarded to peers.",
+            self.propagated,
+        );
     }
 }

@@ -59,7 +59,11 @@ impl Process {
     /// Puts the figures on a page.
     pub fn collect(&self, page: &mut Page) {
         for (name, help, value) in [
-            ("process_cpu_seconds_total", "User and system CPU time in seconds.", self.cpu_seconds_total),
+            (
+                "process_cpu_seconds_total",
+                "User and system CPU time in seconds.",
+                self.cpu_seconds_total,
+            ),
             (
                 "process_network_receive_bytes_total",
                 "Bytes received over the network.",
@@ -81,8 +85,16 @@ impl Process {
                 "Unix time at which the process started.",
                 self.start_time_seconds,
             ),
-            ("process_resident_memory_bytes", "Resident memory (RSS) in bytes.", self.resident_memory_bytes),
-            ("process_virtual_memory_bytes", "Virtual memory size in bytes.", self.virtual_memory_bytes),
+            (
+                "process_resident_memory_bytes",
+                "Resident memory (RSS) in bytes.",
+                self.resident_memory_bytes,
+            ),
+            (
+                "process_virtual_memory_bytes",
+                "Virtual memory size in bytes.",
+                self.virtual_memory_bytes,
+            ),
             (
                 "process_virtual_memory_max_bytes",
                 "Limit on the virtual memory size in bytes.",

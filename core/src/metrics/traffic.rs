@@ -112,8 +112,12 @@ impl Traffic {
             family.histogram(&[("handler", handler), ("method", method)], histogram);
         }
         let get = [("method", "get")];
-        page.family("alertmanager_http_requests_in_flight", Kind::Gauge, "Number of GET requests in flight.")
-            .number(&get, f64::from(self.running));
+        page.family(
+            "alertmanager_http_requests_in_flight",
+            Kind::Gauge,
+            "Number of GET requests in flight.",
+        )
+        .number(&get, f64::from(self.running));
         page.family(
             "alertmanager_http_concurrency_limit_exceeded_total",
             Kind::Counter,

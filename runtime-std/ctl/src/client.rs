@@ -217,7 +217,10 @@ impl Answer {
             } else {
                 ""
             };
-            format!("the response from {} is not a valid Alertmanager API response: {e}{advice}", self.shown)
+            format!(
+                "the response from {} is not a valid Alertmanager API response: {e}{advice}",
+                self.shown
+            )
         })
     }
 
@@ -243,12 +246,16 @@ impl Answer {
             return message;
         }
         match self.status {
-            _ if body.starts_with('<') => "the response is an HTML page, so the URL may be wrong or a proxy responded"
-                .to_owned(),
+            _ if body.starts_with('<') => {
+                "the response is an HTML page, so the URL may be wrong or a proxy responded"
+                    .to_owned()
+            }
             401 => "the server requires authentication; see --http.config.file".to_owned(),
             403 => format!("forbidden: {}", first_line(body)),
             404 if body.is_empty() => "not found".to_owned(),
-            300..=399 => "the server responded with a redirect; check --alertmanager.url".to_owned(),
+            300..=399 => {
+                "the server responded with a redirect; check --alertmanager.url".to_owned()
+            }
             _ if body.is_empty() => "empty response body".to_owned(),
             _ => first_line(body).to_owned(),
         }

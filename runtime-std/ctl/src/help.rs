@@ -33,11 +33,7 @@ pub(crate) fn help(program: &str, line: &Scanned) -> String {
         out.push_str("\nCommands:\n");
         commands(&mut out, 2, command);
     }
-    out.push_str(if line.commands.is_empty() {
-        "\nFlags:\n"
-    } else {
-        "\nGlobal flags:\n"
-    });
+    out.push_str(if line.commands.is_empty() { "\nFlags:\n" } else { "\nGlobal flags:\n" });
     row(&mut out, "  -h, --help", "Show this help.");
     row(&mut out, "      --version", "Show the version.");
     PROGRAM.flags.iter().filter(|flag| !flag.hidden).for_each(|flag| flag_row(&mut out, flag));

@@ -142,8 +142,5 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
 
 fn completion(shell: &str, program: &str) -> Result<(), Failure> {
     let script = shell::script(shell, program);
-    print(
-        &script
-            .ok_or_else(|| format!("no completion for {shell:?}; use bash, zsh or fish"))?,
-    )
+    print(&script.ok_or_else(|| format!("no completion for {shell:?}; use bash, zsh or fish"))?)
 }

@@ -89,7 +89,10 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
     let wanted = session.values();
     if let Some(name) = wanted.iter().find(|name| !all.iter().any(|it| it.receiver == **name)) {
         let known: Vec<&str> = all.iter().map(|it| &*it.receiver).collect();
-        return Err(format!("no route uses a receiver {name:?}; receivers in use: {}", known.join(", ")));
+        return Err(format!(
+            "no route uses a receiver {name:?}; receivers in use: {}",
+            known.join(", ")
+        ));
     }
     all.retain(|it| wanted.is_empty() || wanted.contains(&it.receiver));
     if session.form() == Form::Json {
@@ -116,7 +119,9 @@ impl Health {
         match (self.waiting, past(&self.waiting_since)) {
             (0, _) | (_, None) => {}
             (1, Some(span)) => more.push(format!("1 group pending for {span}")),
-            (count, Some(span)) => more.push(format!("{count} groups pending, the oldest for {span}")),
+            (count, Some(span)) => {
+                more.push(format!("{count} groups pending, the oldest for {span}"))
+            }
         }
         match past(&self.delivered_at) {
             Some(span) => {

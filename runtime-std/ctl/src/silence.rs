@@ -131,7 +131,12 @@ fn foresee(session: &Session, client: &Client, body: SilenceBody) -> Result<(), 
         ("No notification is due before then.", "The notifications after it expires are not known.")
     };
     for (items, count, title, none) in [
-        (&forecast.held_back, forecast.held_back_count, "These notifications would be suppressed:", nothing_held),
+        (
+            &forecast.held_back,
+            forecast.held_back_count,
+            "These notifications would be suppressed:",
+            nothing_held,
+        ),
         (
             &forecast.at_its_end,
             forecast.at_its_end_count,

@@ -23,8 +23,13 @@ const GLOBAL: &[Flag] = &[
     )
     .short('o'),
     Flag::new("timeout", Duration, "30s", "Timeout of the command."),
-    Flag::new("http.config.file", File, "", "HTTP client configuration file (TLS, authentication, proxy).")
-        .of("FILE"),
+    Flag::new(
+        "http.config.file",
+        File,
+        "",
+        "HTTP client configuration file (TLS, authentication, proxy).",
+    )
+    .of("FILE"),
     Flag::new(
         "version-check",
         Switch,
@@ -34,8 +39,10 @@ const GLOBAL: &[Flag] = &[
     Flag::new("enable-feature", Text, "", "Features to enable, separated by commas.").of("LIST"),
     Flag::new("help-long", Switch, "false", "Show the help of all commands.").hidden(),
     Flag::new("help-man", Switch, "false", "Print the manual page.").hidden(),
-    Flag::new("completion-script-bash", Switch, "false", "Print the bash completion script.").hidden(),
-    Flag::new("completion-script-zsh", Switch, "false", "Print the zsh completion script.").hidden(),
+    Flag::new("completion-script-bash", Switch, "false", "Print the bash completion script.")
+        .hidden(),
+    Flag::new("completion-script-zsh", Switch, "false", "Print the zsh completion script.")
+        .hidden(),
 ];
 
 const fn values(name: &'static str, help: &'static str) -> Option<Values> {
@@ -46,13 +53,13 @@ const START: Flag =
     Flag::new("start", Text, "", "Start time, such as 2026-01-31T08:00:00+01:00.").of("TIME");
 const END: Flag =
     Flag::new("end", Text, "", "End time, such as 2026-01-31T18:00:00+01:00.").of("TIME");
-const SILENCE_END: Flag =
-    Flag::new("end", Text, "", "End time; overrides --duration.").of("TIME");
+const SILENCE_END: Flag = Flag::new("end", Text, "", "End time; overrides --duration.").of("TIME");
 const ANNOTATION: Flag =
     Flag::new("annotation", Text, "", "An annotation, NAME=VALUE. May be repeated.")
         .of("NAME=VALUE")
         .repeated();
-const COMMENT: Flag = Flag::new("comment", Text, "", "Reason for the silence.").of("TEXT").short('c');
+const COMMENT: Flag =
+    Flag::new("comment", Text, "", "Reason for the silence.").of("TEXT").short('c');
 
 const ALERT: Command = Command {
     commands: &[
@@ -111,7 +118,10 @@ const SILENCE: Command = Command {
             examples: &[
                 ("silence add DiskFull -c 'new disk is coming'", "for an hour"),
                 ("silence add team=db 'env!=prod' -d 2h30m -c test", "for longer"),
-                ("silence add team=db -d 12h -c night --dry-run", "preview the suppressed notifications"),
+                (
+                    "silence add team=db -d 12h -c night --dry-run",
+                    "preview the suppressed notifications",
+                ),
                 (
                     "silence add team=db -c move --start=2026-01-31T08:00:00Z \
                      --end=2026-01-31T18:00:00Z",
@@ -119,11 +129,15 @@ const SILENCE: Command = Command {
                 ),
             ],
             flags: &[
-                Flag::new("author", Text, "", "Author of the silence; defaults to the current user.")
-                    .of("NAME")
-                    .short('a'),
-                Flag::new("require-comment", Switch, "true", "Require a comment.")
-                    .hidden(),
+                Flag::new(
+                    "author",
+                    Text,
+                    "",
+                    "Author of the silence; defaults to the current user.",
+                )
+                .of("NAME")
+                .short('a'),
+                Flag::new("require-comment", Switch, "true", "Require a comment.").hidden(),
                 Flag::new("duration", Text, "1h", "Duration of the silence.").short('d'),
                 START,
                 SILENCE_END,
@@ -174,16 +188,29 @@ const SILENCE: Command = Command {
             examples: &[
                 ("silence query", "active and pending ones"),
                 ("silence query --within 2h", "silences that expire within two hours"),
-                ("silence query --expired --within 24h -o extended", "silences that expired in the last day"),
+                (
+                    "silence query --expired --within 24h -o extended",
+                    "silences that expired in the last day",
+                ),
             ],
             flags: &[
-                Flag::new("expired", Switch, "false", "Show expired silences instead of active and pending ones."),
+                Flag::new(
+                    "expired",
+                    Switch,
+                    "false",
+                    "Show expired silences instead of active and pending ones.",
+                ),
                 Flag::new("quiet", Switch, "false", "Print IDs only.").short('q'),
                 Flag::new("created-by", Text, "", "Show only silences by this author.").of("NAME"),
                 Flag::new("id", Text, "", "Show only the silence with this ID.").of("ID"),
-                Flag::new("within", Duration, "", "Show only silences that expire within this duration, or with \
-                             --expired that expired within it.")
-                    .of("DURATION"),
+                Flag::new(
+                    "within",
+                    Duration,
+                    "",
+                    "Show only silences that expire within this duration, or with \
+                             --expired that expired within it.",
+                )
+                .of("DURATION"),
             ],
             values: values("matchers", "Matchers that select silences."),
             ..Command::new("query", "Show silences.")
@@ -197,7 +224,9 @@ const SILENCE: Command = Command {
             )],
             flags: &[
                 Flag::new("quiet", Switch, "false", "Print IDs only.").short('q'),
-                Flag::new("duration", Text, "", "Duration of the silence.").of("DURATION").short('d'),
+                Flag::new("duration", Text, "", "Duration of the silence.")
+                    .of("DURATION")
+                    .short('d'),
                 START,
                 SILENCE_END,
                 COMMENT,
@@ -210,8 +239,13 @@ const SILENCE: Command = Command {
     ..Command::new("silence", "List, add, update or expire silences.")
 };
 
-const CONFIG_FILE: Flag =
-    Flag::new("config.file", File, "", "Read this configuration file instead of querying the server.").of("FILE");
+const CONFIG_FILE: Flag = Flag::new(
+    "config.file",
+    File,
+    "",
+    "Read this configuration file instead of querying the server.",
+)
+.of("FILE");
 
 const CONFIG: Command = Command {
     commands: &[
@@ -278,10 +312,13 @@ const CONFIG: Command = Command {
                 ("config schema > campana.schema.json", "for configuration files"),
                 ("config schema test > campana-test.schema.json", "for test files"),
             ],
-            flags: &[
-                Flag::new("markdown", Switch, "false", "Print the configuration reference page.")
-                    .hidden(),
-            ],
+            flags: &[Flag::new(
+                "markdown",
+                Switch,
+                "false",
+                "Print the configuration reference page.",
+            )
+            .hidden()],
             values: Some(Values {
                 name: "kind",
                 help: "The kind of file: config (the default) or test.",
@@ -310,10 +347,15 @@ const TEMPLATE: Command = Command {
             ),
         ],
         flags: &[
-            Flag::new("template.glob", Text, "", "Glob pattern of template files. May be repeated.")
-                .of("PATTERN")
-                .repeated()
-                .required(),
+            Flag::new(
+                "template.glob",
+                Text,
+                "",
+                "Glob pattern of template files. May be repeated.",
+            )
+            .of("PATTERN")
+            .repeated()
+            .required(),
             Flag::new("template.text", Text, "", "The template to render.").of("TEXT").required(),
             Flag::new(
                 "template.type",
@@ -321,8 +363,13 @@ const TEMPLATE: Command = Command {
                 "text",
                 "Escaping mode: text or html.",
             ),
-            Flag::new("template.data", File, "", "JSON file with template data, in the webhook payload format.")
-                .of("FILE"),
+            Flag::new(
+                "template.data",
+                File,
+                "",
+                "JSON file with template data, in the webhook payload format.",
+            )
+            .of("FILE"),
         ],
         ..Command::new("render", "Render a template, using the definitions in template files.")
     }],
@@ -347,10 +394,20 @@ const TIMELINE: Command = Command {
     ],
     flags: &[
         CONFIG_FILE,
-        Flag::new("for", Duration, "", "Duration to simulate; defaults to just past the second repeat.")
-            .of("DURATION"),
-        Flag::new("resolve-after", Duration, "", "Time until the alert resolves; defaults to never.")
-            .of("DURATION"),
+        Flag::new(
+            "for",
+            Duration,
+            "",
+            "Duration to simulate; defaults to just past the second repeat.",
+        )
+        .of("DURATION"),
+        Flag::new(
+            "resolve-after",
+            Duration,
+            "",
+            "Time until the alert resolves; defaults to never.",
+        )
+        .of("DURATION"),
         Flag::new("resend", Duration, "1m", "Interval at which the alert is posted again."),
         Flag::new("from", Text, "", "Time at which the alert fires; defaults to now.").of("TIME"),
     ],
@@ -365,10 +422,19 @@ const HISTORY_FILE: Flag = Flag::new(
     "Read this data directory or bundle instead of querying the server.",
 )
 .of("PATH");
-const SINCE: Flag = Flag::new("since", Text, "24h", "Start of the period: a duration ago or an RFC 3339 timestamp.").of("TIME");
-const UNTIL: Flag = Flag::new("until", Text, "", "End of the period: a duration ago or an RFC 3339 timestamp.").of("TIME");
-const TOLD: Flag =
-    Flag::new("receiver", Text, "", "Show only notifications to these receivers.").of("REGEX").short('r');
+const SINCE: Flag = Flag::new(
+    "since",
+    Text,
+    "24h",
+    "Start of the period: a duration ago or an RFC 3339 timestamp.",
+)
+.of("TIME");
+const UNTIL: Flag =
+    Flag::new("until", Text, "", "End of the period: a duration ago or an RFC 3339 timestamp.")
+        .of("TIME");
+const TOLD: Flag = Flag::new("receiver", Text, "", "Show only notifications to these receivers.")
+    .of("REGEX")
+    .short('r');
 
 const HISTORY: Command = Command {
     commands: &[
@@ -399,7 +465,10 @@ const HISTORY: Command = Command {
                    --config.file, it refers to that file and expects its notifications instead.",
             examples: &[
                 ("history test DiskFull --since=2h > incident.yml", "last night as a test"),
-                ("history test team=db --since=2h --anonymise > incident.yml", "anonymised, for sharing"),
+                (
+                    "history test team=db --since=2h --anonymise > incident.yml",
+                    "anonymised, for sharing",
+                ),
             ],
             flags: &[
                 SINCE,
@@ -428,7 +497,10 @@ const TEST: Command = Command {
            test fails.",
     examples: &[
         ("test alerts.test.yml", "the tests of a file"),
-        ("test alerts.test.yml --config.file=new.yml", "the same tests against another configuration"),
+        (
+            "test alerts.test.yml --config.file=new.yml",
+            "the same tests against another configuration",
+        ),
         ("test *.test.yml --report=junit > report.xml", "for continuous integration"),
         ("test alerts.test.yml --watch", "rerun whenever a file changes"),
     ],
@@ -453,13 +525,8 @@ const TEST: Command = Command {
             "false",
             "List the routes, receivers, inhibit rules and time intervals that no test reached.",
         ),
-        Flag::new(
-            "coverage-min",
-            Text,
-            "",
-            "Fail if coverage is below this percentage.",
-        )
-        .of("PERCENT"),
+        Flag::new("coverage-min", Text, "", "Fail if coverage is below this percentage.")
+            .of("PERCENT"),
         Flag::new("watch", Switch, "false", "Rerun the tests whenever a file changes."),
     ],
     values: Some(Values { name: "file", help: "Test files.", single: false, files: true }),
@@ -477,7 +544,13 @@ const WHAT_IF: Command = Command {
         ("what-if new.yml --since=7d --fail-if='dropped,more>20%'", "as a check before a change"),
     ],
     flags: &[
-        Flag::new("since", Text, "7d", "Start of the period: a duration ago or an RFC 3339 timestamp.").of("TIME"),
+        Flag::new(
+            "since",
+            Text,
+            "7d",
+            "Start of the period: a duration ago or an RFC 3339 timestamp.",
+        )
+        .of("TIME"),
         HISTORY_FILE,
         Flag::new(
             "fail-if",
@@ -501,7 +574,10 @@ const WHAT_IF: Command = Command {
         single: true,
         files: true,
     }),
-    ..Command::new("what-if", "Show how another configuration would have changed past notifications.")
+    ..Command::new(
+        "what-if",
+        "Show how another configuration would have changed past notifications.",
+    )
 };
 
 const BUNDLE: Command = Command {
@@ -510,7 +586,13 @@ const BUNDLE: Command = Command {
            integrations.",
     examples: &[("bundle incident.campana --since=1h", "the last hour, for a bug report")],
     flags: &[
-        Flag::new("since", Text, "1h", "Start of the period: a duration ago or an RFC 3339 timestamp.").of("TIME"),
+        Flag::new(
+            "since",
+            Text,
+            "1h",
+            "Start of the period: a duration ago or an RFC 3339 timestamp.",
+        )
+        .of("TIME"),
         HISTORY_FILE,
     ],
     values: Some(Values { name: "file", help: "Output file.", single: true, files: true }),
@@ -521,7 +603,10 @@ const REPLAY: Command = Command {
     more: "Replays the recorded events in virtual time with the configurations that were active, \
            and compares the result with the recorded notifications. The exit status is 1 if they \
            differ.",
-    examples: &[("replay --history=incident.campana", "check that this version sends the same notifications")],
+    examples: &[(
+        "replay --history=incident.campana",
+        "check that this version sends the same notifications",
+    )],
     flags: &[SINCE, UNTIL, HISTORY_FILE],
     ..Command::new("replay", "Replay the history and compare the notifications.")
 };
@@ -647,7 +732,10 @@ pub(crate) const PROGRAM: Command = Command {
             ..Command::new("manual", "Print the manual page.")
         },
     ],
-    ..Command::new("campanactl", "Query and manage a running alert manager, and check configurations.")
+    ..Command::new(
+        "campanactl",
+        "Query and manage a running alert manager, and check configurations.",
+    )
 };
 
 #[cfg(test)]

@@ -67,7 +67,10 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
         show(&mut out, &looks, &plan, layout);
     }
     if run.cut {
-        let _ = writeln!(out, "\nStopped after {LOOKS_MAX} flushes; use --for to shorten the timeline.");
+        let _ = writeln!(
+            out,
+            "\nStopped after {LOOKS_MAX} flushes; use --for to shorten the timeline."
+        );
     }
     print(&out)
 }
@@ -143,9 +146,7 @@ fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
             let told: Vec<String> = look
                 .told
                 .iter()
-                .map(|told| {
-                    format!("{} sends {}: {}", told.integration, told.status, told.reason)
-                })
+                .map(|told| format!("{} sends {}: {}", told.integration, told.status, told.reason))
                 .collect();
             let _ = writeln!(out, "{}", told.join("; "));
         }

@@ -151,12 +151,16 @@ fn why_not(
     let distance = |e: &Expected| (e.window.from - notice.at).max(notice.at - e.window.to).max(0.0);
     let same_sink = expected.iter().zip(counts).filter(|(e, _)| e.sink == notice.sink);
     let nearest = same_sink.min_by(|(a, _), (b, _)| distance(a).total_cmp(&distance(b)));
-    let Some((nearest, count)) = nearest else { return "no notification is expected for this receiver".into() };
+    let Some((nearest, count)) = nearest else {
+        return "no notification is expected for this receiver".into();
+    };
     match nearest.told.difference(&notice.body) {
         None if nearest.is_capped && *count >= nearest.most => {
             format!("more than {} {}", nearest.most, nearest.window)
         }
-        _ if *count >= nearest.most => format!("the one expected {} was already sent", nearest.window),
+        _ if *count >= nearest.most => {
+            format!("the one expected {} was already sent", nearest.window)
+        }
         Some(difference) => format!("{difference}, unlike the one expected {}", nearest.window),
         None if tolerance.admits(nearest, notice) => "too many".into(),
         None => format!("{} off", span_text(distance(nearest))),

@@ -224,8 +224,10 @@ fn items(value: &At<'_>) -> Vec<Item> {
 fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
     let items = items(value);
     if items.iter().any(|item| item.lasts.is_some() || !item.annotations.is_empty()) {
-        value.note("only labels identify an alert here; `annotations:` and `for:` are valid only \
-                    in `post:`");
+        value.note(
+            "only labels identify an alert here; `annotations:` and `for:` are valid only \
+                    in `post:`",
+        );
     }
     items.into_iter().map(|item| item.labels).collect()
 }
@@ -462,8 +464,10 @@ impl Reader<'_, '_> {
             None => {}
             Some((_, Some("allowed"))) => scenario.may_tell_others = true,
             Some((value, _)) => {
-                value.note("the only valid value is `allowed`; omit the key to fail on \
-                            unexpected notifications");
+                value.note(
+                    "the only valid value is `allowed`; omit the key to fail on \
+                            unexpected notifications",
+                );
             }
         }
         let is_open = |it: &Expected| it.window.to >= ANY_TIME;
@@ -503,7 +507,10 @@ impl Reader<'_, '_> {
         let mut fields = fields.into_iter();
         let (Some((action, value)), None) = (fields.next(), fields.next()) else {
             if value.complaints() == complaints {
-                value.note(format!("an event needs exactly one of these keys: {}", actions.join(", ")));
+                value.note(format!(
+                    "an event needs exactly one of these keys: {}",
+                    actions.join(", ")
+                ));
             }
             return;
         };

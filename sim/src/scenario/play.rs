@@ -240,7 +240,9 @@ fn describe(step: &Step) -> String {
             let key = super::expect::key(labels.iter().map(|(name, value)| (&**name, &**value)));
             let inhibited = if *is_inhibited { " and is inhibited" } else { "" };
             match receivers {
-                Some(receivers) => format!("{key} is routed to {}{inhibited}", receivers.join(", ")),
+                Some(receivers) => {
+                    format!("{key} is routed to {}{inhibited}", receivers.join(", "))
+                }
                 None => format!("{key} is inhibited"),
             }
         }

@@ -73,7 +73,8 @@ fn flag_row(flag: &Flag) -> String {
         Kind::File => "file".to_owned(),
         Kind::Choice(words) => format!("`{}`", words.join("`, `")),
     };
-    let default = if flag.default.is_empty() { String::new() } else { format!("`{}`", flag.default) };
+    let default =
+        if flag.default.is_empty() { String::new() } else { format!("`{}`", flag.default) };
     let is_own = !ALERTMANAGER_FLAGS.split(' ').any(|name| name == flag.name);
     // Help is plain text.
     let help = flag.help.replace('\\', "\\\\").replace('*', "\\*").replace('<', "&lt;");

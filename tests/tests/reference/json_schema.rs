@@ -133,7 +133,8 @@ fn validate(kind: &str, samples: &[Sample]) -> Vec<Vec<String>> {
 fn assert_accepted(kind: &str, samples: &[Sample]) {
     let results = samples.iter().zip(validate(kind, samples));
     let rejected = results.filter(|(_, errors)| !errors.is_empty());
-    let rejected: Vec<_> = rejected.map(|(it, errors)| format!("{}: {errors:?}", it.name)).collect();
+    let rejected: Vec<_> =
+        rejected.map(|(it, errors)| format!("{}: {errors:?}", it.name)).collect();
     assert!(rejected.is_empty(), "the schema rejects valid files:\n{}", rejected.join("\n"));
 }
 

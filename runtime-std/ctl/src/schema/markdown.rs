@@ -69,7 +69,8 @@ fn row(key: &Key) -> String {
     if key.is_campana_only {
         help += " **campana only.**";
     }
-    let cells = [format!("`{}`", key.name), format!("{containers}{inner}{templated}"), default, help];
+    let cells =
+        [format!("`{}`", key.name), format!("{containers}{inner}{templated}"), default, help];
     format!("| {} |\n", cells.map(|cell| cell.replace('|', "\\|")).join(" | "))
 }
 

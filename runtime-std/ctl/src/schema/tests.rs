@@ -128,7 +128,9 @@ fn errors(root: &str, document: &Value) -> Vec<String> {
             let read = notation::read(&text, None, &mut |_| Err("no such file".into()));
             read.err().unwrap_or_default()
         }
-        "web_config" => config::web(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![]),
+        "web_config" => {
+            config::web(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![])
+        }
         _ => config::gossip_tls(text.as_bytes(), &origin).map_or_else(|e| e.problems, |_| vec![]),
     };
     problems.into_iter().map(|problem| problem.text).collect()

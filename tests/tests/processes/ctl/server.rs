@@ -86,7 +86,10 @@ fn servers_that_misbehave_are_told_of() {
     let page = "<!DOCTYPE html><title>Log in</title>";
     for (answer, text) in [
         (http_answer("200 OK", "", page), "a proxy requires a login"),
-        (http_answer("502 Bad Gateway", "", page), "[GET /alerts][502] the response is an HTML page"),
+        (
+            http_answer("502 Bad Gateway", "", page),
+            "[GET /alerts][502] the response is an HTML page",
+        ),
         (http_answer("500 Oh", "", "{\"code\":500,\"message\":\"no\"}"), "[GET /alerts][500] no"),
         (http_answer("401 Who", "", ""), "[401] the server requires authentication"),
         (http_answer("404 No", "", ""), "[404] not found"),

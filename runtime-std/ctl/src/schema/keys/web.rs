@@ -33,7 +33,7 @@ pub(super) fn sections() -> Vec<Section> {
         ]),
         Section::new("rate_limit", "A token bucket that all clients share. Requests above the limit get status 429.", vec![
             typed("interval", "duration", "Time in which the bucket gains one request. 0: no limit.").or("0s"),
-            typed("burst", "unsigned", "Capacity of the bucket.").or(0),
+            typed("burst", "unsigned", "Capacity of the bucket. With an `interval`, 0 rejects every request.").or(0),
         ]),
         Section::new("cluster_tls_config", "The top level of the file of `--cluster.tls-config`, which makes cluster members gossip over TLS.", vec![
             typed("tls_server_config", "tls_server_config", "TLS settings of connections from peers.").required(),
