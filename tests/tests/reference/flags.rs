@@ -9,7 +9,8 @@ const INTRODUCTION: &str = "\
 
 The command-line flags of `campana` and `campana-std`. `campanactl --help` lists those of the client.
 
-- **campana only** marks a flag that Alertmanager rejects. All other flags are also Alertmanager's.
+- **campana only** marks a flag that Alertmanager rejects. Alertmanager 0.35 has all other flags, except that
+  `--web.ui-path` exists only in Debian's build.
 - A boolean flag takes no value. The prefix `no-` turns it off: `--no-storage.journal`.
 - Durations are written like `1h30m`, `5d` or `1w`.
 - An argument `@FILE` is replaced with the lines of that file.

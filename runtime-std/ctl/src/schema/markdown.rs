@@ -14,7 +14,7 @@ const INTRODUCTION: &str = "\
 Every key of the configuration file (`--config.file`), the web configuration file (`--web.config.file`) and the cluster
 TLS file (`--cluster.tls-config`). All three are YAML. An unknown key is an error.
 
-- **campana only** marks a key that Alertmanager rejects. All other keys are also Alertmanager's.
+- **campana only** marks a key that Alertmanager rejects. Alertmanager 0.35 has all other keys.
 - An empty default means that the key is unset or empty.
 - *Templated* means that strings in the value are Go templates, rendered for each notification.
 
@@ -64,7 +64,7 @@ fn row(key: &Key) -> String {
     let mut help = key.help.clone();
     let choices = key.choices.iter().filter(|it| !it.is_empty()).map(|it| format!("`{it}`"));
     if !key.choices.is_empty() {
-        help += &format!(" One of {}.", choices.collect::<Vec<_>>().join(", "));
+        help += &format!(" Allowed: {}.", choices.collect::<Vec<_>>().join(", "));
     }
     if key.is_campana_only {
         help += " **campana only.**";

@@ -50,7 +50,8 @@ fn every_description_belongs_to_a_key() {
             if !section.keys.iter().any(|it| it.name == key.name) {
                 problems.push(format!("{}.{}: no such key", section.name, key.name));
             }
-            if matches!(&key.default, Fallback::Global(name) if !global.iter().any(|it| it.name == name))
+            if let Fallback::Global(name) = &key.default
+                && !global.iter().any(|it| it.name == name)
             {
                 problems.push(format!("{}.{}: no such global key", section.name, key.name));
             }

@@ -12,7 +12,7 @@ pub(super) fn sections() -> Vec<Section> {
     vec![
         Section::new("route", "A node of the routing tree. An alert descends into the first child route that matches it, and is handled by the current route if none does. A child inherits `receiver`, `group_by`, the three timers and `labels`; the defaults below apply to the root. The root route needs a `receiver` and cannot have matchers, time intervals or `continue`.", vec![
             typed("receiver", "string", "Name of the receiver that is notified."),
-            typed("matchers", "list of matcher", "Conditions that an alert must all meet to enter this route."),
+            typed("matchers", "list of matcher", "An alert enters this route if it satisfies all of these matchers."),
             typed("match", "map of string", "Deprecated; use `matchers`. Labels that must have exactly these values."),
             typed("match_re", "map of string", "Deprecated; use `matchers`. Labels that must match these regular expressions."),
             typed("continue", "boolean", "Whether an alert that matches this route is also tested against the following sibling routes.").or(false),
@@ -27,8 +27,8 @@ pub(super) fn sections() -> Vec<Section> {
         ]),
         Section::new("inhibit_rule", "Mutes target alerts while a source alert fires. An alert that matches both sides is not inhibited by an alert that also matches both sides.", vec![
             typed("name", "string", "Name that identifies the rule in recorded events."),
-            typed("source_matchers", "list of matcher", "Conditions that the inhibiting alert must all meet."),
-            typed("target_matchers", "list of matcher", "Conditions that the muted alerts must all meet."),
+            typed("source_matchers", "list of matcher", "Matchers that select the inhibiting alerts; all must match."),
+            typed("target_matchers", "list of matcher", "Matchers that select the muted alerts; all must match."),
             typed("equal", "list of string", "Labels that must have the same value in source and target. A label that both lack counts as equal."),
             typed("source_match", "map of string", "Deprecated; use `source_matchers`. Labels that must have exactly these values."),
             typed("source_match_re", "map of string", "Deprecated; use `source_matchers`. Labels that must match these regular expressions."),
