@@ -102,7 +102,7 @@ fn receivers_are_tested(executable: &Path) {
     assert_eq!((code, &all["nobody"]), (Some(1), &json!([])));
     assert_eq!(all["team"][0]["firing"]["delivered"], true, "{out}");
     let (code, _, err) = test(&["tema"]);
-    assert!(code == Some(1) && err.contains("there are 'team', 'nobody'"), "{err}");
+    assert!(code == Some(1) && err.contains("defined receivers: 'team', 'nobody'"), "{err}");
 }
 
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {

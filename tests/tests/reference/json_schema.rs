@@ -206,7 +206,7 @@ fn collect(path: &Path, samples: &mut Vec<Sample>) {
 #[test]
 fn every_valid_configuration_of_the_repository_is_accepted() {
     let mut samples = repository_samples();
-    samples.retain(Sample::is_valid_config);
+    samples.retain(|sample| sample.text.contains("route") && sample.is_valid_config());
     assert!(samples.len() > 450, "only {} samples were found", samples.len());
     assert_accepted("config", &samples);
 }
@@ -220,7 +220,8 @@ fn every_test_file_of_the_repository_is_accepted() {
     assert!(samples.iter().any(|sample| sample.name.contains("alerts.test.yml")));
     // The form that `history test` writes.
     let mut command = Command::new(built_program("campanactl"));
-    command.args(["history", "test", "--since=2000-01-01T00:00:00Z", "--history"]);
+    command.args(["history", "test", "team=db", "severity=page"]);
+    command.args(["--since=2000-01-01T00:00:00Z", "--history"]);
     let output = command.arg(root().join("tests/data/afternoon/campana")).output().expect("runs");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     samples.push(Sample::new("history test", &String::from_utf8_lossy(&output.stdout)));

@@ -55,9 +55,9 @@ fn a_test_continues_until_only_repeats_can_follow() {
         CONFIG,
         &[
             (quiet("{post: A}"), "30s  sent    pager: firing A"),
-            (quiet("{post: {alertname: A, team: slow}}"), "3d  came"),
-            (quiet("{post: {alertname: A, team: weekend}}"), "5d30s  came"),
-            (quiet("{silence: {matchers: alertname=A, for: 2d}}, {post: A}"), "2d  came"),
+            (quiet("{post: {alertname: A, team: slow}}"), "3d  sent"),
+            (quiet("{post: {alertname: A, team: weekend}}"), "5d30s  sent"),
+            (quiet("{silence: {matchers: alertname=A, for: 2d}}, {post: A}"), "2d  sent"),
             (quiet("{silence: {matchers: alertname=A, for: 2y}}, {post: A}"), "add `until:`"),
             (quiet("{fails: backed}, {post: {alertname: A, team: backed}}"), "sent    pager"),
             (quiet("{fails: pager}, {post: A}, {at: 1h, works: pager}"), "sent    pager"),

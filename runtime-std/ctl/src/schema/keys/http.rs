@@ -55,7 +55,7 @@ pub(super) fn sections() -> Vec<Section> {
                 file("client_certificate_key"),
                 secret_ref("client_certificate_key"),
                 typed("client_certificate_key_id", "string", "Key ID (`kid`) in the JWT header."),
-                typed("signature_algorithm", "string", "Algorithm that signs the JWT.").or("RS256").one_of(&["RS256", "RS384", "RS512", ""]),
+                typed("signature_algorithm", "string", "Algorithm that signs the JWT: `RS256`, `RS384` or `RS512`.").or("RS256"),
                 typed("iss", "string", "Issuer claim of the JWT.").or_derived("`client_id`"),
                 typed("audience", "string", "Audience claim of the JWT.").or_derived("`token_url`"),
                 typed("claims", "map of any", "Further claims of the JWT."),
