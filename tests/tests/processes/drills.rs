@@ -45,7 +45,7 @@ fn receivers_of_a_file_are_tested_without_a_server() {
     assert!(lines[1].starts_with("team   webhook[0]  firing    delivered in "), "{out}");
     assert_eq!(hook.count(), 2);
     let (code, _, err) = receiver(folder.path(), &["test", &file, "nobody"]);
-    assert!(code == Some(1) && err.contains("there are team, pager"), "{err}");
+    assert!(code == Some(1) && err.contains("defined receivers: team, pager"), "{err}");
 }
 
 fn receivers_are_tested(executable: &Path) {
@@ -102,7 +102,7 @@ fn receivers_are_tested(executable: &Path) {
     assert_eq!((code, &all["nobody"]), (Some(1), &json!([])));
     assert_eq!(all["team"][0]["firing"]["delivered"], true, "{out}");
     let (code, _, err) = test(&["tema"]);
-    assert!(code == Some(1) && err.contains("defined receivers: 'team', 'nobody'"), "{err}");
+    assert!(code == Some(1) && err.contains("there are 'team', 'nobody'"), "{err}");
 }
 
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
