@@ -83,6 +83,11 @@ pub const ENVIRONMENT: &[&str] = &[
     "no_proxy",
 ];
 
+/// Returns every flag of the server, including the hidden ones, in the order of `--help`.
+pub const fn server_flags() -> &'static [Flag] {
+    flags::FLAGS
+}
+
 /// What a command line asks for.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Invocation {
@@ -289,7 +294,7 @@ impl Options {
         if self.features.auto_gomemlimit {
             events.push(Event::SettingIgnored {
                 setting: "auto-gomemlimit".into(),
-                reason: "there is no garbage collector to limit".into(),
+                reason: "campana has no garbage collector".into(),
             });
         }
         let peers = self.cluster.peers.iter().filter(|peer| has_invalid_port(peer));
@@ -300,7 +305,7 @@ impl Options {
         if self.dispatch_maintenance_interval != Self::default().dispatch_maintenance_interval {
             events.push(Event::SettingIgnored {
                 setting: "dispatch.maintenance-interval".into(),
-                reason: "empty groups are removed at once".into(),
+                reason: "empty groups are removed immediately".into(),
             });
         }
         events

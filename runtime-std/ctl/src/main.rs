@@ -19,6 +19,7 @@ mod receiver;
 mod render;
 mod report;
 mod routes;
+mod schema;
 mod server;
 mod session;
 mod silence;
@@ -109,6 +110,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["check-config"] => check::check(session),
         ["cluster", "show"] => server::cluster(session),
         ["config", "show"] => server::config(session),
+        ["config", "schema"] => schema::schema(session),
         ["config", "routes", "show"] => routes::show(session),
         ["config", "routes", "test"] => routes::test(session),
         ["history", "show"] => history::show(session),
@@ -142,8 +144,5 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
 
 fn completion(shell: &str, program: &str) -> Result<(), Failure> {
     let script = shell::script(shell, program);
-    print(
-        &script
-            .ok_or_else(|| format!("no completion for {shell:?}; there is bash, zsh and fish"))?,
-    )
+    print(&script.ok_or_else(|| format!("no completion for {shell:?}; use bash, zsh or fish"))?)
 }
