@@ -1,9 +1,9 @@
-# Whom campana tells what. The file is Alertmanager's: one that is there can take its place.
+# campana uses Alertmanager's configuration format. You can replace this file with your alertmanager.yml.
 route:
   receiver: log
   group_by: [alertname]
 
 receivers:
-  # Prints notifications to the log, until there is somebody to tell.
+  # Writes notifications to the log. Replace it with a real integration.
   - name: log
     log_configs: [{}]

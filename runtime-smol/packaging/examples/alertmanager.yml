@@ -1,38 +1,38 @@
-# An example with notes. `campanactl check-config alertmanager.yml` checks a file, and
-# `campanactl config routes test --config.file=alertmanager.yml team=db severity=page` says who gets an alert.
+# A commented example. `campanactl check-config alertmanager.yml` validates it, and
+# `campanactl config routes test --config.file=alertmanager.yml team=db severity=page` shows an alert's receivers.
 
 global:
-  # An alert that nobody posts again ends after this time. Prometheus posts firing alerts every minute.
+  # An alert without endsAt resolves if it is not updated for this long. Prometheus always sets endsAt.
   resolve_timeout: 5m
   smtp_smarthost: smtp.example.com:587
   smtp_from: alerts@example.com
-  # Secrets may stand in files, which are read anew for each notification.
+  # Secrets can be stored in files, which are read for each notification.
   smtp_auth_username: alerts@example.com
   smtp_auth_password_file: /etc/campana/smtp-password
 
 route:
-  # Gets whatever no other route takes.
+  # The default receiver, for alerts that match no child route.
   receiver: chat
-  # Alerts that agree in these labels are told in one notification.
+  # Alerts with the same values for these labels share one notification.
   group_by: [alertname, cluster]
-  # How long a new group waits for more alerts before its first notification,
+  # How long a new group waits for more alerts before its first notification.
   group_wait: 30s
-  # how long until news of the same group is sent,
+  # How long to wait before notifying about changes to the group.
   group_interval: 5m
-  # and until an unchanged group is sent again.
+  # How long to wait before repeating an unchanged notification.
   repeat_interval: 4h
   routes:
-    # The first route that matches takes the alert, unless it says `continue: true`.
+    # Matching stops at the first matching route, unless it sets `continue: true`.
     - matchers: [severity="page"]
       receiver: on-call
       group_wait: 10s
     - matchers: [team="db", severity!="info"]
       receiver: db-team
-      # Nobody is notified at night; what still fires in the morning is sent then.
+      # Muted at night. Alerts that are still firing in the morning are sent then.
       mute_time_intervals: [nights]
 
 inhibit_rules:
-  # While a cluster is down, its other alerts are no news.
+  # While a cluster is down, mute its alerts that do not page.
   - source_matchers: [alertname="ClusterDown"]
     target_matchers: [severity!="page"]
     equal: [cluster]
@@ -51,7 +51,7 @@ receivers:
   - name: on-call
     pagerduty_configs:
       - routing_key_file: /etc/campana/pagerduty-key
-    # campana's own: if PagerDuty cannot be reached for five minutes, the phone rings.
+    # campana only: notify the fallback receiver if PagerDuty is unreachable for five minutes.
     on_failure: {receiver: phone, after: 5m}
   - name: phone
     webhook_configs:
@@ -59,5 +59,5 @@ receivers:
   - name: db-team
     email_configs:
       - to: db@example.com
-    # campana's own: the end of an alert is told even while it is silenced.
+    # campana only: send resolved notifications even for silenced alerts.
     resolve_muted: true

@@ -23,20 +23,20 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, receiver_name: pager, integration: "webhook[0]"}
             exp_annotations:
-              summary: pager cannot be reached by webhook[0]
-              description: Its notifications wait and are tried again. `campanactl receiver show` says why.
+              summary: pager is unreachable through webhook[0]
+              description: Notifications are being retried. Run `campanactl receiver show` for the error.
       - eval_time: 19m
         alertname: CampanaNotificationsWait
         exp_alerts:
           - exp_labels: {severity: critical, receiver_name: pager, integration: "webhook[0]"}
-            exp_annotations: {summary: pager has been waiting for a notification for 17m 0s}
+            exp_annotations: {summary: pager has had a notification pending for 17m 0s}
       - eval_time: 15m
         alertname: CampanaCannotWrite
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
-              summary: a cannot write its changes to disk
-              description: Silences and what was told since then are lost if it ends now.
+              summary: a cannot write its journal to disk
+              description: Posting alerts and silences returns 503. A restart would lose recent changes.
       - eval_time: 15m
         alertname: CampanaConfigurationNotLoaded
         exp_alerts: []

@@ -1,5 +1,4 @@
-# Watches campana itself. The alerts of Alertmanager's mixin work with it as they are; these tell what only
-# campana knows.
+# Alerting rules for campana itself. They complement the Alertmanager mixin, which works unchanged.
 groups:
   - name: campana
     rules:
@@ -8,44 +7,44 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.receiver_name }} cannot be reached by {{ $labels.integration }}"
-          description: Its notifications wait and are tried again. `campanactl receiver show` says why.
+          summary: "{{ $labels.receiver_name }} is unreachable through {{ $labels.integration }}"
+          description: Notifications are being retried. Run `campanactl receiver show` for the error.
       - alert: CampanaNotificationsWait
         expr: max by (receiver_name, integration) (campana_receiver_oldest_untold_seconds) > 900
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.receiver_name }} has been waiting for a notification for {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.receiver_name }} has had a notification pending for {{ $value | humanizeDuration }}"
       - alert: CampanaCannotWrite
         expr: campana_journal_healthy == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot write its changes to disk"
-          description: Silences and what was told since then are lost if it ends now.
+          summary: "{{ $labels.instance }} cannot write its journal to disk"
+          description: Posting alerts and silences returns 503. A restart would lose recent changes.
       - alert: CampanaConfigurationNotLoaded
         expr: alertmanager_config_last_reload_successful == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused its configuration; the one before is in force"
+          summary: "{{ $labels.instance }} failed to reload; the previous configuration is still active"
       - alert: CampanaTemplatesFail
         expr: campana_config_broken_templates > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} templates of {{ $labels.instance }} are certain to fail"
-          description: Plain facts stand for them. `campanactl check-config` names them.
+          summary: "{{ $labels.instance }} has broken templates: {{ $value }}"
+          description: The fallback message is sent instead. `campanactl check-config` lists the templates.
       - alert: CampanaMemberMissing
         expr: alertmanager_cluster_failed_peers > 0 or campana_cluster_states_missing > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} misses {{ $value }} members of its cluster"
+          summary: "{{ $labels.instance }} has unreachable or unsynchronized peers: {{ $value }}"
       - alert: CampanaDown
         expr: up{job="campana"} == 0
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Have another way to hear of this, such as a watchdog that misses alerts.
+          summary: "{{ $labels.instance }} is down"
+          description: This alert may not be delivered. Also set up a dead man's switch.

@@ -1,4 +1,4 @@
-# prometheus.yml for compose.yml, where campana is reached by the name of its service.
+# prometheus.yml for compose.yml, in which the host name of campana is its service name.
 global: {scrape_interval: 15s, evaluation_interval: 15s}
 alerting:
   alertmanagers:

@@ -1,4 +1,4 @@
-# Prometheus with campana. Where prom/alertmanager stood, only the name of the image changes.
+# Prometheus with campana. To replace prom/alertmanager, change only the image name.
 services:
   campana:
     image: campana

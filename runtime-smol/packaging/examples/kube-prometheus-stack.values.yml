@@ -6,6 +6,6 @@ alertmanager:
       registry: registry.example
       repository: campana
       tag: "0.2.0"
-    # The Alertmanager version that campana is compatible with. The operator chooses flags and
-    # configuration keys by it. It defaults to the image tag, which the operator refuses as too old.
+    # The Alertmanager version that campana is compatible with. The operator selects flags and
+    # configuration keys by it. It defaults to the image tag, which the operator rejects as too old.
     version: v0.35.0

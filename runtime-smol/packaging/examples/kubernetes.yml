@@ -1,4 +1,4 @@
-# Three members that share silences and the notification log. Each Prometheus posts to all three:
+# Three members that share silences and the notification log. Each Prometheus must send to all three:
 # campana-0.campana, campana-1.campana and campana-2.campana, port 9093.
 apiVersion: v1
 kind: Service
@@ -6,8 +6,8 @@ metadata:
   name: campana
   labels: {app: campana}
 spec:
-  # No address of its own, so that every member has a name; also before it is ready, since members look
-  # for each other then.
+  # A headless service gives each member a DNS name. The names must resolve before the pods are ready,
+  # because members join the cluster first.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {app: campana}
@@ -48,7 +48,7 @@ spec:
             - --cluster.peer=campana-1.campana:9094
             - --cluster.peer=campana-2.campana:9094
           ports: [{containerPort: 9093}, {containerPort: 9094}]
-          # A member is ready when it knows what the others know: a rolling update waits for that.
+          # A member is ready once it has the state of its peers. A rolling update waits for that.
           readinessProbe: {httpGet: {path: /-/ready, port: 9093}}
           livenessProbe: {httpGet: {path: /-/healthy, port: 9093}}
           securityContext: {readOnlyRootFilesystem: true, allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

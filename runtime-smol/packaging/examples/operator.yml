@@ -1,4 +1,4 @@
-# For the Prometheus operator: it starts campana in the place of Alertmanager.
+# Makes the Prometheus Operator run campana instead of Alertmanager.
 apiVersion: monitoring.coreos.com/v1
 kind: Alertmanager
 metadata:
@@ -6,5 +6,5 @@ metadata:
 spec:
   replicas: 3
   image: registry.example/campana:latest
-  # The operator chooses flags by the version that it takes the image for.
+  # The Alertmanager version that campana is compatible with. The operator selects flags by it.
   version: v0.35.0

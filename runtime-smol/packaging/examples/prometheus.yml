@@ -1,4 +1,4 @@
-# Prometheus posts its alerts to campana, and watches it.
+# Prometheus sends its alerts to campana and scrapes its metrics.
 global: {scrape_interval: 15s, evaluation_interval: 15s}
 alerting:
   alertmanagers:
