@@ -167,8 +167,8 @@ fn the_documented_tests_are_those_that_run() {
         run.extend(names.filter_map(|rest| Some(rest.split_once("\": async")?.0.to_owned())));
     }
     assert!(run.len() > 20, "the tests are found: {run:?}");
-    let page = folder().join("../../docs/PAGES.md");
-    let page = fs::read_to_string(page).expect("docs/PAGES.md is there");
+    let page = folder().join("../../docs/development/TESTS.md");
+    let page = fs::read_to_string(page).expect("the page is there");
     let rows = page.lines().filter(|line| line.starts_with('|'));
     let named: BTreeSet<String> = rows
         .flat_map(|row| row.split('“').skip(1).filter_map(|rest| rest.split('”').next()))
@@ -176,6 +176,6 @@ fn the_documented_tests_are_those_that_run() {
         .collect();
     let unknown: Vec<&String> = named.difference(&run).collect();
     let unnamed: Vec<&String> = run.difference(&named).collect();
-    assert!(unknown.is_empty(), "docs/PAGES.md names tests that there are not: {unknown:#?}");
-    assert!(unnamed.is_empty(), "docs/PAGES.md does not name: {unnamed:#?}");
+    assert!(unknown.is_empty(), "TESTS.md names tests that there are not: {unknown:#?}");
+    assert!(unnamed.is_empty(), "TESTS.md does not name: {unnamed:#?}");
 }

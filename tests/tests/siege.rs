@@ -2,7 +2,7 @@
 //! or send far too much, and receivers that never answer or always fail. Beside each load alerts
 //! are posted and silences gossiped, which must go on; memory is measured and bounded.
 //!
-//! `CAMPANA_SIEGE=long` plays the full size, whose figures stand in `docs/LIMITS.md`.
+//! `CAMPANA_SIEGE=long` runs the full size; see `docs/development/TESTS.md`.
 #![allow(clippy::print_stderr, reason = "the figures are the result")]
 
 use std::{

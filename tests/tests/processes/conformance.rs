@@ -86,48 +86,56 @@ const ACCEPTED: &[Accepted] = &[
         place: "",
         question: "http://u:p@h/",
         value: "http://u:",
-        reason: D13,
+        reason: PASSWORD,
     },
 ];
 
 /// Why a difference is meant.
-const SNS: &str = "what is no XML is judged by its status alone, and 429 asks for another attempt; \
-     Alertmanager tries again after a 403 whose page is no XML, and gives up after a 429";
+const SNS: &str =
+    "SNS: a non-XML response is classified by its status alone, and 429 is retried; \
+     Alertmanager retries a non-XML 403 and does not retry 429";
 
 /// Why a difference is meant.
-const NEWER: &str = "as since 0.35: weekdays over the week's end, and `join` of any list";
+const NEWER: &str =
+    "As in Alertmanager 0.35, weekday ranges can wrap around the week and `join` accepts any \
+     list";
 
 /// Why a difference is meant.
 const RATE_LIMIT: &str =
-    "every integration retries after status 429; Alertmanager gives up for some";
+    "Every integration retries after status 429; in Alertmanager some do not";
 
 /// Why a difference is meant.
-const SERVICES: &str = "as the service's documentation says (`docs/RECEIVERS.md`): Discord is asked \
-     for its answer, emergencies of Pushover have a tag to end them by, a gateway's 503 for WeChat's \
-     token passes, and Rocket.Chat is asked again after 429";
+const SERVICES: &str =
+    "As the services document, Discord requests use `wait=true`, Pushover emergency messages \
+     carry a cancellation tag, a 503 from WeChat's token endpoint is retried, and Rocket.Chat \
+     is retried after 429";
 
 /// Why a difference is meant.
 const DATA: &str =
-    "the data of templates have `RouteLabels` since 0.34, so all of it prints longer";
+    "Since 0.34, template data includes `RouteLabels`, which appears when the whole value is \
+     printed";
 
 /// Why a difference is meant.
-const D13: &str = "the password in a URL is hidden (D13)";
+const PASSWORD: &str =
+    "The password in a URL is masked";
 
 /// Why a difference is meant.
-const YAML: &str = "corners of YAML that no file has: a directive behind the document, U+2028 in a \
-     comment, two marks of byte order, `?a` as a text in brackets";
+const YAML: &str =
+    "YAML edge cases: a directive after the document, U+2028 in a comment, two byte-order \
+     marks, and `?a` as a scalar in a flow collection";
 
 /// Why a difference is meant.
-const DUMP: &str = "what is printed can be loaded again: an empty expression prints as a text";
+const DUMP: &str =
+    "An empty regular expression is printed as a string, so that the output can be loaded again";
 
 /// Why a difference is meant.
 const DEEP: &str =
-    "since 0.34 texts inside a rendered structure stay texts; 0.33 read them once more";
+    "Since 0.34, strings inside a rendered structure stay strings; 0.33 parsed them again";
 
 /// What is taken out of both sides before they are compared, for the table.
 const NORMALISED: &[&str] = &[
-    "empty `routeLabels` in JSON bodies (new in 0.34, the recorded version is 0.33.1)",
-    "the text of errors, but not whether and at which stage there is one",
+    "Empty `routeLabels` in JSON bodies, which 0.34 added",
+    "The wording of errors; their presence and stage are compared",
 ];
 
 fn folder(name: &str) -> PathBuf {
@@ -378,7 +386,7 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
             }
         }
     }
-    row("**all questions**", &all);
+    row("**Total**", &all);
     let files = |kind: &str| {
         let folder = folder("../core/testdata/config").join(kind);
         let entries = fs::read_dir(folder).expect("the files are there").flatten();
@@ -388,18 +396,18 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
     let bad = files("bad");
     writeln!(
         out,
-        "\nBesides these, {good} good and {bad} bad configurations with the expected print or error \
-         stand in\n`core/testdata/config`."
+        "\n`core/testdata/config` also has {good} valid and {bad} invalid configurations with their \
+         expected output."
     )
     .expect("a String takes every write");
-    out.push_str("\n## Differences and their reasons\n\n");
+    out.push_str("\n## Intended differences\n\n");
     for (op, tally) in tallies {
         for (reason, count) in &tally.meant {
             writeln!(out, "- {op} ({count}): {reason}").expect("a String takes every write");
         }
     }
     out.push_str(TAIL);
-    out.push_str("\n## What is not compared\n\n");
+    out.push_str("\n## Not compared\n\n");
     for text in NORMALISED {
         writeln!(out, "- {text}").expect("a String takes every write");
     }
@@ -410,48 +418,39 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
 const HEAD: &str = "\
 # Conformance
 
-Questions about single decisions, answered by Alertmanager 0.33.1 (recorded) and by campana's core.
-`cargo test -p campana-tests --test processes conformance -- --nocapture` asks them all and prints this table;
-with `UPDATE_GOLDEN=1` it writes this file.
+Each test case compares one decision of campana's core with the recorded result of Alertmanager 0.33.1.
+`cargo test -p campana-tests --test processes conformance -- --nocapture` runs all cases and prints this page.
+With `UPDATE_GOLDEN=1` it rewrites this file.
 
-| asked about | questions | equal | different for a reason |
+| Area | Test cases | Equal | Intended differences |
 |---|--:|--:|--:|
 ";
 
 /// What stands at the end of the document.
 const TAIL: &str = "
-## Differences that drawn questions showed
+## Differences found by randomized tests
 
-None of these is among the questions above; each was seen in some of about 36,000 drawn ones.
+These appeared in about 36,000 generated cases, and are not among the cases above.
 
-- A text is valid UTF-8: what is not, such as `\"\\xff\"` in a template, is the mark of
-  replacement, so that `len`, `index`, `urlquery` and `printf \"%x\"` see three bytes.
-- Addresses of memory are not imitated: `%p` of lists and maps says that the verb is wrong, and a
-  time in a zone other than UTC shows a made-up one where `printf` prints its fields.
-- A template that fails does not end a notification unless a service goes by its text: the plain
-  facts stand for what people read (`docs/TEMPLATES.md`). Alertmanager sends nothing, or a part.
-- A time has no `UnmarshalJSON`, `UnmarshalText`, `UnmarshalBinary` and `GobDecode`: they would
-  change the data of the notification.
-- `now` and `since` show no monotonic clock; `tz` reads a `right/` zone as the plain
-  one.
-- `.Names` and `.Values` are `template.Strings` (0.34), the root has `RouteLabels` (0.34), as its
-  prints show.
-- A list, such as the `fields` of Slack, with an element that is null prints `{}` for it;
-  Alertmanager prints `null`.
-- Rocket.Chat with an explicitly empty token, and a line's end in mail's `hello`, are refused at
-  load; Alertmanager sends them, to be refused by the other side.
-- Settings ending in `_ref` are refused at load; Alertmanager refuses them when it builds the
-  receiver, which it does right after loading, so that neither loads.
-- `headers` of mail that are not set are not added to the printed configuration (Alertmanager's
-  builder writes them back into it).
-- A line in YAML ends at a line feed only, not at U+0085, U+2028 or U+2029; rendered texts inside
-  structures that go on behind a first value are texts.
-- An alert that a rule could mute by several others is muted if any of them may; Alertmanager
-  remembers one of them only, so that a source that is a target too can hide one that is not.
-
-## Settings that load without an effect
-
-- `event_recorder` does nothing without the feature `event-recorder`, as in Alertmanager. With it,
-  `kafka_outputs` are refused: there is no client for Kafka in here. A URL of `webhook_outputs` can
-  pass events on.
+- Strings are valid UTF-8. An invalid byte, such as `\"\\xff\"` in a template, becomes U+FFFD, so
+  `len`, `index`, `urlquery` and `printf \"%x\"` see three bytes.
+- Memory addresses are not emulated. `%p` of a list or map reports a bad verb, and `printf` shows a
+  placeholder address in the fields of a time that is not in UTC.
+- A failed template blocks a notification only if it renders a destination. Otherwise the
+  [fallback message](TEMPLATES.md) is sent. Alertmanager sends nothing, or a partial message.
+- Times have no `UnmarshalJSON`, `UnmarshalText`, `UnmarshalBinary` or `GobDecode` methods, which
+  would modify the notification's data.
+- `now` and `since` have no monotonic clock reading. `tz` treats a `right/` zone as the plain zone.
+- As in 0.34, `.Names` and `.Values` have the type `template.Strings`, and the root has
+  `RouteLabels`.
+- A null element of a list, such as Slack's `fields`, is printed as `{}`; Alertmanager prints `null`.
+- An explicitly empty Rocket.Chat token and a line break in an email's `hello` are rejected at load
+  time. Alertmanager sends them, and the service rejects them.
+- Keys that end in `_ref` are rejected at load time. Alertmanager rejects them immediately
+  afterwards, when it builds the receiver.
+- Unset email `headers` are not added to the printed configuration; Alertmanager adds the defaults.
+- A YAML line ends only at a line feed, not at U+0085, U+2028 or U+2029. A rendered string inside a
+  structure stays a string if it continues after its first YAML value.
+- An alert is inhibited if any matching source alert may inhibit it. Alertmanager remembers only one
+  source, so a source that is also a target can hide one that is not.
 ";

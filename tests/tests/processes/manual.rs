@@ -21,27 +21,25 @@ const LISTENING: &str = "msg=\"Listening on\"";
 /// How long an alert may take to be in the history on disk.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// Pages that a program writes, about single decisions.
-const WRITTEN: [&str; 2] = ["CONFORMANCE.md", "benchmark-limits.md"];
+/// The generated page about conformance test cases.
+const CONFORMANCE: &str = "CONFORMANCE.md";
 
 /// Programs of others, which the pages tell how to use.
 const OTHERS: &[&str] = &[
-    "CAMPANA_BIN=$PWD/target/release",
-    "CAMPANA_KILLS=200",
-    "CAMPANA_SIEGE=long",
     "alertmanager",
     "apt-get",
     "cargo",
     "curl",
     "export",
     "journalctl",
+    "kill",
     "ln",
     "podman",
+    "prometheus",
     "runtime-smol/packaging/deb",
     "runtime-smol/packaging/release",
     "rustup",
     "sudo",
-    "systemctl",
     ".ci/size",
 ];
 
@@ -102,7 +100,13 @@ fn pages() -> Vec<Page> {
         name: path.file_name().expect("a file").to_string_lossy().into_owned(),
         text: fs::read_to_string(&path).expect("it is text"),
     });
-    pages.filter(|page| !WRITTEN.contains(&&*page.name)).collect()
+    pages.filter(|page| page.name != CONFORMANCE).collect()
+}
+
+/// Returns a generated page of `docs/reference`.
+fn reference(name: &str) -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference").join(name);
+    fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
 /// Returns the words of a text that begin like this and go on with these characters.
@@ -207,8 +211,9 @@ fn what_only_campana_has_is_in_the_manual() {
     let metrics: BTreeSet<&str> =
         page.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split(' ').next()).collect();
     let named = |c: char| c.is_ascii_lowercase() || c == '_';
+    let listed = reference("metrics.md");
     for metric in &metrics {
-        if metric.starts_with("campana_") && !words(&manual, "campana_", named).contains(metric) {
+        if metric.starts_with("campana_") && !words(&listed, "campana_", named).contains(metric) {
             problems.push((*metric).to_owned());
         }
     }
@@ -255,7 +260,7 @@ fn start(folder: &Path, program: &str, flags: &[&str]) -> Program {
 struct World {
     folder: tempfile::TempDir,
     program: Program,
-    _sink: Sink,
+    sink: Sink,
 }
 
 impl World {
@@ -295,7 +300,7 @@ impl World {
         let flags = ["--config.file=alertmanager.yml", "--cluster.listen-address="];
         let program = start(home, "campana", &flags);
         write(".config/amtool/config.yml", &format!("alertmanager.url: {}\n", program.url()));
-        let world = Self { folder, program, _sink: sink };
+        let world = Self { folder, program, sink };
         world.run("campanactl alert add DiskFull instance=db1 team=db");
         let until = Instant::now() + PATIENCE;
         while !world.run("campanactl history DiskFull").1.contains("told") {
@@ -341,7 +346,7 @@ impl World {
     fn try_server(&self, line: &str) -> Result<(), String> {
         let mut command = Command::new(built_program("campana"));
         command.current_dir(self.folder.path());
-        let words = line.split_whitespace().skip(1).take_while(|word| *word != "#");
+        let words = line.split_whitespace().skip(1).take_while(|word| !["#", "&"].contains(word));
         let words: Vec<&str> = words.collect();
         if words.iter().any(|word| word.starts_with("--storage.export")) {
             let output = command.args(words).output().map_err(|e| e.to_string())?;
@@ -358,12 +363,14 @@ impl World {
                 command.arg(format!("{name}={value}"));
             }
         }
+        // The test's own webhook, which does not speak gossip.
+        let url = self.sink.url();
+        let peer = url.split('/').nth(2).expect("the URL has a host");
         command.args(words.iter().map(|word| match word.split_once('=') {
             Some((name, address)) if name.ends_with("listen-address") && !address.is_empty() => {
                 format!("{name}=127.0.0.1:0")
             }
-            // Nobody is there.
-            Some(("--cluster.peer", _)) => "--cluster.peer=127.0.0.1:1".to_owned(),
+            Some(("--cluster.peer", _)) => format!("--cluster.peer={peer}"),
             _ => (*word).to_owned(),
         }));
         let mut program = Program::spawn(command, LISTENING)?;
