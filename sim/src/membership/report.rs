@@ -201,7 +201,7 @@ fn detection(out: &mut String, lives: &Lives) {
     let suspicions = suspicions.collect::<Vec<_>>().join(", ");
     let _ = writeln!(
         out,
-        "\nSWIM's own limit from the start of a period: {swim:.3} s. Suspicions last {suspicions}."
+        "\nSWIM's expected detection time from the start of a period: {swim:.3} s. Suspicions last {suspicions}."
     );
 }
 
@@ -345,25 +345,23 @@ impl Errors {
 
 const HEAD: &str = "# Membership: measured against SWIM and Lifeguard
 
-Written by `cargo run --release -p campana-sim -- membership{options} --write`; the same seeds give the same
-figures, but for the last table. Members run with Alertmanager's defaults: a probe
-every second, 500 ms for the direct answer, three relays, gossip to three members every 200 ms. One
-way takes 0.2 to 2 ms. \"SWIM\" is the same code without Lifeguard: no health score, no nacks, no
-word to the suspect with its ping, suspicions of the fixed least length. Gossip ticks and the TCP
-probe, which memberlist adds to SWIM, are in both. Both arms run on the same seeds, 0 to one less
-than their number. Spreads are mean / median / 99th percentile, in seconds.
+Written by `cargo run --release -p campana-sim -- membership{options} --write`.
+All tables but the last are deterministic. Members use Alertmanager's defaults: one probe per second, a
+500 ms probe timeout, three indirect probes, and gossip to three members every 200 ms. One-way latency
+is 0.2 to 2 ms. *SWIM* is the same code without Lifeguard: no health score, nacks or buddy system, and
+the minimum suspicion timeout. Both variants have memberlist's gossip ticks and TCP probe, and use the
+same seeds, counted from 0. Distributions are mean / p50 / p99, in seconds.
 ";
 
 const DETECTION: &str = "
 ## Crashes
 
-A member ends without a word. The first suspicion and the first verdict of death, by any member;
-then the verdict by all. Expected are: `(n - 1) / n + 1` periods for the first suspicion, since
-members probe round-robin at times of their own; the least length of a suspicion more for the first
-verdict, and with Lifeguard what the confirmations may take longer; `log4 n + ln(n) / 3` gossip
-ticks from the first verdict to the last. The first suspicion of the others starts their own clocks,
-so the last verdict may come sooner than gossip alone could bring it. SWIM's bound is `2 ln n`
-periods.
+A member crashes. The table shows the time until any member suspects it, until any member declares it
+dead (the first verdict), and until all do. The expected first suspicion is after `(n - 1) / n + 1`
+periods, because members probe round-robin and out of phase. The first verdict follows after the
+minimum suspicion timeout, plus Lifeguard's wait for confirmations. The last follows after
+`log4 n + ln(n) / 3` gossip ticks, or sooner, because each member also runs its own suspicion timer.
+SWIM's bound is `2 ln n` periods.
 
 | Members | Detector | Crashes | Suspected | expected | First verdict | expected | Last verdict | \
 Last - first | expected | bound |
@@ -373,55 +371,55 @@ Last - first | expected | bound |
 const CONVERGENCE: &str = "
 ## Joining, settling, and after a partition
 
-All members start within a second and know three of them. *Joined*: from the last start until every
-member sees every other. *Settled*: from each one's start; five polls of 2 s are the least, once the
-known peers have answered. *Healed*: the cluster is cut into halves until each half holds the other
-dead, and a minute longer; the time is from the end of the cut until every member sees every other
-again; failed peers are called every 10 s. Whom gossip left out by chance the next full exchange
-tells, with 100 members within 180 s: the longest times are such. *False deaths*: verdicts on members
-that were alive, apart from the partition.
+All members start within a second, each with three known peers.
+
+- *Joined*: from the last start until every member sees all others.
+- *Settled*: from a member's own start. The minimum is five polls of 2 s after its peers respond.
+- *Healed*: from the end of a partition until every member sees all others. The partition lasts until
+  each half has declared the other dead, plus a minute. Failed peers are retried every 10 s. The longest
+  times are members that gossip missed, which wait for the next push/pull (180 s with 100 members).
+- *False deaths*: verdicts on live members, other than during the partition.
 
 | Members | Detector | Joined | Settled | Healed | False deaths |
 |--:|---|---|---|---|--:|
 ";
 
 const AT_REST: &str = "
-## Traffic at rest
+## Idle traffic
 
-What one member sends in a second while nothing happens, without the headers of UDP, TCP and IP.
-SWIM's claim is that packets and their bytes do not depend on the number of members. Streams are the
-full exchanges, every 60 s up to 32 members, and every 360 s at 1,000; their states grow with the
-cluster.
+The traffic that one idle member sends per second, without UDP, TCP and IP headers. SWIM predicts that
+packet traffic is independent of the cluster size. Streams are push/pull exchanges, whose size grows with
+the cluster. They run every 60 s with up to 32 members, and every 360 s with 1,000.
 
 | Members | Detector | Packets | Packet bytes | Stream bytes |
 |--:|---|--:|--:|--:|
 ";
 
 const MISTAKES: &str = "
-## Verdicts of death on members that were sound
+## False positives
 
-A tenth of the members, at least one, are faulty for 300 virtual seconds; among 1,000 for 60, with one
-fault, since that takes half an hour. *Blocked* neither reads nor sends, but its timers run: the anomaly
-of the Lifeguard paper. *Paused* stands still as a whole, and on waking reads what has arrived before it
-looks at its timers. A member that stands still holds 277
-packets, as a socket with Linux's default buffer. A victim is counted once from the first member that
-holds it dead to the last one that takes that back; verdicts are counted at every member that gives
-or believes them (the paper's FP), and those that sound members gave apart (its FP⁻). Sums over all
-seeds.
+A tenth of the members, at least one, are faulty for 300 virtual seconds. With 1,000 members, one fault
+runs for 60 s, which takes half an hour to simulate. A *blocked* member neither reads nor sends, but its
+timers run, as in the Lifeguard paper. A *paused* member stops entirely, and reads its queued packets
+before its timers when it resumes. It queues 277 packets, like a socket with Linux's default buffer.
 
-| Members, faulty | Fault | Detector | Seeds | Victims | Verdicts | by sound members | \
+A victim is a healthy member that is declared dead, counted once until the last member retracts that.
+Verdicts are counted at every member that issues or accepts them (the paper's FP), and separately at
+healthy members (FP⁻). Values are sums over all seeds.
+
+| Members, faulty | Fault | Detector | Seeds | Victims | Verdicts | by healthy members | \
 Verdicts on the faulty | Suspicions |
 |--:|---|---|--:|--:|--:|--:|--:|--:|
 ";
 
 const FEWER: &str = "
-The Lifeguard paper tells of 50 to 100 times fewer false positives. Three members are too few to
-confirm a suspicion, which the longer suspicions need; and memberlist waits for two confirmations
-where the paper waits for three. Here sound members err less often with Lifeguard, by these factors
-(a fault that made none of them err is left out):";
+The Lifeguard paper reports 50 to 100 times fewer false positives. Three members are too few to confirm
+a suspicion, and memberlist waits for two confirmations instead of the paper's three. Here Lifeguard
+reduces false positives at healthy members by these factors (a fault that caused
+none is left out):";
 
 const SPEED: &str = "
-## How fast this was simulated
+## Simulation speed
 
 The runs of the first three tables, one core for each detector.
 

@@ -12,7 +12,7 @@ const PANEL: f64 = 280.0;
 const MARGIN: f64 = 46.0;
 const SERVERS: [(Which, &str); 3] =
     [(Which::Alertmanager, "#868e96"), (Which::Campana, "#0b7285"), (Which::CampanaStd, "#74b816")];
-const PANELS: [&str; 3] = ["one alert more", "one alert and group more", "one silence more"];
+const PANELS: [&str; 3] = ["additional alert", "additional alert and group", "additional silence"];
 /// Both scales, in powers of ten: how many there are, and microseconds.
 const COUNTS: [i32; 2] = [3, 6];
 const MICROS: [i32; 2] = [0, 3];
@@ -22,10 +22,10 @@ pub fn draw_growth(figures: &Figures) -> String {
     let mut text = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {HEIGHT}\" \
          font-family=\"system-ui,sans-serif\" font-size=\"11\" role=\"img\">\n\
-         <title>What one more costs as there are more of them</title>\n\
+         <title>Marginal CPU time by number of stored items</title>\n\
          <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n\
-         <text x=\"16\" y=\"26\" font-size=\"16\" font-weight=\"600\" fill=\"#1a1d21\">What one \
-         more costs as there are more of them: microseconds of processor time</text>\n"
+         <text x=\"16\" y=\"26\" font-size=\"16\" font-weight=\"600\" fill=\"#1a1d21\">Marginal \
+         CPU time in microseconds, by number of stored items</text>\n"
     );
     for (place, (which, color)) in SERVERS.into_iter().enumerate() {
         let left = 16.0 + 120.0 * place as f64;
@@ -118,16 +118,17 @@ fn put(text: &mut String, part: std::fmt::Arguments<'_>) {
 
 #[cfg(test)]
 mod tests {
-    use super::{super::Goal, *};
+    use super::*;
 
     #[test]
     fn what_was_measured_is_drawn_at_its_place() {
         let mut figures = Figures::default();
-        for (what, value) in [("one alert more, at 1000", 10.0), ("one alert more, at 10000", 1.0)]
+        for (what, value) in
+            [("additional alert, at 1000", 10.0), ("additional alert, at 10000", 1.0)]
         {
-            figures.note("growth", what, "µs", Goal::None, Which::Campana, value);
+            figures.note("growth", what, "µs", Which::Campana, value);
         }
-        let points = points(&figures, "one alert more", Which::Campana);
+        let points = points(&figures, "additional alert", Which::Campana);
         assert_eq!(points.into_iter().collect::<Vec<_>>(), [(1000, 10.0), (10_000, 1.0)]);
         let picture = draw_growth(&figures);
         assert_eq!(picture.matches("<circle").count(), 2);

@@ -1,32 +1,10 @@
 //! What was measured, row by row.
 
-use std::{collections::BTreeMap, fmt};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
 use super::Which;
-
-/// What a figure of campana has to reach.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Goal {
-    /// Nothing: it stands there to be known.
-    None,
-    /// At most this part of Alertmanager's.
-    Part(f64),
-    /// At most so much, whatever Alertmanager needs: by `campana`, and by `campana-std`.
-    Most(f64, f64),
-}
-
-impl fmt::Display for Goal {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Self::None => f.write_str("–"),
-            Self::Part(part) => write!(f, "≤ 1/{:.0}", 1.0 / part),
-            Self::Most(one, other) if one == other => write!(f, "≤ {one}"),
-            Self::Most(one, other) => write!(f, "≤ {one}, {other}"),
-        }
-    }
-}
 
 /// Where figures come from.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -46,8 +24,6 @@ pub struct Row {
     pub what: String,
     /// The unit of the values.
     pub unit: String,
-    /// What it has to reach.
-    pub goal: Goal,
     /// The values of each server, by round.
     pub values: BTreeMap<Which, Vec<f64>>,
     /// Where they come from.
@@ -67,18 +43,6 @@ impl Row {
         let other = self.values.get(&Which::Alertmanager)?;
         let pairs = own.iter().zip(other).filter(|(own, _)| **own > 0.0);
         spread(pairs.map(|(own, other)| other / own).collect())
-    }
-
-    /// Tells whether a server reaches the goal; `None` when nothing can be said.
-    pub fn is_reached(&self, which: Which) -> Option<bool> {
-        match self.goal {
-            Goal::None => None,
-            Goal::Part(part) => Some(self.ratios(which)?[0] * part >= 1.0),
-            Goal::Most(one, other) => {
-                let most = if which == Which::Campana { one } else { other };
-                Some(self.spread(which)?[0] <= most)
-            }
-        }
     }
 }
 
@@ -100,7 +64,6 @@ impl Figures {
         scenario: &str,
         what: &str,
         unit: &str,
-        goal: Goal,
         which: Which,
         value: f64,
     ) {
@@ -113,7 +76,7 @@ impl Figures {
                 let unit = unit.to_owned();
                 let values = BTreeMap::new();
                 let origin = Origin::default();
-                self.rows.push(Row { scenario, what, unit, goal, values, origin });
+                self.rows.push(Row { scenario, what, unit, values, origin });
                 self.rows.last_mut().expect("one was just added")
             }
         };
@@ -158,15 +121,10 @@ impl Figures {
     /// Writes everything as JSON.
     pub fn to_json(&self) -> Value {
         let rows = self.rows.iter().map(|row| {
-            let goal = match row.goal {
-                Goal::None => Value::Null,
-                Goal::Part(part) => json!({"part": part}),
-                Goal::Most(one, other) => json!({"most": [one, other]}),
-            };
             let values: BTreeMap<&str, &Vec<f64>> =
                 row.values.iter().map(|(which, values)| (which.name(), values)).collect();
             json!({
-                "scenario": row.scenario, "what": row.what, "unit": row.unit, "goal": goal,
+                "scenario": row.scenario, "what": row.what, "unit": row.unit,
                 "values": values, "commit": row.origin.commit, "machine": row.origin.machine,
             })
         });
@@ -177,11 +135,6 @@ impl Figures {
     pub fn from_json(value: &Value) -> Option<Self> {
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let row = |row: &Value| {
-            let goal = match &row["goal"] {
-                Value::Null => Goal::None,
-                goal if goal["part"].is_f64() => Goal::Part(goal["part"].as_f64()?),
-                goal => Goal::Most(goal["most"][0].as_f64()?, goal["most"][1].as_f64()?),
-            };
             let mut values = BTreeMap::new();
             for (name, list) in row["values"].as_object()? {
                 let list = list.as_array()?.iter().map(Value::as_f64);
@@ -191,7 +144,6 @@ impl Figures {
                 scenario: text(&row["scenario"])?,
                 what: text(&row["what"])?,
                 unit: text(&row["unit"])?,
-                goal,
                 values,
                 origin: Origin { commit: text(&row["commit"])?, machine: text(&row["machine"])? },
             })
@@ -213,17 +165,15 @@ mod tests {
     fn ratios_are_taken_within_rounds_and_survive_being_written() {
         let mut figures = Figures::default();
         for (ours, theirs) in [(1.0, 30.0), (2.0, 40.0), (1.0, 20.0)] {
-            figures.note("a", "b", "µs", Goal::Part(0.04), Which::Alertmanager, theirs);
-            figures.note("a", "b", "µs", Goal::Part(0.04), Which::Campana, ours);
+            figures.note("a", "b", "µs", Which::Alertmanager, theirs);
+            figures.note("a", "b", "µs", Which::Campana, ours);
         }
         figures.rows[0].origin = origin("c1", "m");
         let row = &figures.rows[0];
         assert_eq!(row.ratios(Which::Campana), Some([20.0, 20.0, 30.0]));
-        assert_eq!(row.is_reached(Which::Campana), Some(false));
-        assert_eq!(row.is_reached(Which::CampanaStd), None);
+        assert_eq!(row.ratios(Which::CampanaStd), None);
         let again = Figures::from_json(&figures.to_json()).expect("it was just written");
         assert_eq!(again.rows[0].values, row.values);
-        assert_eq!(again.rows[0].goal, row.goal);
         assert_eq!(again.rows[0].origin, row.origin);
     }
 
@@ -232,7 +182,7 @@ mod tests {
         let measured = |whats: &[&str]| {
             let mut figures = Figures::default();
             for what in whats {
-                figures.note("a", what, "µs", Goal::None, Which::Campana, 1.0);
+                figures.note("a", what, "µs", Which::Campana, 1.0);
             }
             figures.rows
         };

@@ -14,6 +14,7 @@ mod page;
 mod picture;
 mod scenarios;
 mod server;
+mod summary;
 
 use std::{
     collections::BTreeMap,
@@ -27,7 +28,7 @@ use tempfile::TempDir;
 pub use self::{
     curve::draw_growth,
     dictionary::dictionary,
-    figures::{Figures, Goal, Origin, Row},
+    figures::{Figures, Origin, Row},
     floor::floor,
     page::write_page,
     picture::draw,
@@ -112,9 +113,9 @@ impl Bench {
     }
 
     /// Notes a figure.
-    fn note(&mut self, what: &str, unit: &'static str, goal: Goal, which: Which, value: f64) {
+    fn note(&mut self, what: &str, unit: &'static str, which: Which, value: f64) {
         self.say(&format!("  {what}: {} {unit}", page::short(value)));
-        self.figures.note(self.scenario, what, unit, goal, which, value);
+        self.figures.note(self.scenario, what, unit, which, value);
     }
 
     #[allow(clippy::print_stderr, reason = "progress")]

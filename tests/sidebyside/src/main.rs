@@ -21,21 +21,21 @@ use serde_json::Value;
 
 const USAGE: &str = "usage: sidebyside [scenario..] [options]
 
-Measures campana and campana-std beside Alertmanager, whose folder CAMPANA_PEERS names, and writes
-BENCHMARKS.md and its pictures in docs/. Scenarios that are not named keep their older figures.
-Run it in a release build, on a machine that does nothing else.
+Benchmarks campana and campana-std against the Alertmanager in the directory CAMPANA_PEERS, and
+writes BENCHMARKS.md and its charts in docs/. Scenarios that are not named keep their stored results.
+Use a release build on an otherwise idle machine.
 
-options: --rounds N    rounds of each scenario (5)
-         --more        add them to those that were made at the same commit on this machine
-         --size-min N  leave out what is smaller; its older figures stay
-         --size-max N  leave out what is larger (1000000); likewise
-         --only NAME   measure alertmanager, campana or campana-std alone; may be repeated
-         --small FILE  campana-std built for small hosts (.ci/size), for its rows of idle
-         --dry         print the page, write nothing
-         --page        measure nothing, write the page of the kept figures anew
-         --floor       measure what JSON and HTTP alone cost on this machine
-         --dictionary  measure what a dictionary of labels would save and cost
-         --list        name the scenarios";
+options: --rounds N    rounds per scenario (5)
+         --more        add the rounds to stored results from the same commit and machine
+         --size-min N  skip smaller sizes and keep their stored results
+         --size-max N  skip larger sizes (1000000) and keep their stored results
+         --only NAME   measure only alertmanager, campana or campana-std; may be repeated
+         --small FILE  also measure this small-profile campana-std (.ci/size) in idle
+         --dry         print the page instead of writing files
+         --page        regenerate the page from the stored results, without measuring
+         --floor       measure the cost of JSON and HTTP alone on this machine
+         --dictionary  measure the memory and CPU cost of interning labels
+         --list        list the scenarios";
 
 /// The sizes that are measured unless some are left out.
 const SIZES: RangeInclusive<usize> = 0..=1_000_000;
@@ -76,7 +76,8 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
     let mut words = std::env::args().skip(1);
     while let Some(word) = words.next() {
         let mut value = || words.next().ok_or(format!("{word} needs a value\n\n{USAGE}"));
-        let number = |text: String| text.parse().map_err(|_| format!("{text:?} is no number"));
+        let number =
+            |text: String| text.parse().map_err(|_| format!("{text:?} is not a valid number"));
         match word.as_str() {
             "--help" | "-h" => {
                 println!("{USAGE}");
@@ -104,7 +105,7 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
             "--size-max" => arguments.sizes = *arguments.sizes.start()..=number(value()?)?,
             "--only" => {
                 let name = value()?;
-                let which = Which::find(&name).ok_or(format!("{name:?} is none of the three"))?;
+                let which = Which::find(&name).ok_or(format!("unknown server {name:?}"))?;
                 arguments.only.push(which);
             }
             "--more" => arguments.more = true,
@@ -112,11 +113,11 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
             "--dry" => arguments.dry = true,
             "--page" => arguments.page = true,
             name if find(name).is_some() => arguments.scenarios.push(name.into()),
-            _ => return Err(format!("{word:?} is no scenario and no option\n\n{USAGE}")),
+            _ => return Err(format!("unknown scenario or option {word:?}\n\n{USAGE}")),
         }
     }
     if arguments.more && !arguments.only.is_empty() {
-        return Err("--more needs all three programs: a ratio is one within a round".into());
+        return Err("--more cannot be used with --only: ratios need all servers in a round".into());
     }
     if arguments.scenarios.is_empty() {
         arguments.scenarios = names().map(str::to_owned).collect();
@@ -132,12 +133,10 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).ok_or("no folder above")?;
     let kept = root.join("docs/benchmarks.json");
     let mut figures = read_kept(&kept)?;
-    let limits = root.join("docs/benchmark-limits.md");
-    let limits = fs::read_to_string(&limits).map_err(|e| format!("{}: {e}", limits.display()))?;
     let place = |row: &Row| names().position(|name| name == row.scenario);
     figures.rows.sort_by_key(place);
     if arguments.page {
-        return write(root, &kept, &figures, &limits);
+        return write(root, &kept, &figures);
     }
     let plan = Plan {
         rounds: arguments.rounds,
@@ -157,11 +156,11 @@ fn run(arguments: &Arguments) -> Result<(), String> {
         }
         figures.rows.sort_by_key(place);
         if !arguments.dry {
-            write(root, &kept, &figures, &limits)?;
+            write(root, &kept, &figures)?;
         }
     }
     if arguments.dry {
-        println!("{}", write_page(&figures, ""));
+        println!("{}", write_page(&figures));
     }
     Ok(())
 }
@@ -171,8 +170,9 @@ fn programs(only: &[Which]) -> Result<BTreeMap<Which, PathBuf>, String> {
     let mut programs = BTreeMap::new();
     for which in Which::ALL.into_iter().filter(wanted) {
         let path = match which {
-            Which::Alertmanager => peer(which.name())
-                .ok_or(format!("{PEERS} names no folder with alertmanager; see CONTRIBUTING.md"))?,
+            Which::Alertmanager => peer(which.name()).ok_or(format!(
+                "set {PEERS} to a directory with alertmanager; see CONTRIBUTING.md"
+            ))?,
             _ => built_program(which.name()),
         };
         programs.insert(which, path);
@@ -183,7 +183,7 @@ fn programs(only: &[Which]) -> Result<BTreeMap<Which, PathBuf>, String> {
 /// Returns the older figures. A file that cannot be read is an error, since it will be replaced.
 fn read_kept(path: &Path) -> Result<Figures, String> {
     let wrong = |why: &dyn Display| {
-        format!("{}: {why}; restore it, or remove it to begin anew", path.display())
+        format!("{}: {why}; restore it, or remove it to start over", path.display())
     };
     let text = match fs::read_to_string(path) {
         Ok(text) => text,
@@ -194,11 +194,11 @@ fn read_kept(path: &Path) -> Result<Figures, String> {
     Figures::from_json(&value).ok_or_else(|| wrong(&"not the rows that this program writes"))
 }
 
-fn write(root: &Path, kept: &Path, figures: &Figures, limits: &str) -> Result<(), String> {
+fn write(root: &Path, kept: &Path, figures: &Figures) -> Result<(), String> {
     let json = serde_json::to_string_pretty(&figures.to_json()).map_err(|e| e.to_string())?;
     let files = [
         (kept.to_owned(), json + "\n"),
-        (root.join("BENCHMARKS.md"), write_page(figures, limits)),
+        (root.join("BENCHMARKS.md"), write_page(figures)),
         (root.join("docs/benchmarks.svg"), draw(figures)),
         (root.join("docs/growth.svg"), draw_growth(figures)),
     ];
@@ -248,7 +248,7 @@ mod tests {
             fs::write(&path, text).expect("written");
             assert_eq!(
                 read_kept(&path).expect_err("damaged"),
-                format!("{}: {why}; restore it, or remove it to begin anew", path.display())
+                format!("{}: {why}; restore it, or remove it to start over", path.display())
             );
         }
     }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::{Figures, Row, Which, scenarios};
+use super::{Figures, Row, Which, scenarios, summary::headlines};
 
 /// Writes a figure with three digits that count.
 pub(super) fn short(value: f64) -> String {
@@ -15,29 +15,105 @@ pub(super) fn short(value: f64) -> String {
     }
 }
 
-/// Writes the page: what was measured where, every row, and what limits what falls short.
-pub fn write_page(figures: &Figures, limits: &str) -> String {
-    let mut text = String::from(
-        "# Benchmarks\n\n\
-         campana beside Alertmanager: the same work, by turns, on the same machine, over loopback.\n\
-         Written by the runner, which anybody can repeat:\n\n\
-         \x20   CAMPANA_PEERS=FOLDER cargo run --release -p campana-sidebyside\n\n\
-         Each value is the median of the rounds, with the least and the greatest in brackets. \
-         *Times less* is\nthe median of the ratios within a round. ✓ reaches the goal, ✗ does \
-         not; the [last section](#what-limits-what)\nsays why. *At* is the commit that was \
-         measured.\n\n\
-         ![times less than Alertmanager](docs/benchmarks.svg)\n\n",
-    );
+const INTRODUCTION: &str = "\
+# Benchmarks
+
+campana compared with Alertmanager 0.33.1 (Debian 0.33.1-5), on the same workload and machine.
+
+## Summary
+
+Lower is better in every row. Rows come from different commits and machines; each scenario link
+leads to the workload and the full results.
+
+| Measurement | Alertmanager | campana | campana-std | Scenario |
+|---|--:|--:|--:|---|
+";
+
+const METHOD: &str = "
+![The summary as ratios](docs/benchmarks.svg)
+
+## Method
+
+This command measures all scenarios and generates this page. `CAMPANA_PEERS` is a directory that
+contains `alertmanager`.
+
+    cargo build --release && CAMPANA_PEERS=DIRECTORY target/release/sidebyside
+
+In each round the servers run one after the other, with clients and receivers on the same machine,
+over loopback. They use their default flags, except for `--log.level=warn`, clustering only where
+stated, and `--dispatch.warm-up=0s` for campana. campana's journal and history are on. Its binaries
+are glibc release builds; the static `campana` uses mimalloc and needs somewhat more memory.
+
+Each value is the median of the rounds, with the range in parentheses. *Ratio* is the median of
+Alertmanager's value divided by campana's in the same round. The machines are virtual and their
+speed varies by up to 50%, so compare values within a row only.
+
+";
+
+/// Results of other tools. They are updated by hand.
+const OTHER_MEASUREMENTS: &str = "
+## Event loop stalls
+
+Large operations run in steps, with requests and notifications in between. This is the event loop's
+CPU time with 1,000,000 alerts in 250,000 groups, 50,000 silences and 1,000,000 notification log
+entries, from one run on an Intel Xeon:
+
+    cargo run --profile counts -p campana-counts --bin pauses 1000000
+
+| Operation | Longest step | Total |
+|---|--:|--:|
+| Reload without changes | 0.2 ms | 0.2 ms |
+| Reload with a different receiver | 0.8 ms | 3.5 s |
+| Reload dry run | 1.7 ms | 0.1 s |
+| Reload with new grouping | 2.0 ms | 10 s |
+| A silence for all alerts starts; is deleted; expires | 0.3, 0.8, 1.7 ms | 2.5 to 6 s |
+| Checkpoint | 1.7 ms | 8 s |
+| 250,000 groups due at once | 0.8 ms | 9 s |
+| Snapshot for a query, the web UI or `/metrics` | 2.1 ms | 3 ms |
+| All alerts resolve and are garbage-collected | 6.8 ms | 33 s |
+| A member joins or rejoins after an hour (both members) | 1.2 ms | 4 s |
+
+A reload with new grouping pauses notifications for its total time, which is 0.1 s with 10,000
+alerts. A silence import is one step, of up to 24 µs per silence. The longest garbage collection
+steps are spent in glibc's allocator, and reach 14 ms on an AMD EPYC.
+
+## Small build
+
+The static x86-64 `campana-std` with the `small` profile is 10.7 MiB, and has 7.8 MiB of resident
+memory when idle:
+
+    .ci/size x86_64-unknown-linux-musl
+
+## Web UI
+
+The time to serve the alert list, as the median of 15 requests over loopback on two idle cores. Each
+alert has 8 labels and 2 annotations, in groups of 20, with 50 silences and one inhibit rule.
+
+    CAMPANA_BIN=$PWD/target/release cargo test -p campana-tests --test processes first_page -- --ignored --nocapture
+
+| Alerts | campana | campana-std | Size with CSS and JavaScript | Gzipped |
+|--:|--:|--:|--:|--:|
+| 100 | 0.9 ms | 1.1 ms | 105 kB | 36 kB |
+| 10,000 | 18 ms | 23 ms | 135 kB | 37 kB |
+| 50,000 | 79 ms | 92 ms | 135 kB | 37 kB |
+";
+
+/// Returns the page: the summary, the method, and the rows of every scenario.
+pub fn write_page(figures: &Figures) -> String {
+    let mut text = String::from(INTRODUCTION);
+    for (label, row) in headlines(figures) {
+        write_headline(&mut text, label, row);
+    }
+    text += METHOD;
     let mut machines = Vec::new();
     for row in &figures.rows {
         let machine = &row.origin.machine;
         if !machines.contains(&machine) {
             machines.push(machine);
-            writeln!(text, "- machine {}: {machine}", machines.len())
+            writeln!(text, "- Machine {}: {machine}", machines.len())
                 .expect("a string takes everything");
         }
     }
-    text += "- beside: Alertmanager 0.33.1 (Debian sid 0.33.1-5)\n";
     let mut scenario = "";
     for row in &figures.rows {
         if row.scenario != scenario {
@@ -46,17 +122,26 @@ pub fn write_page(figures: &Figures, limits: &str) -> String {
             write!(
                 text,
                 "\n## {scenario}\n\n{about}\n\n\
-                 | what | unit | rounds | Alertmanager | campana | times less | campana-std \
-                 | times less | goal | at | machine |\n\
-                 |---|---|--:|--:|--:|--:|--:|--:|---|---|--:|\n"
+                 | Measurement | Unit | Rounds | Alertmanager | campana | Ratio | campana-std \
+                 | Ratio | Commit | Machine |\n\
+                 |---|---|--:|--:|--:|--:|--:|--:|---|--:|\n"
             )
             .expect("a string takes everything");
         }
         let place = machines.iter().position(|machine| **machine == row.origin.machine);
         write_row(&mut text, row, place.expect("all were listed") + 1);
     }
-    text += "\n![what one more costs](docs/growth.svg)\n";
-    text + "\n## What limits what\n\n" + limits.trim() + "\n"
+    text + OTHER_MEASUREMENTS
+}
+
+fn write_headline(text: &mut String, label: &str, row: &Row) {
+    let values = Which::ALL.map(|which| {
+        let median = row.spread(which).map(|[median, ..]| short(median));
+        median.map_or_else(|| "–".into(), |median| format!("{median} {}", row.unit))
+    });
+    let scenario = &row.scenario;
+    writeln!(text, "| {label} | {} | [{scenario}](#{scenario}) |", values.join(" | "))
+        .expect("a string takes everything");
 }
 
 fn write_row(text: &mut String, row: &Row, machine: usize) {
@@ -72,18 +157,10 @@ fn write_row(text: &mut String, row: &Row, machine: usize) {
             },
         )
     };
-    let ratio = |which| {
-        let mark = match row.is_reached(which) {
-            Some(true) => " ✓",
-            Some(false) => " ✗",
-            None => "",
-        };
-        let ratio = row.ratios(which).map_or_else(|| "–".into(), |[median, ..]| short(median));
-        ratio + mark
-    };
+    let ratio = |which| row.ratios(which).map_or_else(|| "–".into(), |[median, ..]| short(median));
     writeln!(
         text,
-        "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {} | {machine} |",
+        "| {} | {} | {} | {} | {} | {} | {} | {} | {} | {machine} |",
         row.what,
         row.unit,
         row.values.values().map(Vec::len).max().unwrap_or_default(),
@@ -92,7 +169,6 @@ fn write_row(text: &mut String, row: &Row, machine: usize) {
         ratio(Which::Campana),
         value(Which::CampanaStd),
         ratio(Which::CampanaStd),
-        row.goal,
         row.origin.commit
     )
     .expect("a string takes everything");
@@ -101,19 +177,19 @@ fn write_row(text: &mut String, row: &Row, machine: usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Goal, Origin};
+    use crate::Origin;
 
     #[test]
     fn each_row_names_the_machine_that_it_was_measured_on() {
         let mut figures = Figures::default();
         for (what, machine) in [("x", "slow"), ("y", "fast"), ("z", "slow")] {
             let mut new = Figures::default();
-            new.note("a", what, "µs", Goal::None, Which::Campana, 1.0);
+            new.note("a", what, "µs", Which::Campana, 1.0);
             let origin = Origin { commit: format!("at-{what}"), machine: machine.into() };
             figures.replace("a", &origin, new.rows, true);
         }
-        let page = write_page(&figures, "");
-        assert!(page.contains("\n- machine 1: slow\n- machine 2: fast\n- beside"), "{page}");
+        let page = write_page(&figures);
+        assert!(page.contains("\n- Machine 1: slow\n- Machine 2: fast\n\n"), "{page}");
         for end in ["| at-x | 1 |\n", "| at-y | 2 |\n", "| at-z | 1 |\n"] {
             assert!(page.contains(end), "{page}");
         }

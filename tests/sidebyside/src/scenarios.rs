@@ -18,7 +18,7 @@ use super::Bench;
 pub struct Scenario {
     /// Its name, as the user says it.
     pub name: &'static str,
-    /// What it does, in a sentence.
+    /// Its method, for the page.
     pub about: &'static str,
     /// Does it on every server, by turns.
     pub play: fn(&mut Bench) -> Result<(), String>,
@@ -27,97 +27,115 @@ pub struct Scenario {
 const ALL: [Scenario; 16] = [
     Scenario {
         name: "idle",
-        about: "A server with one route that nobody uses, two seconds after its start.",
+        about: "A server with one route and no alerts, two seconds after startup. Most of \
+                campana's idle memory is pages of the binary and the C library.",
         play: ingest::idle,
     },
     Scenario {
         name: "ingest",
-        about: "Distinct alerts (10 labels, 2 annotations of 100 bytes, 1,000 groups) in posts of \
-                64 over 4 connections that stay open.",
+        about: "Distinct alerts with 10 labels and two 100-byte annotations, in 1,000 groups, \
+                posted in batches of 64 over 4 persistent connections. campana's figures include \
+                writing each alert to the journal and to history.",
         play: ingest::ingest,
     },
     Scenario {
         name: "refresh",
-        about: "The same alerts again, three times, while 4 readers ask for `/alerts/groups` once \
-                a second each.",
+        about: "The same alerts posted three more times, with and without 4 readers that each \
+                request `/api/v2/alerts/groups` once a second.",
         play: ingest::refresh,
     },
     Scenario {
         name: "memory",
-        about: "Resident memory for each active alert, after one post of each, above that of the \
-                idle server.",
+        about: "Resident memory per active alert, above that of the idle server. The strings of \
+                an alert take about 460 bytes.",
         play: ingest::memory,
     },
     Scenario {
         name: "query",
-        about: "Answers of the API, with and without somebody who posts known alerts over one \
-                connection as fast as the server takes them.",
+        about: "API requests for all alerts, for one alert name and for groups. Under load, \
+                another client posts existing alerts as fast as possible over one connection. \
+                The times include the client reading the response on the same cores.",
         play: query::query,
     },
     Scenario {
         name: "silences",
-        about: "Silences with two matchers (one is a pattern) that match nothing; then new alerts \
-                and one question for all of them.",
+        about: "Silences with two matchers, one of them a regular expression, that match no \
+                alert. Then new alerts are posted and listed once: 10,000, 2,000 and 400 for the \
+                three sizes, because Alertmanager compares each alert with every silence. \
+                campana calls fsync before it acknowledges a silence.",
         play: silences::silences,
     },
     Scenario {
         name: "import",
-        about: "50,000 such silences: to campana in lists of 1,000, as `campanactl` sends them, \
-                and to Alertmanager one by one over 8 connections, as `amtool` does.",
+        about: "50,000 silences. campana gets them in batches of 1,000, as from `campanactl`. \
+                Alertmanager gets them individually over 8 connections, as from `amtool`.",
         play: silences::import,
     },
     Scenario {
         name: "inhibition",
-        about: "100 rules, 10,000 sources and 10,000 alerts that they inhibit, in 1,000 groups \
-                each, until the groups of the sources were told.",
+        about: "100 inhibit rules, 10,000 source alerts and 10,000 inhibited alerts, in 1,000 \
+                groups each, until all source groups are notified.",
         play: inhibition::inhibition,
     },
     Scenario {
         name: "notify",
-        about: "One alert in each of many groups, to a webhook, until all arrived. The alerts are \
-                older than `group_wait`, so every group is told at once.",
+        about: "One alert in each of many groups, until all webhooks have arrived. The alerts \
+                are older than `group_wait`, so all groups are due at once.",
         play: notify::notify,
     },
     Scenario {
         name: "latency",
-        about: "From before the post of an alert until its webhook arrived, one after the other, \
-                `group_wait: 0s`.",
+        about: "The time from posting an alert until its webhook arrives, one alert at a time, \
+                with `group_wait: 0s`.",
         play: notify::latency,
     },
     Scenario {
         name: "resolve",
-        about: "The alerts of 10,000 groups end, until all webhooks arrived (`group_interval: 5s`).",
+        about: "The alerts of 10,000 groups resolve, with `group_interval: 5s`. The total time \
+                is mostly the wait for the next flush.",
         play: notify::resolve,
     },
     Scenario {
         name: "outage",
-        about: "50 groups whose webhook answers 503 for a minute, and then 200.",
+        about: "The webhook of 50 groups returns 503 for one minute, and then 200.",
         play: outage::outage,
     },
     Scenario {
         name: "restart",
-        about: "10,000 silences and the log of 100,000 groups (and, with campana, their alerts) \
-                on disk; then 100 silences and 100 notifications more, and `kill -9`.",
+        about: "A restart with 10,000 silences and the notification log of 100,000 groups. Only \
+                campana also restores the alerts; for Alertmanager, 1% of them are posted again \
+                to check for duplicates. Then 100 more silences and 100 more notifications are \
+                followed by `kill -9` a second later. That is the worst case for Alertmanager, \
+                which saves every 15 minutes and at shutdown, and in a cluster would get the \
+                data back from its peers.",
         play: restart::restart,
     },
     Scenario {
         name: "gossip",
-        about: "Three members: how soon a silence is on all, what 1,000 changes a second cost, and \
-                5,000 groups that fire at once.",
+        about: "Three members: the time to replicate a silence, the cost of 1,000 silence \
+                changes per second, and 5,000 groups that fire at once. The runner waits up to \
+                30 s for a silence, so 30000 ms means that it had not arrived. Under this load \
+                Alertmanager sends fewer bytes because it leaves most changes to its next full \
+                state exchange.",
         play: gossip::gossip,
     },
     Scenario {
         name: "growth",
-        about: "What one more costs as there are more of them.",
+        about: "The CPU time per additional item, measured by adding 1,000 to 5,000 items to a \
+                server of the given size. Alertmanager is not measured above 100,000 groups or \
+                silences, which would take minutes per round.\n\n![Marginal CPU time by \
+                size](docs/growth.svg)",
         play: growth::growth,
     },
     Scenario {
         name: "pauses",
-        about: "The longest wait of a post of one known alert, one each millisecond, while the \
-                server does something large. It has alerts in groups of four, as many records in \
-                its log, and a silence for every twenty; 50 new alerts come each second. *The bare \
-                server* only reads JSON and answers. It gets the same posts at the same time, and \
-                shows how long the busy machine keeps anybody waiting.",
+        about: "The maximum latency of posting one existing alert, once per millisecond, while \
+                the server does a large operation. The server has the given number of alerts in \
+                groups of four, as many notification log entries, and one silence per 20 alerts. \
+                It also gets 50 new alerts per second. The baseline server only parses JSON and \
+                responds; it gets the same requests at the same time, and shows the delay that \
+                the busy machine causes. Alertmanager is not measured at a million alerts, where \
+                its silence matching would take hours.",
         play: pauses::pauses,
     },
 ];

@@ -91,37 +91,30 @@ const ACCEPTED: &[Accepted] = &[
 ];
 
 /// Why a difference is meant.
-const SNS: &str =
-    "SNS: a non-XML response is classified by its status alone, and 429 is retried; \
+const SNS: &str = "SNS: a non-XML response is classified by its status alone, and 429 is retried; \
      Alertmanager retries a non-XML 403 and does not retry 429";
 
 /// Why a difference is meant.
-const NEWER: &str =
-    "As in Alertmanager 0.35, weekday ranges can wrap around the week and `join` accepts any \
+const NEWER: &str = "As in Alertmanager 0.35, weekday ranges can wrap around the week and `join` accepts any \
      list";
 
 /// Why a difference is meant.
-const RATE_LIMIT: &str =
-    "Every integration retries after status 429; in Alertmanager some do not";
+const RATE_LIMIT: &str = "Every integration retries after status 429; in Alertmanager some do not";
 
 /// Why a difference is meant.
-const SERVICES: &str =
-    "As the services document, Discord requests use `wait=true`, Pushover emergency messages \
+const SERVICES: &str = "As the services document, Discord requests use `wait=true`, Pushover emergency messages \
      carry a cancellation tag, a 503 from WeChat's token endpoint is retried, and Rocket.Chat \
      is retried after 429";
 
 /// Why a difference is meant.
-const DATA: &str =
-    "Since 0.34, template data includes `RouteLabels`, which appears when the whole value is \
+const DATA: &str = "Since 0.34, template data includes `RouteLabels`, which appears when the whole value is \
      printed";
 
 /// Why a difference is meant.
-const PASSWORD: &str =
-    "The password in a URL is masked";
+const PASSWORD: &str = "The password in a URL is masked";
 
 /// Why a difference is meant.
-const YAML: &str =
-    "YAML edge cases: a directive after the document, U+2028 in a comment, two byte-order \
+const YAML: &str = "YAML edge cases: a directive after the document, U+2028 in a comment, two byte-order \
      marks, and `?a` as a scalar in a flow collection";
 
 /// Why a difference is meant.

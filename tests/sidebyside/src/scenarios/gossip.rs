@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     super::{
-        Bench, Goal, Server, Which,
+        Bench, Server, Which,
         client::post_all,
         load::{self, Groups},
         micros_each, percentile,
@@ -38,7 +38,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 pub(super) fn gossip(bench: &mut Bench) -> Result<(), String> {
     bench.each("three members", |bench, which| {
         let members = start(bench, which, &quiet())?;
-        spread(bench, &members, "at rest", 40)?;
+        spread(bench, &members, "idle", 40)?;
         change(bench, &members)
     })?;
     let storm = if bench.has_size(STORM) { STORM } else { 500 };
@@ -111,10 +111,10 @@ fn spread(bench: &mut Bench, members: &[Server], when: &str, count: usize) -> Re
         waiting = later;
         thread::sleep(Duration::from_millis(1));
     }
-    for (part, name, goal) in [(50, "half", Goal::None), (99, "99 %", Goal::Most(400.0, 400.0))] {
+    for (part, name) in [(50, "p50"), (99, "p99")] {
         let value = percentile(&mut took, part).as_secs_f64() * 1000.0;
-        let what = format!("a silence on all, {when}: {name}");
-        bench.note(&what, "ms", goal, members[0].which, value);
+        let what = format!("silence replication, {when}: {name}");
+        bench.note(&what, "ms", members[0].which, value);
     }
     Ok(())
 }
@@ -131,20 +131,19 @@ fn change(bench: &mut Bench, members: &[Server]) -> Result<(), String> {
     thread::sleep(Duration::from_secs(2));
     let used = cpu(members)? - used;
     let which = members[0].which;
-    let what = |what: &str| format!("1,000 changes a second: {what}");
-    bench.note(&what("reached"), "a second", Goal::None, which, count as f64 / took.as_secs_f64());
+    let what = |what: &str| format!("1,000 changes/s: {what}");
+    bench.note(&what("achieved rate"), "per second", which, count as f64 / took.as_secs_f64());
     let busy = used / SECONDS as f64 * 100.0;
-    bench.note(&what("CPU of all"), "%", Goal::Part(0.2), which, busy);
+    bench.note(&what("total CPU"), "%", which, busy);
     let bytes = (sent(members)? - sent_before) / count as f64;
-    bench.note(&what("gossip"), "bytes each", Goal::None, which, bytes);
+    bench.note(&what("gossip traffic"), "bytes per change", which, bytes);
     let mut on_all = count as f64;
     for member in members {
         on_all = on_all.min(active(member)? - known);
     }
-    let what = |what: &str| format!("1,000 changes a second: on all 2 s later{what}");
-    bench.note(&what(""), "%", Goal::None, which, on_all / count as f64 * 100.0);
+    bench.note(&what("replicated after 2 s"), "%", which, on_all / count as f64 * 100.0);
     let each = micros_each(used, on_all as usize);
-    bench.note(&what(", CPU of all for each"), "µs", Goal::None, which, each);
+    bench.note(&what("total CPU per replicated change"), "µs", which, each);
     Ok(())
 }
 
@@ -194,12 +193,11 @@ fn fire(bench: &mut Bench, members: &[Server], sink: &Sink, groups: usize) -> Re
     // The last had a turn after `group_wait` and twice the timeout of a peer.
     thread::sleep(Duration::from_secs(42).saturating_sub(posted.elapsed()));
     let (lost, doubled) = compare(sink, groups);
-    let none = Goal::Most(0.0, 0.0);
     let what = format!("{groups} groups at once");
-    bench.note(&format!("{what}: told twice"), "groups", none, which, doubled as f64);
-    bench.note(&format!("{what}: lost"), "groups", none, which, lost as f64);
+    bench.note(&format!("{what}: duplicates"), "groups", which, doubled as f64);
+    bench.note(&format!("{what}: lost"), "groups", which, lost as f64);
     let each = (cpu(members)? - used) * 1e6 / groups as f64;
-    bench.note(&format!("{what}: CPU of all, each"), "µs", Goal::Part(0.2), which, each);
+    bench.note(&format!("{what}: total CPU per group"), "µs", which, each);
     Ok(())
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{
     super::{
-        Bench, Goal, Which,
+        Bench, Which,
         client::post_all,
         load::{self, Groups},
         micros_each,
@@ -76,8 +76,8 @@ fn climb(bench: &mut Bench, which: Which, kind: &Kind) -> Result<(), String> {
         server.rest()?;
         there += count;
         let each = micros_each(server.cpu()? - cpu, count);
-        let what = format!("one {} more, at {size}", kind.name);
-        bench.note(&what, "µs", Goal::None, which, each);
+        let what = format!("additional {}, at {size}", kind.name);
+        bench.note(&what, "µs", which, each);
     }
     Ok(())
 }

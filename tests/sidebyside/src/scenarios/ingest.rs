@@ -9,7 +9,7 @@ use std::{
 
 use super::{
     super::{
-        Bench, Goal, Server,
+        Bench, Server,
         client::{Client, post_all},
         load::{self, Groups},
         micros_each, percentile,
@@ -27,7 +27,7 @@ pub(super) fn idle(bench: &mut Bench) -> Result<(), String> {
         look(bench, &server, "")?;
         drop(server);
         match bench.start_small(which, &quiet())? {
-            Some(server) => look(bench, &server, "built for small hosts: "),
+            Some(server) => look(bench, &server, "small profile: "),
             None => Ok(()),
         }
     })
@@ -38,12 +38,12 @@ fn look(bench: &mut Bench, server: &Server, of: &str) -> Result<(), String> {
     thread::sleep(Duration::from_secs(2));
     let resident = server.resident()? / MIB;
     let size = server.size()? / MIB;
-    bench.note(&format!("{of}memory"), "MiB", Goal::Most(16.0, 8.0), server.which, resident);
-    let what = format!("{of}size of the program");
-    bench.note(&what, "MiB", Goal::None, server.which, size);
+    bench.note(&format!("{of}memory"), "MiB", server.which, resident);
+    let what = format!("{of}binary size");
+    bench.note(&what, "MiB", server.which, size);
     let ready = server.ready_after.as_secs_f64() * 1000.0;
-    let what = format!("{of}start until ready");
-    bench.note(&what, "ms", Goal::Most(30.0, 30.0), server.which, ready);
+    let what = format!("{of}startup time");
+    bench.note(&what, "ms", server.which, ready);
     Ok(())
 }
 
@@ -55,7 +55,7 @@ pub(super) fn ingest(bench: &mut Bench) -> Result<(), String> {
         let bodies = load::alerts(0, size, Groups::Some(1000), &load::from_now(HOUR));
         bench.each(&format!("{size} new alerts"), |bench, which| {
             let server = bench.start(which, &quiet(), &[])?;
-            post(bench, &server, &bodies, size, &format!("{size} new"), 1.0 / 25.0)
+            post(bench, &server, &bodies, size, &format!("{size} new"))
         })?;
     }
     Ok(())
@@ -68,7 +68,6 @@ fn post(
     bodies: &[Vec<u8>],
     size: usize,
     what: &str,
-    part: f64,
 ) -> Result<(), String> {
     let which = server.which;
     let cpu = server.cpu()?;
@@ -78,13 +77,13 @@ fn post(
     server.rest()?;
     let cpu = server.cpu()? - cpu;
     let each = micros_each(cpu, size);
-    bench.note(&format!("{what}: CPU per alert"), "µs", Goal::Part(part), which, each);
+    bench.note(&format!("{what}: CPU per alert"), "µs", which, each);
     let each = micros_each(wall, size);
-    bench.note(&format!("{what}: time per alert"), "µs", Goal::None, which, each);
+    bench.note(&format!("{what}: time per alert"), "µs", which, each);
     let p99 = percentile(&mut took, 99).as_secs_f64() * 1000.0;
-    bench.note(&format!("{what}: post, 99 %"), "ms", Goal::None, which, p99);
-    bench.note(&format!("{what}: memory"), "MiB", Goal::None, which, server.resident()? / MIB);
-    bench.note(&format!("{what}: most memory"), "MiB", Goal::None, which, server.peak()? / MIB);
+    bench.note(&format!("{what}: request latency p99"), "ms", which, p99);
+    bench.note(&format!("{what}: memory"), "MiB", which, server.resident()? / MIB);
+    bench.note(&format!("{what}: peak memory"), "MiB", which, server.peak()? / MIB);
     Ok(())
 }
 
@@ -94,7 +93,7 @@ pub(super) fn refresh(bench: &mut Bench) -> Result<(), String> {
             continue;
         }
         let first = load::alerts(0, size, Groups::Some(1000), &load::from_now(HOUR));
-        bench.each(&format!("{size} known alerts"), |bench, which| {
+        bench.each(&format!("{size} existing alerts"), |bench, which| {
             let server = bench.start(which, &quiet(), &[])?;
             post_all(server.address(), PATH, &first, CONNECTIONS)?;
             server.rest()?;
@@ -104,8 +103,8 @@ pub(super) fn refresh(bench: &mut Bench) -> Result<(), String> {
                 post_all(server.address(), PATH, &again, CONNECTIONS)?;
             }
             let each = micros_each(server.cpu()? - cpu, size * 3);
-            let what = format!("{size} known: CPU per alert");
-            bench.note(&what, "µs", Goal::Part(1.0 / 30.0), which, each);
+            let what = format!("{size} existing: CPU per alert");
+            bench.note(&what, "µs", which, each);
             server.rest()?;
             read_meanwhile(bench, &server, &again, size)
         })?;
@@ -135,10 +134,10 @@ fn read_meanwhile(
     })?;
     let which = server.which;
     let each = micros_each(server.cpu()? - cpu, size * 3);
-    let what = format!("{size} known, with readers: CPU per alert");
-    bench.note(&what, "µs", Goal::Part(1.0 / 30.0), which, each);
-    let what = format!("{size} known, with readers: time per alert");
-    bench.note(&what, "µs", Goal::None, which, micros_each(wall, size * 3));
+    let what = format!("{size} existing, with readers: CPU per alert");
+    bench.note(&what, "µs", which, each);
+    let what = format!("{size} existing, with readers: time per alert");
+    bench.note(&what, "µs", which, micros_each(wall, size * 3));
     Ok(())
 }
 
@@ -158,9 +157,9 @@ fn read(to: SocketAddr, is_over: &AtomicBool) -> Result<(), String> {
 pub(super) fn memory(bench: &mut Bench) -> Result<(), String> {
     let cases = [
         (100_000, Groups::Some(100), "100 groups"),
-        (100_000, Groups::Each, "a group each"),
+        (100_000, Groups::Each, "one group each"),
         (1_000_000, Groups::Some(100), "100 groups"),
-        (1_000_000, Groups::Each, "a group each"),
+        (1_000_000, Groups::Each, "one group each"),
     ];
     for (size, groups, how) in cases {
         if !bench.has_size(size) {
@@ -174,11 +173,10 @@ pub(super) fn memory(bench: &mut Bench) -> Result<(), String> {
             post_all(server.address(), PATH, &bodies, CONNECTIONS)?;
             server.rest()?;
             let each = (server.resident()? - idle) / size as f64;
-            let part = if groups == Groups::Each { 1.0 / 20.0 } else { 0.25 };
             let what = format!("{size} in {how}");
-            bench.note(&what, "bytes per alert", Goal::Part(part), which, each);
-            let what = format!("{size} in {how}, of the bytes of distinct texts");
-            bench.note(&what, "×", Goal::Most(2.0, 2.0), which, each / least);
+            bench.note(&what, "bytes per alert", which, each);
+            let what = format!("{size} in {how}, relative to distinct string bytes");
+            bench.note(&what, "×", which, each / least);
             Ok(())
         })?;
     }

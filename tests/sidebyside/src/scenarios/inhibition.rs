@@ -6,7 +6,7 @@ use std::{
 };
 
 use super::{
-    super::{Bench, Goal, client::post_all, load, micros_each},
+    super::{Bench, client::post_all, load, micros_each},
     notify::wait_for,
 };
 use campana_tests::sink::Sink;
@@ -32,17 +32,17 @@ pub(super) fn inhibition(bench: &mut Bench) -> Result<(), String> {
         let wall = began.elapsed().as_secs_f64();
         server.rest()?;
         let each = micros_each(server.cpu()? - cpu, COUNT * 2);
-        bench.note("CPU per alert, until told", "µs", Goal::Part(0.1), which, each);
-        bench.note("until told", "s", Goal::None, which, wall);
+        bench.note("CPU per alert", "µs", which, each);
+        bench.note("time until notified", "s", which, wall);
         let more = sink.count() - GROUPS;
-        bench.note("told though inhibited", "groups", Goal::Most(0.0, 0.0), which, more as f64);
+        bench.note("notified despite inhibition", "groups", which, more as f64);
         let cpu = server.cpu()?;
         let answer = server.connect()?.get("/api/v2/alerts").map_err(|e| e.to_string())?;
         let took = answer.took.as_secs_f64() * 1000.0;
-        bench.note("all alerts", "ms", Goal::Part(0.1), which, took);
+        bench.note("list all alerts", "ms", which, took);
         server.rest()?;
         let cpu = (server.cpu()? - cpu) * 1000.0;
-        bench.note("all alerts: CPU", "ms", Goal::Part(0.1), which, cpu);
+        bench.note("list all alerts: CPU", "ms", which, cpu);
         Ok(())
     })
 }

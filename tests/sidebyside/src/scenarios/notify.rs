@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     super::{
-        Bench, Goal, Which,
+        Bench, Which,
         client::post_all,
         load::{self, Groups},
         micros_each, percentile,
@@ -20,9 +20,6 @@ use super::{
 use campana_tests::sink::Sink;
 
 const ALERTS: &str = "/api/v2/alerts";
-
-/// What a notification may cost.
-const CPU_GOAL: Goal = Goal::Part(1.0 / 12.0);
 
 /// Waits until a sink got so many requests.
 ///
@@ -57,16 +54,15 @@ pub(super) fn notify(bench: &mut Bench) -> Result<(), String> {
             let wall = began.elapsed().as_secs_f64();
             server.rest()?;
             let each = micros_each(server.cpu()? - cpu, size);
-            bench.note(&format!("{size}: CPU each"), "µs", CPU_GOAL, which, each);
-            bench.note(&format!("{size}: all told"), "s", Goal::None, which, wall);
+            bench.note(&format!("{size}: CPU per notification"), "µs", which, each);
+            bench.note(&format!("{size}: time until all notified"), "s", which, wall);
             let most = server.peak()? / MIB;
-            bench.note(&format!("{size}: most memory"), "MiB", Goal::Part(0.05), which, most);
+            bench.note(&format!("{size}: peak memory"), "MiB", which, most);
             let more = (server.peak()? - idle) / size as f64;
-            bench.note(&format!("{size}: memory per group"), "bytes", Goal::None, which, more);
+            bench.note(&format!("{size}: memory per group"), "bytes", which, more);
             let (lost, doubled) = compare(&sink, size);
-            let none = Goal::Most(0.0, 0.0);
-            bench.note(&format!("{size}: lost"), "groups", none, which, lost as f64);
-            bench.note(&format!("{size}: told twice"), "groups", none, which, doubled as f64);
+            bench.note(&format!("{size}: lost"), "groups", which, lost as f64);
+            bench.note(&format!("{size}: duplicates"), "groups", which, doubled as f64);
             Ok(())
         })?;
     }
@@ -87,7 +83,7 @@ pub(super) fn compare(sink: &Sink, size: usize) -> (usize, usize) {
 /// that notifications which wait are not part of it.
 pub(super) fn memory_when_told(bench: &mut Bench, size: usize) -> Result<(), String> {
     let bodies = load::alerts(0, size, Groups::Each, &load::from_now(Duration::from_secs(3600)));
-    let what = format!("{size} in a group each, told once");
+    let what = format!("{size} in one group each, notified once");
     bench.each(&what, |bench, which| {
         let sink = Sink::open().map_err(|e| e.to_string())?;
         let server = bench.start(which, &config(&sink.url(), "1s", "10h"), &[])?;
@@ -100,7 +96,7 @@ pub(super) fn memory_when_told(bench: &mut Bench, size: usize) -> Result<(), Str
         }
         server.rest()?;
         let each = (server.resident()? - idle) / size as f64;
-        bench.note(&what, "bytes per alert", Goal::Most(1200.0, 1200.0), which, each);
+        bench.note(&what, "bytes per alert", which, each);
         Ok(())
     })
 }
@@ -123,8 +119,8 @@ pub(super) fn latency(bench: &mut Bench) -> Result<(), String> {
             thread::sleep(Duration::from_millis(3));
         }
         let [half, most] = [50, 99].map(|part| percentile(&mut took, part).as_secs_f64() * 1000.0);
-        bench.note("half", "ms", Goal::Most(0.5, 0.5), which, half);
-        bench.note("99 %", "ms", Goal::Most(2.0, 2.0), which, most);
+        bench.note("p50", "ms", which, half);
+        bench.note("p99", "ms", which, most);
         Ok(())
     })
 }
@@ -146,14 +142,14 @@ pub(super) fn resolve(bench: &mut Bench) -> Result<(), String> {
         wait_for(&sink, SIZE * 2, Duration::from_secs(120))?;
         let wall = began.elapsed().as_secs_f64();
         let each = micros_each(server.cpu()? - cpu, SIZE);
-        bench.note("CPU each", "µs", CPU_GOAL, which, each);
-        bench.note("all told", "s", Goal::None, which, wall);
+        bench.note("CPU per notification", "µs", which, each);
+        bench.note("time until all notified", "s", which, wall);
         let each = micros_each(idle, SIZE);
-        bench.note("CPU of a tick with nothing to say", "µs", Goal::None, which, each);
+        bench.note("CPU per flush without changes", "µs", which, each);
         // As many again must not come: everything is told once as firing and once as over.
         thread::sleep(Duration::from_secs(6));
         let more = (sink.count() - SIZE * 2) as f64;
-        bench.note("told twice", "groups", Goal::Most(0.0, 0.0), which, more);
+        bench.note("duplicates", "groups", which, more);
         Ok(())
     })
 }

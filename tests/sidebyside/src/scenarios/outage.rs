@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::{
     super::{
-        Bench, Goal,
+        Bench,
         client::post_all,
         load::{self, Groups},
     },
@@ -46,11 +46,10 @@ pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
         let last = last.map_or(0.0, |at| at.duration_since(back).as_secs_f64());
         thread::sleep(Duration::from_secs(5));
         let twice = accepted(&sink).values().filter(|times| times.len() > 1).count();
-        let most = |goal| Goal::Most(goal, goal);
-        bench.note("requests in the first minute", "", most(150.0), which, asked as f64);
-        bench.note("told", "groups", Goal::None, which, told.len() as f64);
-        bench.note("the last of them after its return", "s", most(10.0), which, last);
-        bench.note("told twice", "groups", most(0.0), which, twice as f64);
+        bench.note("requests during the outage", "", which, asked as f64);
+        bench.note("notified", "groups", which, told.len() as f64);
+        bench.note("last delivery after recovery", "s", which, last);
+        bench.note("duplicates", "groups", which, twice as f64);
         Ok(())
     })
 }

@@ -10,7 +10,7 @@ use std::{
 use self::probe::Waits;
 use super::{
     super::{
-        Bench, Goal, Server, Which,
+        Bench, Server, Which,
         client::{Client, post_all},
         load::{self, Groups},
         percentile,
@@ -122,22 +122,22 @@ impl Round<'_> {
         let server = &self.start(&quiet(), &[&format!("--cluster.listen-address={address}")])?;
         self.fill(server)?;
         server.rest()?;
-        self.during(server, "nothing else", |_| Ok(()))?;
+        self.during(server, "idle", |_| Ok(()))?;
         let one = "/api/v2/alerts?filter=alertname%3DHighRequestLatency0000000";
-        self.request(server, "the alerts of one name are read", "GET", one)?;
-        self.request(server, "all alerts are read", "GET", ALERTS)?;
-        self.request(server, "a scrape", "GET", "/metrics")?;
-        self.request(server, "a reload of the same file", "POST", "/-/reload")?;
+        self.request(server, "query for one alert name", "GET", one)?;
+        self.request(server, "query for all alerts", "GET", ALERTS)?;
+        self.request(server, "metrics scrape", "GET", "/metrics")?;
+        self.request(server, "reload without changes", "POST", "/-/reload")?;
 
         let peer = format!("--cluster.peer={address}");
-        self.meet(server, "a member joins", &peer, &[])?;
-        self.meet(server, "a member is back after an hour apart", &peer, &self.load.logs[1])?;
+        self.meet(server, "member joins", &peer, &[])?;
+        self.meet(server, "member rejoins after an hour", &peer, &self.load.logs[1])?;
 
         if self.which != Which::Alertmanager {
-            self.request(server, "a dry run of a reload", "POST", "/-/reload?dry_run=true")?;
+            self.request(server, "reload dry run", "POST", "/-/reload?dry_run=true")?;
         }
         server.write_config(&quiet().replace("[alertname]", "[alertname, namespace]"))?;
-        self.request(server, "a reload with other groups", "POST", "/-/reload")
+        self.request(server, "reload with new grouping", "POST", "/-/reload")
     }
 
     /// Starts another member with a log of its own, until both have what the other one knows.
@@ -177,19 +177,19 @@ impl Round<'_> {
         self.fill(server)?;
 
         let told = alerts / EACH / PER_TOLD;
-        self.when(server, at(storm), &format!("{told} groups are due at once"), || {
+        self.when(server, at(storm), &format!("{told} groups due at once"), || {
             notify::wait_for(&sink, told, PATIENCE)
         })?;
         self.silence(server)?;
         let saved_at = server.saved_at();
-        self.when(server, at(checkpoint), "a checkpoint", || {
+        self.when(server, at(checkpoint), "checkpoint", || {
             until("it makes no checkpoint", || Ok(server.saved_at() > saved_at))
         })?;
 
         let ended = load::ended((0..alerts).step_by(PER_TOLD), Groups::Some(alerts / EACH));
         post_all(server.address(), ALERTS, &ended, 4)?;
         notify::wait_for(&sink, told * 2, PATIENCE)?;
-        let what = format!("{} alerts that ended are collected", alerts / PER_TOLD);
+        let what = format!("{} resolved alerts garbage-collected", alerts / PER_TOLD);
         self.when(server, at(collection), &what, || {
             sleep_until(at(collection + 1));
             Ok(())
@@ -200,21 +200,21 @@ impl Round<'_> {
     fn silence(&mut self, server: &Server) -> Outcome {
         let turn = Duration::from_secs(self.size.interval);
         let mut client = server.connect()?;
-        self.during(server, "a silence for everything is made", |_| {
+        self.during(server, "silence for all alerts created", |_| {
             client.demand("POST", SILENCES, &silence_for_all(HOUR))?;
             thread::sleep(turn);
             Ok(())
         })?;
         let answer = json(&client)?;
         let id = answer["silenceID"].as_str().ok_or("the answer has no id")?;
-        self.during(server, "it is ended", |_| {
+        self.during(server, "silence for all alerts deleted", |_| {
             client.demand("DELETE", &format!("/api/v2/silence/{id}"), b"")?;
             thread::sleep(turn / 3);
             Ok(())
         })?;
         client.demand("POST", SILENCES, &silence_for_all(turn + SECOND / 2))?;
         thread::sleep(turn);
-        self.during(server, "another one expires", |_| {
+        self.during(server, "silence for all alerts expires", |_| {
             thread::sleep(turn / 2);
             Ok(())
         })
@@ -263,9 +263,9 @@ impl Round<'_> {
     ) -> Outcome {
         let bench = &*self.bench;
         let [own, bare] = self.waits.measure(server.address(), &self.load.known, || work(bench))?;
-        self.note(what, Goal::Most(5.0, 5.0), own);
+        self.note(what, own);
         if self.size.alerts > PEER_MAX {
-            self.note(&format!("{what}: *the bare server*"), Goal::None, bare);
+            self.note(&format!("{what}: baseline server"), bare);
         }
         Ok(())
     }
@@ -273,15 +273,17 @@ impl Round<'_> {
     /// Notes how long posts took beside all of it.
     fn sum_up(&mut self) {
         let Waits { known, new, bare } = std::mem::take(&mut self.waits);
-        for (what, mut took) in [("known", known), ("new", new), ("*the bare server*", bare)] {
-            let what = format!("all of these, 99 % of the posts: {what}");
-            self.note(&what, Goal::None, percentile(&mut took, 99));
+        for (what, mut took) in
+            [("existing alert", known), ("new alert", new), ("baseline server", bare)]
+        {
+            let what = format!("overall p99: {what}");
+            self.note(&what, percentile(&mut took, 99));
         }
     }
 
-    fn note(&mut self, what: &str, goal: Goal, took: Duration) {
+    fn note(&mut self, what: &str, took: Duration) {
         let what = format!("{}: {what}", self.size.alerts);
-        self.bench.note(&what, "ms", goal, self.which, took.as_secs_f64() * 1000.0);
+        self.bench.note(&what, "ms", self.which, took.as_secs_f64() * 1000.0);
     }
 }
 

@@ -8,7 +8,7 @@ use std::{
 
 use super::{
     super::{
-        Bench, Goal, Server,
+        Bench, Server,
         client::{Client, post_all},
         load::{self, Groups},
         percentile,
@@ -59,8 +59,8 @@ fn ask(
     let which = server.which;
     let cpu = (server.cpu()? - cpu) * 1000.0 / times as f64;
     let half = percentile(&mut took, 50).as_secs_f64() * 1000.0;
-    bench.note(&format!("{what}: CPU"), "ms", Goal::Part(0.04), which, cpu);
-    bench.note(&format!("{what}: half of the answers"), "ms", Goal::Part(0.04), which, half);
+    bench.note(&format!("{what}: CPU"), "ms", which, cpu);
+    bench.note(&format!("{what}: latency p50"), "ms", which, half);
     Ok(())
 }
 
@@ -85,10 +85,10 @@ fn ask_under_load(
         poster.join().expect("a client does not panic")?;
         took
     })?;
-    for (part, name) in [(50, "half"), (99, "99 %")] {
+    for part in [50, 99] {
         let value = percentile(&mut took, part).as_secs_f64() * 1000.0;
-        let what = format!("{size}, all, under load: {name} of the answers");
-        bench.note(&what, "ms", Goal::Part(0.04), server.which, value);
+        let what = format!("{size}, all, under load: latency p{part}");
+        bench.note(&what, "ms", server.which, value);
     }
     Ok(())
 }
@@ -130,9 +130,9 @@ fn post_meanwhile(
     let [alone, beside] =
         [&mut alone, &mut beside].map(|took| percentile(took, 99).as_secs_f64() * 1000.0);
     let which = server.which;
-    bench.note(&format!("{size}: small post, 99 %, alone"), "ms", Goal::None, which, alone);
-    let what = format!("{size}: small post, 99 %, more while all are read");
-    bench.note(&what, "ms", Goal::Most(2.0, 2.0), which, (beside - alone).max(0.0));
+    bench.note(&format!("{size}: POST latency p99, idle"), "ms", which, alone);
+    let what = format!("{size}: POST latency p99, increase during queries");
+    bench.note(&what, "ms", which, (beside - alone).max(0.0));
     Ok(())
 }
 

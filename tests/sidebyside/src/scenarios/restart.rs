@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{
     super::{
-        Bench, Goal, Server,
+        Bench, Server,
         client::post_all,
         load::{self, Groups},
     },
@@ -40,10 +40,9 @@ pub(super) fn restart(bench: &mut Bench) -> Result<(), String> {
         let both = began.elapsed();
         let ready = server.ready_after;
         let milliseconds = |span: Duration| span.as_secs_f64() * 1000.0;
-        let goal = Goal::Most(600.0, 600.0);
-        bench.note("start until ready", "ms", goal, which, milliseconds(ready));
-        bench.note("stop", "ms", Goal::None, which, milliseconds(both.saturating_sub(ready)));
-        bench.note("memory after it", "MiB", Goal::None, which, server.resident()? / MIB);
+        bench.note("startup time", "ms", which, milliseconds(ready));
+        bench.note("shutdown time", "ms", which, milliseconds(both.saturating_sub(ready)));
+        bench.note("memory after restart", "MiB", which, server.resident()? / MIB);
         check(bench, &server, groups)?;
         // The senders repeat themselves, which must not lead to a word. To Alertmanager the alerts
         // are new, so there a part of them has to do.
@@ -52,7 +51,7 @@ pub(super) fn restart(bench: &mut Bench) -> Result<(), String> {
         post_all(server.address(), ALERTS, &alerts[..repeated], 4)?;
         thread::sleep(Duration::from_secs(5));
         let again = (sink.count() - before) as f64;
-        bench.note("told again after it", "groups", Goal::Most(0.0, 0.0), which, again);
+        bench.note("duplicates after restart", "groups", which, again);
         kill(bench, &mut server, &sink, &more)
     })
 }
@@ -69,7 +68,7 @@ fn check(bench: &mut Bench, server: &Server, groups: usize) -> Result<(), String
         if alerts != groups {
             return Err(format!("{alerts} of {groups} alerts after the start"));
         }
-        bench.note("alerts restored", "", Goal::None, which, alerts as f64);
+        bench.note("alerts restored", "", which, alerts as f64);
     }
     Ok(())
 }
@@ -97,18 +96,17 @@ fn kill(
     thread::sleep(Duration::from_millis(1000));
     server.restart(false)?;
     bench.note(
-        "start after `kill -9`",
+        "startup time after `kill -9`",
         "ms",
-        Goal::None,
         which,
         server.ready_after.as_secs_f64() * 1000.0,
     );
     let lost = (SILENCES + MORE).saturating_sub(ask(server, "/api/v2/silences")?);
-    bench.note("silences lost", "of 100", Goal::Most(0.0, 0.0), which, lost as f64);
+    bench.note("silences lost after `kill -9`", "of 100", which, lost as f64);
     let before = sink.count();
     post_all(server.address(), ALERTS, more, 2)?;
     thread::sleep(Duration::from_secs(4));
     let again = (sink.count() - before) as f64;
-    bench.note("told again", "of 100", Goal::Most(0.0, 0.0), which, again);
+    bench.note("duplicates after `kill -9`", "of 100", which, again);
     Ok(())
 }

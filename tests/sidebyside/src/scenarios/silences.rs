@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::{
     super::{
-        Bench, Goal, Which,
+        Bench, Which,
         client::post_all,
         load::{self, Groups},
         micros_each,
@@ -14,16 +14,12 @@ use super::{
 
 const PATH: &str = "/api/v2/silences";
 
-/// What a silence may cost.
-const CPU_GOAL: Goal = Goal::Part(0.2);
-
 pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
     // Alertmanager looks at every silence for every alert: fewer alerts where that takes minutes.
     for (size, alerts) in [(1000, 10_000), (10_000, 2000), (50_000, 400)] {
         if !bench.has_size(size) {
             continue;
         }
-        let part = if size == 1000 { Goal::None } else { Goal::Part(1.0 / 500.0) };
         let ends = load::from_now(Duration::from_secs(3600));
         let bodies = load::alerts(0, alerts, Groups::Some(1000), &ends);
         let silences = load::silences(0, size);
@@ -33,7 +29,7 @@ pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
             post_all(server.address(), PATH, &silences, 4)?;
             server.rest()?;
             let each = micros_each(server.cpu()? - cpu, size);
-            bench.note(&format!("{size}: CPU per silence"), "µs", CPU_GOAL, which, each);
+            bench.note(&format!("{size}: CPU per silence"), "µs", which, each);
             let cpu = server.cpu()?;
             let began = Instant::now();
             post_all(server.address(), "/api/v2/alerts", &bodies, 4)?;
@@ -41,13 +37,13 @@ pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
             let wall = began.elapsed().as_secs_f64();
             server.rest()?;
             let each = micros_each(server.cpu()? - cpu, alerts);
-            let what = format!("{size}: CPU per alert, posted and asked for");
-            bench.note(&what, "µs", part, which, each);
-            let what = format!("{size}: time per alert, posted and asked for");
-            bench.note(&what, "µs", Goal::None, which, micros_each(wall, alerts));
+            let what = format!("{size}: CPU per alert, posted and queried");
+            bench.note(&what, "µs", which, each);
+            let what = format!("{size}: time per alert, posted and queried");
+            bench.note(&what, "µs", which, micros_each(wall, alerts));
             let answer = server.connect()?.get(PATH).map_err(|e| e.to_string())?;
             let took = answer.took.as_secs_f64() * 1000.0;
-            bench.note(&format!("{size}: all silences"), "ms", Goal::None, which, took);
+            bench.note(&format!("{size}: list all silences"), "ms", which, took);
             Ok(())
         })?;
     }
@@ -75,8 +71,8 @@ pub(super) fn import(bench: &mut Bench) -> Result<(), String> {
         if active != SIZE as f64 {
             return Err(format!("{active} of {SIZE} silences are active"));
         }
-        bench.note("all confirmed", "s", Goal::Most(3.0, 3.0), which, wall);
-        bench.note("CPU per silence", "µs", CPU_GOAL, which, each);
+        bench.note("total time", "s", which, wall);
+        bench.note("CPU per silence", "µs", which, each);
         Ok(())
     })
 }
