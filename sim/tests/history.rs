@@ -13,7 +13,7 @@ use campana_core::{
         past::{Repeated, read_config, repeat},
         what_if::{Candidate, Job, Period},
     },
-    history::{Asked, Gap, GapCause, Past, What},
+    history::{Asked, Gap, GapCause, Past, What, bundle},
     limits::SAME_TIME,
     time::Timestamp,
 };
@@ -260,4 +260,24 @@ fn what_if_is_what_a_second_run_sends() {
         runs[1].len()
     });
     assert!(compared > 100, "{compared} notifications");
+}
+
+/// Format 1 with the records that 0.2 skips.
+#[test]
+fn a_stored_sample_is_read_and_replayed() {
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/history-sample.campana");
+    if !std::path::Path::new(path).exists() {
+        let mut fleet = Workload::new(16, ALL).play(None).expect("it runs");
+        std::fs::write(path, bundle::pack(&history(&mut fleet, 0).expect("it runs")))
+            .expect("a file");
+    }
+    let past =
+        Past::read(bundle::unpack(&std::fs::read(path).expect("it is there")).expect("a bundle"));
+    let period = (past.events[0].time(), Timestamp::MAX);
+    let causes: BTreeSet<&str> =
+        past.gaps(period.0, period.1).iter().map(|gap| gap.cause.name()).collect();
+    assert!(causes.contains("crashed") && causes.contains("paused"), "{causes:?}");
+    let replayed = repeat(&past, period, |_| {}).expect("valid");
+    let verdict = verify(&past, &replayed.past, replayed.span, SAME_TIME);
+    assert!(verdict.same > 10 && verdict.differences.is_empty(), "{verdict:?}");
 }

@@ -120,7 +120,7 @@ export const noscript = {
     await page.fill("#config", "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n");
     await leads(page, () => page.click("#what-if .main"));
     for (let i = 0; i < 100 && (await page.locator("progress").count()); i += 1)
-      await leads(page, () => page.click("text=Look again"));
+      await leads(page, () => page.click("text=Refresh"));
     await see(page, "would have reached nobody");
     await close();
   },

@@ -113,6 +113,8 @@ pub(crate) struct Timer {
     pub(crate) next_flush: Timestamp,
     pub(crate) flushes: u64,
     pub(crate) is_flushing: bool,
+    /// The time intervals that muted it at its last flush.
+    pub(crate) muted_by: Vec<Arc<str>>,
     /// The resolved alerts that are still in the group.
     pub(crate) resolved: Vec<u64>,
     /// Set if the group was restored at the start: Alertmanager's first tick, once it has one.

@@ -368,7 +368,9 @@ impl<'a> Builder<'a> {
                 Record::Event(event) if index >= opening.len() && event.time() <= until => {
                     self.event(event);
                 }
-                Record::Detail(at, detail) if index >= opening.len() && at <= until => self.detail(at, detail),
+                Record::Detail(at, detail) if index >= opening.len() && at <= until => {
+                    self.detail(at, detail)
+                }
                 Record::Event(_) | Record::Detail(..) => {}
             }
         }

@@ -42,7 +42,15 @@ impl Node {
         let Some((running, states)) = &restart.running else {
             let timer = |&(mark, GroupState { next_flush, flushes })| {
                 let (is_flushing, resolved, other_phase) = (false, Vec::new(), None);
-                Timer { mark, next_flush, flushes, is_flushing, resolved, other_phase }
+                Timer {
+                    mark,
+                    next_flush,
+                    flushes,
+                    is_flushing,
+                    resolved,
+                    other_phase,
+                    muted_by: Vec::new(),
+                }
             };
             let timers: Vec<Timer> = restart.saved.groups.iter().map(timer).collect();
             return self.continue_groups(now, &timers, &[]);
@@ -97,10 +105,25 @@ impl Node {
             let phase = timer.other_phase.map(|first| first.map(instant));
             self.groups.resume(id, instant(timer.next_flush).max(now.instant), timer.flushes);
             self.groups.set_other_phase(id, phase);
+            self.groups.get_mut(id).expect("just listed").muted_by =
+                timer.muted_by.as_slice().into();
             if timer.is_flushing {
                 self.resume_flush(now, id, timer.next_flush - route.group_interval);
             }
-            if timer.flushes > 0 && now.instant < self.notifier.warm_up_ends() {
+            // These alerts were left for a flush at the end of the warm-up.
+            let waits = |id: &AlertId| {
+                self.alerts.get(*id).is_some_and(|it| {
+                    let is_held =
+                        it.alert.starts_at.at < self.started_at || it.mark == Mark::Suppressed;
+                    is_held
+                        && config
+                            .inhibit_rules
+                            .iter()
+                            .any(|rule| rule.target.matches(&it.alert.labels))
+                })
+            };
+            let is_warming = now.instant < self.notifier.warm_up_ends();
+            if is_warming && timer.flushes > 0 && group.members.iter().any(waits) {
                 self.groups.look_after(id, self.notifier.warm_up_ends());
             }
         }

@@ -403,14 +403,16 @@ fn fired(at: Timestamp, labels: &Labels) -> Step {
 
 /// Reads what happened to an alert from history.
 fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
-    let at = |us: i64| Timestamp::from_nanos(us.saturating_mul(1000));
+    let at = Timestamp::from_micros;
     let mut steps: Vec<Step> = Vec::new();
     let is_it = |id: u32| past.alerts[id as usize].0 == *labels;
     for event in &past.events {
         let now = at(event.at);
         match event.what {
-            What::Fires { alert, starts_at, is_known: false, .. } if is_it(alert) => {
-                steps.push(fired(at(starts_at), labels));
+            What::Fires { alert, starts_at, is_known: false, .. }
+                if is_it(alert) && !past.is_update(event) =>
+            {
+                steps.push(fired(at(starts_at).min(now), labels));
             }
             What::Ends { alert, ended_at, how } if is_it(alert) && how != End::Again => {
                 let more = match how {
@@ -446,7 +448,9 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                 }
                 let all = past.told_alerts(told).len();
                 let more = match (has_ended, &*past.text(told.reason), all) {
+                    (true, ..) if told.is_by_peer() => " of the resolution by a peer".to_owned(),
                     (true, ..) => " of the resolution".to_owned(),
+                    _ if told.is_by_peer() => " by a peer".to_owned(),
                     (_, "repeat interval elapsed", _) => " again (repeat_interval)".to_owned(),
                     (_, _, 1) if told.attempts == 1 => " on the first attempt".to_owned(),
                     (_, _, 1) => format!(" after {} attempts", told.attempts),
@@ -469,6 +473,12 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
             }
             _ => {}
         }
+    }
+    let gaps = steps.first().map(|first| past.gaps(first.at, cx.now)).unwrap_or_default();
+    for gap in gaps {
+        let more = format!(" until {}: {}", cx.clock(gap.until), gap.cause.describe());
+        let index = steps.iter().position(|step| step.at > gap.from).unwrap_or(steps.len());
+        steps.insert(index, Step::new(gap.from, "info", "No history".to_owned(), more));
     }
     let from = steps.len().saturating_sub(STEPS_MAX);
     steps.split_off(from)
@@ -593,8 +603,8 @@ fn last_days(
 fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
     let span = Duration::from_secs(u64::from(days) * 86_400);
     let from = cx.now - span;
-    let asked = Asked { since: from, limit: 500, ..Asked::default() };
-    let at = |us: i64| Timestamp::from_nanos(us.saturating_mul(1000));
+    let asked = Asked { since: from, limit: usize::MAX, ..Asked::default() };
+    let at = Timestamp::from_micros;
     let fired: Vec<(Timestamp, Timestamp)> = past
         .problems(&asked)
         .iter()
@@ -604,7 +614,7 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
     let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
     let mean = all.checked_div(fired.len() as u32).unwrap_or_default();
     let text = match fired.len() {
-        0 => "Did not fire in this period.".to_owned(),
+        0 => "No firing is recorded in this period.".to_owned(),
         1 => format!("Fired once, for {}.", long(all)),
         count => format!("Fired {count} times, for {} on average.", long(mean)),
     };
@@ -612,7 +622,7 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
         figure {
             svg.t.week role="img" aria-label=(text) {
                 rect.night width="100%" height="20" {}
-                @for (begin, end) in &fired {
+                @for (begin, end) in fired.iter().take(500) {
                     @let x = place((*begin).max(from));
                     rect.crit x=(format!("{x:.2}%"))
                         width=(format!("{:.2}%", (place(*end) - x).max(0.8)))
@@ -623,6 +633,7 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
             }
         }
         p { small { (text) } }
+        (super::past::gap_list(cx, &past.gaps(from, cx.now)))
     }
 }
 
@@ -715,7 +726,7 @@ fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u3
     };
     let asked = Asked { limit: 1, ..Asked::default() };
     let problem = past.problems(&asked).into_iter().find(|it| it.alert == id);
-    let at = |us: i64| Timestamp::from_nanos(us.saturating_mul(1000));
+    let at = Timestamp::from_micros;
     let words = problem.as_ref().map_or_else(Labels::empty, |it| past.words(it.words));
     let over = Alert {
         labels: known.clone(),

@@ -197,7 +197,7 @@ pub(super) fn gap_list(cx: Context<'_>, gaps: &[Gap]) -> Markup {
     let earlier = gaps.len().saturating_sub(GAPS_MAX);
     html! {
         @for gap in &gaps[earlier..] {
-            p.soft.gap {
+            p.soft {
                 "No history from " (cx.time(gap.from)) " to " (cx.time(gap.until)) ": "
                 (gap.cause.describe()) "."
             }

@@ -196,7 +196,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
         let (code, out, err) =
             ctl(home, &[&["history", "show", "severity=page"], &all[..]].concat());
         assert_eq!((code, &*err), (Some(0), ""));
-        assert!(out.contains("FIRING") && out.contains("delivered  duty webhook[0]"), "{out}");
+        assert!(out.contains("FIRING") && out.contains("UTC  delivered  duty webhook[0]"), "{out}");
         let (code, out, err) = ctl(home, &[&["replay"], &all[..]].concat());
         assert_eq!((code, &*out), replayed, "{err}");
 

@@ -303,7 +303,7 @@ impl World {
         let world = Self { folder, program, sink };
         world.run("campanactl alert add DiskFull instance=db1 team=db");
         let until = Instant::now() + PATIENCE;
-        while !world.run("campanactl history DiskFull").1.contains("told") {
+        while !world.run("campanactl history DiskFull").1.contains("delivered") {
             assert!(Instant::now() < until, "{:#?}", world.program.log());
         }
         world

@@ -313,6 +313,7 @@ impl Opening {
             next_flush: wall(group.next_flush),
             flushes: group.flushes,
             resolved: group.members.iter().filter_map(resolved).collect(),
+            muted_by: group.muted_by.to_vec(),
             is_flushing: group.flight.is_some(),
             other_phase: group.other_phase().map(|first| first.map(wall)),
         });
