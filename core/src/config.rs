@@ -193,7 +193,7 @@ pub const EMBEDDED: &str = "(embedded default configuration)";
 /// log.
 pub const fn default_text() -> &'static str {
     "\
-# Groups alerts by name and prints what a receiver would be told to the log.
+# Groups alerts by name and writes notifications to the log.
 route:
   receiver: log
   group_by: [alertname]

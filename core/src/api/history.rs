@@ -226,6 +226,13 @@ impl Question {
 
     fn report(&self, files: Vec<(String, Vec<u8>)>, view: &View, now: Timestamp) -> Response {
         let period = (self.since.resolve(now), self.end(now));
+        if period.0 >= period.1 {
+            return Response::error(
+                422,
+                601,
+                "since in query must be before until, and in the past",
+            );
+        }
         let past = Past::read_about(files, &Asked { until: Some(period.1), ..Asked::default() });
         let report =
             Report::new(&past, period, &Clock::Zone(self.zone.clone()), Some(&view.config));

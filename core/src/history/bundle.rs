@@ -27,9 +27,11 @@ pub fn pack(files: &[(String, Vec<u8>)]) -> Vec<u8> {
 /// # Errors
 /// What is wrong with it.
 pub fn unpack(bytes: &[u8]) -> Result<Vec<(String, Vec<u8>)>, &'static str> {
-    let Some(rest) = bytes.strip_prefix(MAGIC) else { return Err("it is no bundle of campana") };
+    let Some(rest) = bytes.strip_prefix(MAGIC) else {
+        return Err("the file is not a campana bundle");
+    };
     let Some((version, mut rest)) = rest.split_first_chunk::<4>() else {
-        return Err("it is cut short");
+        return Err("the file is truncated");
     };
     if u32::from_le_bytes(*version) != VERSION {
         return Err("a newer version wrote it");
@@ -43,10 +45,10 @@ pub fn unpack(bytes: &[u8]) -> Result<Vec<(String, Vec<u8>)>, &'static str> {
     };
     let mut files = Vec::new();
     while let Some(name) = next() {
-        let content = next().ok_or("it is cut short")?;
+        let content = next().ok_or("the file is truncated")?;
         files.push((String::from_utf8_lossy(name).into_owned(), content.to_vec()));
     }
-    if rest.is_empty() { Ok(files) } else { Err("it is cut short") }
+    if rest.is_empty() { Ok(files) } else { Err("the file is truncated") }
 }
 
 #[cfg(test)]
@@ -58,7 +60,7 @@ mod tests {
         let files = [("a".into(), b"x".to_vec()), ("b".into(), Vec::new())];
         let packed = pack(&files);
         assert_eq!(unpack(&packed).as_deref(), Ok(&files[..]));
-        assert_eq!(unpack(&packed[..packed.len() - 1]), Err("it is cut short"));
+        assert_eq!(unpack(&packed[..packed.len() - 1]), Err("the file is truncated"));
         assert!(unpack(b"PK").is_err());
     }
 }

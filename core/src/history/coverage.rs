@@ -159,6 +159,11 @@ impl Past {
         self.spans.last().is_some_and(|file| file.is_live)
     }
 
+    /// Lets history end at its last record, for files that were downloaded from a server earlier.
+    pub fn end_at_last_record(&mut self) {
+        self.spans.iter_mut().for_each(|file| file.is_live = false);
+    }
+
     /// Returns where the records before a file end and why, unless it continues them.
     pub(crate) fn break_before(&self, file: usize) -> Option<(Timestamp, GapCause)> {
         let before = self.spans.get(file.checked_sub(1)?)?;

@@ -103,9 +103,9 @@ pub fn header(began_us: i64) -> Vec<u8> {
 /// # Errors
 /// What is wrong with the file.
 pub(super) fn began(file: &[u8]) -> Result<i64, &'static str> {
-    let Some(header) = file.get(..HEADER) else { return Err("it is cut short") };
+    let Some(header) = file.get(..HEADER) else { return Err("the file is truncated") };
     if !header.starts_with(MAGIC) {
-        return Err("it is no history of campana");
+        return Err("the file is not a campana history file");
     }
     let version = u32::from_le_bytes([header[8], header[9], header[10], header[11]]);
     if version != VERSION {

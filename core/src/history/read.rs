@@ -343,15 +343,17 @@ impl Past {
                 self.record(&bytes, &mut reader, (&mut time, &mut late), &mut scratch, choice);
             }
             if reader.is_broken() {
-                self.problems
-                    .push(format!("{name}: a record cannot be read; the rest is left out"));
+                self.problems.push(format!(
+                    "{name}: a record cannot be read; the rest of the file is skipped"
+                ));
                 break;
             }
         }
         if !is_torn(rest) && self.problems.len() == known_problems {
             let offset = bytes.len() - rest.len();
-            self.problems
-                .push(format!("{name}: it is damaged at offset {offset}; the rest is left out"));
+            self.problems.push(format!(
+                "{name}: it is damaged at offset {offset}; the rest of the file is skipped"
+            ));
         }
         self.files[file] = bytes;
         self.spans[file].is_damaged = self.problems.len() > known_problems;

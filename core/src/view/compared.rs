@@ -245,7 +245,7 @@ impl Comparison {
         }
         for it in self.changed.iter().take(max) {
             let what = match &it.difference {
-                Difference::Lost => format!("LOST (was sent to {})", it.before.join(", ")),
+                Difference::Lost => format!("LOST (otherwise sent to {})", it.before.join(", ")),
                 Difference::New => format!("new for {}", it.after.join(", ")),
                 Difference::Elsewhere => {
                     format!("{} instead of {}", it.after.join(", "), it.before.join(", "))

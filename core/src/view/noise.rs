@@ -59,14 +59,14 @@ pub struct Report {
 /// The counts of a receiver, for one alert name or for all.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Row {
-    /// Empty for alerts that were delivered to nobody.
+    /// Empty for alerts without a recorded delivery.
     pub(crate) receiver: String,
     pub(crate) alertname: Option<String>,
     /// Delivered notifications. One with several alert names counts for each of them.
     pub(crate) notifications: usize,
     pub(crate) at_night: usize,
     pub(crate) failed: usize,
-    /// How many times alerts fired, and how many of those times were short.
+    /// How many times alerts began to fire, and how many of those times were short.
     pub(crate) fired: usize,
     pub(crate) short_lived: usize,
     /// How many distinct alerts were flapping.
@@ -176,7 +176,10 @@ impl Report {
                 row.at_night += usize::from(is_night);
             });
         }
-        count_episodes(&mut rows, past, episodes);
+        // The first file begins with alerts whose starts and notifications may be unknown.
+        let first = past.events.first().map_or(i64::MIN, |event| event.at);
+        let is_new = |it: &&Problem| it.starts_at >= since.as_micros() && it.starts_at != first;
+        count_episodes(&mut rows, past, episodes.iter().filter(is_new));
         let named = |((receiver, name), row): ((String, Option<&str>), Row)| Row {
             receiver,
             alertname: name.map(String::from),
@@ -218,7 +221,11 @@ impl Report {
     }
 }
 
-fn count_episodes<'a>(rows: &mut Rows<'a>, past: &'a Past, episodes: &[Problem]) {
+fn count_episodes<'a>(
+    rows: &mut Rows<'a>,
+    past: &'a Past,
+    episodes: impl Iterator<Item = &'a Problem>,
+) {
     let mut starts: BTreeMap<(String, u32), Vec<i64>> = BTreeMap::new();
     for episode in episodes {
         let told = episode.told.iter().map(|told| past.text(past.told[*told as usize].receiver));

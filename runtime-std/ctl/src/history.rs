@@ -68,7 +68,10 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
 
 /// Reads the past, and says what of it cannot be read.
 pub(crate) fn past(session: &Session, since: Timestamp) -> Result<Past, Failure> {
-    let past = Past::read(files(session, since)?);
+    let mut past = Past::read(files(session, since)?);
+    if session.optional("history").is_some() {
+        past.end_at_last_record();
+    }
     past.problems.iter().for_each(|problem| session.warn(problem));
     Ok(past)
 }
@@ -82,9 +85,13 @@ pub(crate) fn asked(session: &Session) -> Result<Asked, Failure> {
     let receiver = receiver
         .filter(|pattern| !pattern.is_empty())
         .map(|pattern| Regex::anchored(pattern).map_err(|e| format!("--receiver: {e}")));
+    let (since, until) = (moment(session, "since")?.unwrap_or_default(), moment(session, "until")?);
+    if until.is_some_and(|until| until < since) {
+        return Err("--since must be before --until".to_owned());
+    }
     Ok(Asked {
-        since: moment(session, "since")?.unwrap_or_default(),
-        until: moment(session, "until")?,
+        since,
+        until,
         matchers,
         receiver: receiver.transpose()?,
         limit: usize::MAX,
@@ -127,6 +134,14 @@ pub(crate) fn export(session: &Session) -> Result<(), Failure> {
 pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
     let [path] = session.values() else { return Err("name the file to write".to_owned()) };
+    // Devices and pipes have no length.
+    if fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() > 0)
+        && !fs::read(path).is_ok_and(|old| bundle::unpack(&old).is_ok())
+    {
+        return Err(format!(
+            "cannot write {path}: it exists and is not a bundle; use another name"
+        ));
+    }
     let past = past(session, since)?;
     let files = excerpt(&past, since)?;
     if files.is_empty() {

@@ -8,7 +8,7 @@ use campana_core::{
     alert::Alert,
     config::{Config, shareable},
     foresee::past::read_recorded_config,
-    history::{Asked, Course, Past, Step, What, course},
+    history::{Asked, Course, Gap, GapCause, Past, Step, What, course},
     label::{Labels, Matcher},
     route::GroupBy,
     silence::Silence,
@@ -47,7 +47,9 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         Some(path) => String::from_utf8_lossy(&source::read(path)?).into_owned(),
         None => shareable(recorded)?,
     };
-    let mut incident = Incident::new(&course, &asked, &config)?;
+    let mut crashes = past.gaps(course.begins, course.ends);
+    crashes.retain(|gap| gap.cause == GapCause::Crashed);
+    let mut incident = Incident::new(&course, &asked, &config, &crashes)?;
     let gaps = past.gaps(incident.begins.max(course.begins), incident.ends);
     incident.notes.extend(gaps.iter().map(|gap| gap.describe()));
     if course.flags.split_whitespace().any(|word| word.starts_with("--")) {
@@ -79,7 +81,8 @@ enum Happening {
     Silenced(Box<Silence>),
     Fails(String),
     Works(String),
-    Restarted,
+    /// A restart, and whether it follows a shutdown.
+    Restarted(bool),
 }
 
 /// What happened to some alerts.
@@ -94,7 +97,12 @@ struct Incident {
 }
 
 impl Incident {
-    fn new(course: &Course, asked: &Asked, config: &Config) -> Result<Self, Failure> {
+    fn new(
+        course: &Course,
+        asked: &Asked,
+        config: &Config,
+        crashes: &[Gap],
+    ) -> Result<Self, Failure> {
         let is_asked = |labels: &Labels| asked.matchers.iter().all(|it| it.matches(labels));
         let targets = targets(course, asked.since, is_asked);
         let is_meant = |labels: &Labels| {
@@ -131,7 +139,11 @@ impl Incident {
                 Step::Silence(silence) => {
                     others.push((timed.at, Happening::Silenced(Box::new(silence.clone()))));
                 }
-                Step::Start if timed.at >= since => others.push((timed.at, Happening::Restarted)),
+                Step::Start if timed.at >= since => {
+                    let is_clean =
+                        !crashes.iter().any(|gap| gap.until.as_micros() == timed.at.as_micros());
+                    others.push((timed.at, Happening::Restarted(is_clean)));
+                }
                 Step::Config(_) if timed.at > since => {
                     let at = When(Stamp::utc(timed.at)).text();
                     notes.push(format!("another configuration was loaded at {at}"));
@@ -308,7 +320,8 @@ impl Incident {
                 }
                 Happening::Fails(receiver) => ("fails", Out::text(receiver)),
                 Happening::Works(receiver) => ("works", Out::text(receiver)),
-                Happening::Restarted => ("restart", Out::Bare("true".to_owned())),
+                Happening::Restarted(true) => ("restart", Out::Bare("true".to_owned())),
+                Happening::Restarted(false) => ("restart", Out::Bare("kill".to_owned())),
             };
             // What happens to alerts at one time stands in one event.
             match events.last_mut() {
@@ -319,6 +332,9 @@ impl Incident {
                 {
                     values.push(value);
                 }
+                // Each integration of a receiver has its own outage.
+                Some((last, same, known))
+                    if (*last, *same) == (seconds, action) && *known == value => {}
                 _ if matches!(action, "post" | "resolve") => {
                     events.push((seconds, action, Out::List(vec![value])));
                 }
@@ -380,8 +396,15 @@ fn expectation(notice: &Notice) -> Out {
         let all = all.filter(|alert| alert["status"] == status);
         all.map(|alert: &Value| self::alert(&simulated::labels_of(alert))).collect()
     };
-    let mut entries =
-        vec![("at", Out::Bare(span_text(notice.at))), ("receiver", Out::text(&notice.sink))];
+    // A retry is not at a whole millisecond, which is all that `at` can say.
+    let millis = notice.at * 1e3;
+    let time = if (millis - millis.round()).abs() < 1e-3 {
+        ("at", Out::Bare(span_text(millis.round() / 1e3 + 1e-7)))
+    } else {
+        let bounds = [notice.at.floor(), notice.at.ceil()];
+        ("between", Out::List(bounds.map(|it| Out::Bare(span_text(it))).into()))
+    };
+    let mut entries = vec![time, ("receiver", Out::text(&notice.sink))];
     for status in ["firing", "resolved"] {
         let alerts = alerts(status);
         if !alerts.is_empty() {

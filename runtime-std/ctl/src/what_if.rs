@@ -24,6 +24,9 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
         return Err("name the configuration file to compare".to_owned());
     };
     let conditions = Condition::read_all(session.text("fail-if"))?;
+    if conditions.is_empty() && session.given("fail-if").is_some() {
+        return Err("--fail-if has no condition; use dropped, lost or more>20%".to_owned());
+    }
     let candidate = candidate(path)?;
     let since = moment(session, "since")?.unwrap_or_default();
     let past = past(session, since)?;
@@ -96,7 +99,7 @@ impl Condition {
                 .and_then(|text| text.strip_suffix('%')?.parse().ok())
                 .map(Self::More)
                 .ok_or_else(|| {
-                    format!("--fail-if: {text:?} is not dropped, lost or like more>20%")
+                    format!("--fail-if: {text:?} is not a condition; use dropped, lost or more>20%")
                 }),
         };
         list.split(',').map(str::trim).filter(|text| !text.is_empty()).map(read).collect()

@@ -88,7 +88,7 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
     wider["receivers"].as_array_mut().expect("a list").push(other);
     fs::write(directory.path().join("new.yml"), wider.to_string()).expect("a file");
     let compared = campanactl(directory.path(), "UTC", &["what-if", "new.yml", "--history=data"]);
-    assert!(compared.contains("tells b after 1s") && !compared.contains("mutes"), "{compared}");
+    assert!(compared.contains("notifies b after 1s") && !compared.contains("mutes"), "{compared}");
     let test = campanactl(directory.path(), "UTC", &["history", "test", "--history=data"]);
     assert!(test.contains("timezone: Asia/Tokyo") && test.contains("receiver: a"), "{test}");
     fs::write(directory.path().join("test.yml"), test).expect("a file");

@@ -95,7 +95,16 @@ impl Then {
             let index = slots.binary_search(&slot).expect("just collected");
             periods.entry((index, key.into_bytes())).or_default().push(period);
         }
-        periods.values_mut().for_each(|periods| periods.sort_by_key(|it| it.until));
+        for periods in periods.values_mut() {
+            periods.sort_by_key(|it| it.until);
+            // The first period that is not over decides, so it covers what it overlaps with.
+            for index in (1..periods.len()).rev() {
+                let (next, period) = (periods[index], &mut periods[index - 1]);
+                if next.status == period.status && next.status != 200 {
+                    period.from = period.from.min(next.from);
+                }
+            }
+        }
         Self { slots, periods, ..Self::default() }
     }
 

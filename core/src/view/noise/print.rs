@@ -40,7 +40,7 @@ impl Row {
 
     /// Returns the receiver for people.
     pub(crate) fn receiver_name(&self) -> &str {
-        if self.receiver.is_empty() { "(nobody)" } else { &self.receiver }
+        if self.receiver.is_empty() { "(none recorded)" } else { &self.receiver }
     }
 }
 
@@ -82,7 +82,7 @@ impl Report {
             );
         }
         if self.unused_routes.is_none() {
-            notes.push("unused routes were not looked for".into());
+            notes.push("unused routes are listed only without filters".into());
         }
         notes
     }
@@ -130,7 +130,7 @@ impl Report {
             self.unused_routes.iter().flatten().map(route).collect(),
         );
         if self.receivers.is_empty() {
-            out += "\nNo alert is recorded in this period.\n";
+            out += "\nNo new alert and no notification is recorded in this period.\n";
         }
         out
     }

@@ -29,12 +29,12 @@ impl Incident {
         if !aliases.kept.is_empty() {
             let kept: Vec<String> = aliases.kept.into_iter().collect();
             self.notes.push(format!(
-                "these values are real, since the configuration decides by them: {}",
+                "these values are not anonymised, because the configuration decides by them: {}",
                 kept.join(", ")
             ));
         }
         self.notes.push(
-            "also real are times, label names, and the configuration's routes, inhibit rules, time \
+            "not anonymised either: times, label names, and the configuration's routes, inhibit rules, time \
              intervals and receiver names"
                 .to_owned(),
         );

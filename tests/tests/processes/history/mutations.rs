@@ -45,6 +45,9 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
 
         let (_, out, err) = run(&[&["what-if", &config, "-ojson", period[0]], &period[2..]]);
         assert_eq!(err, "", "seed {seed}");
+        // The files are those of a running server, which says nothing about the time since.
+        let covered = out.split_once("history covers ").and_then(|it| it.1.split(' ').next());
+        assert!(covered.is_some_and(|it| !it.contains(['d', 'w', 'y'])), "{out}");
         let is_moved = |it: &serde_json::Value| it["before"] != it["after"];
         if !json_of(out.as_bytes())["changed"].as_array().expect("a list").iter().any(is_moved) {
             missed.push(format!("seed {seed}: what-if misses {mistake}"));
@@ -63,4 +66,28 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
     }
     assert!(missed.is_empty(), "{missed:#?}");
     assert_eq!(found.len(), 5, "{found:?}");
+}
+
+#[test]
+fn a_test_of_outages_and_crashes_passes_for_its_own_configuration() {
+    let (mut retries, mut crashes) = (0, 0);
+    for seed in 1..=6 {
+        let faults = Faults { outages: true, crashes: true, ..Faults::default() };
+        let mut fleet = Workload::new(seed, faults).play(None).expect("it runs");
+        let directory = tempfile::tempdir().expect("a directory");
+        let home = directory.path();
+        for (name, bytes) in history(&mut fleet, 0).expect("it runs") {
+            fs::write(home.join(name), bytes).expect("a file");
+        }
+        let history = format!("--history={}", home.display());
+        let (_, test, err) =
+            ctl(home, &["history", "test", "--since=1970-01-02T00:00:00Z", &history]);
+        let path = home.join("a.test.yml");
+        fs::write(&path, &test).expect("a file");
+        let (code, out, _) = ctl(home, &["test", &path.display().to_string()]);
+        assert_eq!(code, Some(0), "seed {seed}: {err}{out}");
+        retries += test.matches("between:").count();
+        crashes += test.matches("restart: kill").count();
+    }
+    assert!(retries > 0 && crashes > 0, "{retries} retries, {crashes} crashes");
 }

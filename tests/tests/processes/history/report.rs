@@ -66,6 +66,9 @@ fn the_report_counts_what_is_noisy_and_what_is_unused() {
     assert_eq!(json["unusedSilences"].as_array().map(Vec::len), Some(1));
     assert_eq!(json["unusedSilences"][0]["matchers"], json!(["alertname=\"Typo\""]));
 
+    // An alert that fires since before the period is not counted.
+    assert_eq!(json_of(report(&["--since=30m", "-ojson"]).as_bytes())["alerts"], json!([]));
+
     let csv = report(&["--since=170m", &day, "--csv"]);
     assert!(csv.contains("\r\nalert,chat,'=1+1\\n,1,0,0,2,0,0,1,\r\n"), "{csv}");
     // History does not cover the week before.

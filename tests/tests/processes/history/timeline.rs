@@ -93,6 +93,14 @@ fn every_answer_has_the_gaps() {
     }
     let (code, _, err) = ctl(directory, &["replay", &history, "--since=5m"]);
     assert!(code == Some(1) && err.contains("history has no record of this period"), "{err}");
+    for (words, error) in [
+        (&["bundle", config][..], "it exists and is not a bundle"),
+        (&["what-if", config, "--fail-if="], "--fail-if has no condition"),
+        (&["history", "--since=1h", "--until=2h"], "--since must be before --until"),
+    ] {
+        let (code, _, err) = ctl(directory, &[words, &[&history]].concat());
+        assert!(code == Some(1) && err.contains(error), "{words:?}: {err}");
+    }
     std::fs::remove_file(directory.join("campana.history.00000002")).expect("it is there");
     assert!(timeline(directory, &["Other"])[1].ends_with("a history file is damaged or missing"));
 }

@@ -129,6 +129,7 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     for number in 0..500 {
         recording.fire(&[("alertname", "A"), ("number", &number.to_string())]);
     }
+    recording.at(590);
     let directory = recording.stop();
     let config = directory.path().join("c.yml");
     fs::write(&config, "route: {receiver: a}\nreceivers: [{name: a}]").expect("a file");
