@@ -1,10 +1,11 @@
 //! History: alerts that fired and resolved, silences, configurations, cluster members and
 //! notifications. It is stored in small files, for queries and for [`foresee`](crate::foresee).
 //!
-//! A file has its records in the order of time, in blocks that are appended. Strings are stored once,
-//! or a few times if they are many, and are referred to by numbers, so a week of 35,000 alerts takes
-//! a few megabytes. Each file begins with the state at that time and can be read alone. A crash can
-//! tear only the last block; a file that is damaged elsewhere is read up to the damage.
+//! A file has its records in the order of time, in blocks that are appended. Strings are stored
+//! once, or a few times if they are many, and are referred to by numbers, so a week of 35,000
+//! alerts takes a few megabytes. Each file begins with the state at that time and can be read
+//! alone. A crash can tear only the last block; a file that is damaged elsewhere is read up to the
+//! damage.
 //!
 //! ```text
 //! file   "camphist" | version u32 | began i64 (µs) | blocks

@@ -91,8 +91,8 @@ impl Recorded {
     }
 }
 
-/// Pairs notifications, and fails for each one without a partner that `is_announced` does not excuse.
-/// Returns the number of pairs.
+/// Pairs notifications, and fails for each one without a partner that `is_announced` does not
+/// excuse. Returns the number of pairs.
 fn compare(
     what: &str,
     recorded: &[Recorded],

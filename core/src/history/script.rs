@@ -1,7 +1,7 @@
 //! Turns recorded history into the steps of a replay.
 //!
-//! A script has everything that a [`Course`] has, and what that released type cannot hold: the state
-//! at each start, pauses, and the responses to single groups.
+//! A script has everything that a [`Course`] has, and what that released type cannot hold: the
+//! state at each start, pauses, and the responses to single groups.
 
 mod responses;
 

@@ -1,5 +1,5 @@
-//! What a replay does to a node besides giving it inputs. History has the effects of posts, not each
-//! post, and the waits for peers and receivers, not their causes.
+//! What a replay does to a node besides giving it inputs. History has the effects of posts, not
+//! each post, and the waits for peers and receivers, not their causes.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -129,8 +129,9 @@ impl Node {
         }
     }
 
-    /// Returns the state that this node would start from after a restart in which the recorded server
-    /// read `recorded`: those alerts and silences, with this node's notifications and timers.
+    /// Returns the state that this node would start from after a restart in which the recorded
+    /// server read `recorded`: those alerts and silences, with this node's notifications and
+    /// timers.
     pub(crate) fn replay_restart(&self, now: Now, restart: &Restart) -> Saved {
         let mut saved = restart.saved.clone();
         if restart.is_complete && saved.groups.is_empty() && saved.alerts.is_empty() {

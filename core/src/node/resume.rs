@@ -91,8 +91,8 @@ impl Node {
         has_changed
     }
 
-    /// Brings a checkpoint forward: the journal has the old ends of extended alerts, which would count
-    /// as expired at the next start.
+    /// Brings a checkpoint forward: the journal has the old ends of extended alerts, which would
+    /// count as expired at the next start.
     pub(crate) fn save_extension(&mut self, now: Now) {
         self.disk.hasten_checkpoint(now.instant + Duration::from_secs(1));
     }

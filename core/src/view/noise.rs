@@ -209,8 +209,8 @@ impl Report {
         !self.covered[0].is_zero()
     }
 
-    /// Returns the change of a row's notifications from the period before, if history covers at least
-    /// nine tenths of both.
+    /// Returns the change of a row's notifications from the period before, if history covers at
+    /// least nine tenths of both.
     pub(crate) fn change(&self, row: &Row) -> Option<isize> {
         self.is_comparable().then(|| row.notifications.cast_signed() - row.previous.cast_signed())
     }

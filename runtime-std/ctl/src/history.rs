@@ -1,5 +1,5 @@
-//! The commands `history`, `bundle` and `replay`. History comes from the server, a data directory or
-//! a bundle, and is evaluated here.
+//! The commands `history`, `bundle` and `replay`. History comes from the server, a data directory
+//! or a bundle, and is evaluated here.
 
 mod timeline;
 

@@ -82,7 +82,7 @@ pub fn test_covering(
         target.heard().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
     }
     target.check_templates(scenario)?;
-    let Err(mut timeline) = played else { return Ok(()) };
+    let Err(mut timeline) = played else { return target.check_integrations() };
     let missing = |line: &&mut Line| line.mark.as_deref() == Some("MISSING");
     for line in timeline.iter_mut().filter(missing).take(REASONS_MAX) {
         let is = |it: &&Expected| line.text == it.text();
@@ -253,6 +253,26 @@ impl Simulated {
                     "cannot check a notification: {err}\nno file matches {pattern}; name the \
                      template files with `templates:` in the test file"
                 ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails if a receiver counts as notified although one of its integrations could not render or
+    /// address that group's notification.
+    fn check_integrations(&mut self) -> Result<(), String> {
+        let heard = self.heard();
+        for (_, event) in self.hosts.iter().flat_map(|host| self.world.log(*host)) {
+            let Event::NotifyFailed { group_key, err, .. } = event else { continue };
+            let is_own = |it: &&str| it.contains("unrecoverable") && !it.contains("status code");
+            for error in err.lines().filter(is_own) {
+                let is_notified = |it: &Notice| {
+                    it.body["groupKey"] == **group_key
+                        && error.starts_with(&format!("{}/", it.sink))
+                };
+                if heard.iter().any(is_notified) {
+                    return Err(format!("{error}  <-- ONE INTEGRATION WAS NOT NOTIFIED"));
+                }
             }
         }
         Ok(())

@@ -84,7 +84,8 @@ impl Responses {
     /// Records that an attempt which began `at` failed.
     pub(super) fn retrying(&mut self, target: &Target, at: Timestamp) {
         let from = |delivered: Option<&Timestamp>| {
-            let after = delivered.map_or(Timestamp::ZERO, |it| *it + super::TICK);
+            let after =
+                delivered.filter(|it| **it < at).map_or(Timestamp::ZERO, |it| *it + super::TICK);
             (at - LEAD).max(after.min(at - super::TICK))
         };
         let slot = (target.receiver.clone(), target.integration.clone());

@@ -60,7 +60,8 @@ impl Node {
         history.note_late(now, late, what);
     }
 
-    /// Notes that a resolved alert has expired, before a post changes it. No flush may have noticed.
+    /// Notes that a resolved alert has expired, before a post changes it. No flush may have
+    /// noticed.
     pub(in crate::node) fn remember_expiry(&mut self, now: Now, id: Option<AlertId>) {
         let has_expired = |id: &AlertId| {
             self.alerts.get(*id).is_some_and(|it| it.alert.ends_at.at > it.alert.updated_at)

@@ -90,7 +90,10 @@ fn unused(id: &str, heading: &str, items: Vec<(String, Option<String>)>) -> Mark
                 h2.head id=(id) { (heading) }
                 ul.noisy { @for (text, link) in items.iter().take(ROWS_MAX) {
                     @let text = html! { bdi { (short(text, CHIP_TEXT_MAX)) } };
-                    li { @match link { Some(link) => a href=(link) { (text) }, None => span { (text) } } }
+                    li { @match link {
+                        Some(link) => a href=(link) { (text) },
+                        None => span { (text) },
+                    } }
                 } }
                 (layout::and_more(items.len().saturating_sub(ROWS_MAX), "row"))
             }

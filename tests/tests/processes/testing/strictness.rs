@@ -130,6 +130,7 @@ fn a_receiver_that_cannot_render_or_address_its_message_is_not_notified() {
         (&format!("email_configs: [{{to: '{{{{ .CommonLabels.owner }}}}', {mail}}}]"), "'to'"),
         (&format!("jira_configs: [{{{jira}, issue_type: '{{{{ .Nope }}}}'}}]"), "Nope"),
         ("pagerduty_configs: [{routing_key: '{{ .CommonLabels.key }}'}]", "cannot be empty"),
+        ("webhook_configs: [{url: 'http://h/'}, {url: '{{ .CommonLabels.url }}'}]", "URL is empty"),
         // The fallback message is sent, and secrets are assumed to be valid.
         ("slack_configs: [{api_url: 'http://h/', text: '{{ .Nope }}'}]", ""),
         ("webhook_configs: [{url: <secret>}]", ""),
