@@ -61,7 +61,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         incident.anonymise(&config);
     }
     let told = count(&past, &asked);
-    print(&incident.write(path, &text, told)?)
+    print(&incident.write(path, &text, told, &received(&past, &asked))?)
 }
 
 /// Counts the notifications of history about the alerts.
@@ -72,6 +72,24 @@ fn count(past: &Past, asked: &Asked) -> usize {
         _ => false,
     };
     events.iter().filter(|event| is_told(&event.what)).count()
+}
+
+/// Counts, for each receiver, the distinct alerts that were asked for and delivered as firing.
+fn received(past: &Past, asked: &Asked) -> BTreeMap<String, usize> {
+    let mut alerts: BTreeMap<String, BTreeSet<u32>> = BTreeMap::new();
+    for event in past.select(asked) {
+        let What::Told(index) = event.what else { continue };
+        let told = &past.told[index as usize];
+        let is_asked = |alert: &u32| {
+            asked.matchers.iter().all(|it| it.matches(&past.alerts[*alert as usize].0))
+        };
+        let firing = past.told_alerts(told).iter().filter(|it| !it.1 && told.error.is_empty());
+        alerts
+            .entry(past.text(told.receiver).into_owned())
+            .or_default()
+            .extend(firing.map(|it| it.0).filter(is_asked));
+    }
+    alerts.into_iter().map(|(receiver, alerts)| (receiver, alerts.len())).collect()
 }
 
 /// Something that happened.
@@ -243,7 +261,13 @@ impl Incident {
     }
 
     /// Writes the test, with what the configuration tells.
-    fn write(&self, path: Option<&str>, config: &str, told: usize) -> Result<String, Failure> {
+    fn write(
+        &self,
+        path: Option<&str>,
+        config: &str,
+        told: usize,
+        received: &BTreeMap<String, usize>,
+    ) -> Result<String, Failure> {
         let events = self.events();
         let test = |expect: Out| {
             let begins = When(Stamp::utc(self.begins)).text();
@@ -285,6 +309,19 @@ impl Incident {
         );
         if told != notices.len() {
             out += "# They differ because of other alerts of the same groups, or as noted below.\n";
+        }
+        for (receiver, count) in received {
+            let bodies =
+                notices.iter().filter(|it| it.sink == *receiver).map(|it| &it.body["alerts"]);
+            let firing =
+                bodies.filter_map(Value::as_array).flatten().filter(|it| it["status"] == "firing");
+            let own = firing.map(|it| it["labels"].to_string()).collect::<BTreeSet<_>>().len();
+            if own < *count {
+                let receiver = for_terminal(receiver);
+                out += &format!(
+                    "# Not covered: of the alerts that {receiver} received ({count}), this test has {own}.\n"
+                );
+            }
         }
         self.notes.iter().for_each(|note| out += &format!("# Note: {note}.\n"));
         let config = path.map_or_else(|| Out::text(config), Out::text);

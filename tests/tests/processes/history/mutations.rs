@@ -24,7 +24,9 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         let workload = Workload::new(seed, Faults::default());
         let (mistake, mutated) = workload.setup.mutated(&mut Chance::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");
-        if received(&fleet) == received(&workload.play(Some(&mutated)).expect("it runs")) {
+        let (before, after) =
+            (received(&fleet), received(&workload.play(Some(&mutated)).expect("it runs")));
+        if before == after {
             continue;
         }
         let directory = tempfile::tempdir().expect("a directory");
@@ -54,15 +56,20 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         }
         let (_, test, err) = run(&[&["history", "test"], &period]);
         assert_eq!(err, "", "seed {seed}");
+        // A test has whole seconds and no start times, so it may lack notifications, and says so.
+        let is_announced = |hook: &str| {
+            test.contains(&format!("# Not covered: of the alerts that {} ", &hook[..1]))
+        };
+        let is_covered = before.symmetric_difference(&after).any(|(hook, _)| !is_announced(hook));
         let test = write("a.test.yml", test.as_bytes());
         let original = write("old.yml", workload.setup.text().as_bytes());
         let (code, out, err) = run(&[&["test", &test, "--config.file", &original]]);
         assert_eq!(code, Some(0), "seed {seed}: {out}{err}");
         let (code, out, _) = run(&[&["test", &test, "--config.file", &config]]);
-        if code != Some(1) || !out.contains("<--") {
-            missed.push(format!("seed {seed}: the test misses {mistake}"));
+        if is_covered && (code != Some(1) || !out.contains("<--")) {
+            missed.push(format!("seed {seed}: the test misses {mistake}: {out}"));
         }
-        found.insert(mistake);
+        found.extend((code == Some(1)).then_some(mistake));
     }
     assert!(missed.is_empty(), "{missed:#?}");
     assert_eq!(found.len(), 5, "{found:?}");
