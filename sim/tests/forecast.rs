@@ -230,8 +230,11 @@ fn of_group(all: &[Sent], like: &Sent) -> String {
     lines.collect::<Vec<_>>().join("\n")
 }
 
+/// Returns the retries, and the notifications of their groups that follow them at once.
 fn in_progress(predicted: &[Sent]) -> Vec<Sent> {
-    predicted.iter().filter(|it| it.at < 0.001 && it.hook == UNRELIABLE).cloned().collect()
+    let now = || predicted.iter().filter(|it| it.at < 0.001);
+    let has_retry = |it: &&Sent| now().any(|by| by.hook == UNRELIABLE && by.group == it.group);
+    now().filter(has_retry).cloned().collect()
 }
 
 fn seeds() -> impl Iterator<Item = u64> {

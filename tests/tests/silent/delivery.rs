@@ -103,6 +103,8 @@ fn a_pause_resolves_nothing(executable: &Path) {
     let host = start(executable, CONFIG);
     host.post(&[alert("A").starts(0.0).ends(10.0)]);
     host.wait_told("default", &["firing A"], PATIENCE);
+    // A process that is frozen before it reads the response rightly sends a duplicate.
+    host.stays_told("default", &["firing A"], Duration::from_secs(1));
     host.program().signal(Signal::STOP);
     thread::sleep(Duration::from_secs(12));
     host.program().signal(Signal::CONT);
