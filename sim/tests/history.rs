@@ -262,15 +262,10 @@ fn what_if_is_what_a_second_run_sends() {
     assert!(compared > 100, "{compared} notifications");
 }
 
-/// Format 1 with the records that 0.2 skips.
+/// Format 1 with the records that 0.2 skips. The sample is the history of seed 16.
 #[test]
 fn a_stored_sample_is_read_and_replayed() {
     let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/history-sample.campana");
-    if !std::path::Path::new(path).exists() {
-        let mut fleet = Workload::new(16, ALL).play(None).expect("it runs");
-        std::fs::write(path, bundle::pack(&history(&mut fleet, 0).expect("it runs")))
-            .expect("a file");
-    }
     let past =
         Past::read(bundle::unpack(&std::fs::read(path).expect("it is there")).expect("a bundle"));
     let period = (past.events[0].time(), Timestamp::MAX);
