@@ -190,7 +190,9 @@ fn files_of_later_versions_are_named() {
 
 #[test]
 fn the_page_counts_alerts_and_notifications_once_each() {
-    let mut rig = with_history(Vec::new(), 0);
+    let config = "route: {receiver: a, group_by: [alertname], group_wait: 1s, group_interval: 5s}
+receivers: [{name: a, log_configs: [{send_resolved: true}]}]";
+    let mut rig = Rig::with(config, Saved { history: Some(Vec::new()), ..Saved::default() }, 0);
     let post = |rig: &mut Rig, name: &str, hosts: usize, ends: Option<u64>| {
         (0..hosts).for_each(|n| rig.post(&[("alertname", name), ("n", &format!("{n}"))], ends));
     };
