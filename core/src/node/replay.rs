@@ -129,9 +129,8 @@ impl Node {
         }
     }
 
-    /// Returns the state that this node would start from after a restart in which the recorded
-    /// server read `recorded`: those alerts and silences, with this node's notifications and
-    /// timers.
+    /// Returns the state that this node would start from after a recorded restart: the alerts
+    /// and silences that the server read then, with this node's notifications and timers.
     pub(crate) fn replay_restart(&self, now: Now, restart: &Restart) -> Saved {
         let mut saved = restart.saved.clone();
         if restart.is_complete && saved.groups.is_empty() && saved.alerts.is_empty() {
