@@ -8,6 +8,8 @@ tests:
         values: 0 0 1x20
       - series: 'campana_receiver_oldest_untold_seconds{instance="a", receiver_name="pager", integration="webhook[0]"}'
         values: 0 0 0+60x20
+      - series: 'campana_notification_alerts_abandoned_total{instance="a", integration="webhook"}'
+        values: 0x10 2x10
       - series: 'campana_journal_healthy{instance="a"}'
         values: 1x10 0x10
       - series: 'alertmanager_config_last_reload_successful{instance="a"}'
@@ -30,6 +32,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, receiver_name: pager, integration: "webhook[0]"}
             exp_annotations: {summary: pager has had a notification pending for 17m 0s}
+      - eval_time: 8m
+        alertname: CampanaAlertsAbandoned
+        exp_alerts: []
+      - eval_time: 15m
+        alertname: CampanaAlertsAbandoned
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a, integration: webhook}
+            exp_annotations:
+              summary: a abandoned alerts that were due for webhook
+              description: They will never be delivered. Search the log for "Notification abandoned".
       - eval_time: 15m
         alertname: CampanaCannotWrite
         exp_alerts:

@@ -15,6 +15,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.receiver_name }} has had a notification pending for {{ $value | humanizeDuration }}"
+      - alert: CampanaAlertsAbandoned
+        expr: sum by (instance, integration) (increase(campana_notification_alerts_abandoned_total[10m])) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} abandoned alerts that were due for {{ $labels.integration }}"
+          description: They will never be delivered. Search the log for "Notification abandoned".
       - alert: CampanaCannotWrite
         expr: campana_journal_healthy == 0
         for: 2m
