@@ -55,12 +55,12 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
             .collect();
         if suites.iter().all(|suite| suite.outcomes.is_empty()) {
             let failure = Some(format!("no test has {:?} in its name", session.text("run")));
-            let name = "--run selects a test".to_owned();
+            let name = "--run matches no test".to_owned();
             suites[0].outcomes.push(Outcome { name, took: Duration::ZERO, failure });
         }
         if let (Some(minimum), Some(coverage)) = (minimum, &coverage) {
             let failure = (coverage.percent() < minimum).then(|| coverage.to_string());
-            let name = format!("coverage is at least {minimum}%");
+            let name = format!("minimum coverage of {minimum}%");
             let outcomes = vec![Outcome { name, took: Duration::ZERO, failure }];
             suites.push(Suite { file: "--coverage-min".to_owned(), outcomes });
         }
@@ -81,6 +81,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         if !session.switch("watch") {
             return match failed {
                 0 => Ok(()),
+                _ if count == 1 => Err("1 test failed".to_owned()),
                 failed => Err(format!("{failed} of {count} tests failed")),
             };
         }
@@ -123,7 +124,7 @@ fn play(
     let wanted = session.text("run");
     let outcomes = match load(session, file, files) {
         Err(failure) => {
-            let name = "the test file is valid".to_owned();
+            let name = "cannot load the test file".to_owned();
             vec![Outcome { name, took: began.elapsed(), failure: Some(failure) }]
         }
         Ok(scenarios) => {

@@ -183,7 +183,7 @@ impl Told {
         let is_told = are_all(&self.firing, &with_status(body, "firing"))
             && are_all(&self.resolved, &with_status(body, "resolved"));
         if !is_told {
-            return Some("other alerts".into());
+            return Some("different alerts".into());
         }
         if let Some(labels) = &self.group_labels
             && body["groupLabels"] != json!(labels)

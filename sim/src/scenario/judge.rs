@@ -156,14 +156,16 @@ fn why_not(
     };
     match nearest.told.difference(&notice.body) {
         None if nearest.is_capped && *count >= nearest.most => {
-            format!("more than {} {}", nearest.most, nearest.window)
+            format!("more than {} sent {}", nearest.most, nearest.window)
         }
         _ if *count >= nearest.most => {
-            format!("the one expected {} was already sent", nearest.window)
+            format!("the notification expected {} was already sent", nearest.window)
         }
-        Some(difference) => format!("{difference}, unlike the one expected {}", nearest.window),
-        None if tolerance.admits(nearest, notice) => "too many".into(),
-        None => format!("{} off", span_text(distance(nearest))),
+        Some(difference) => {
+            format!("does not match the notification expected {}: {difference}", nearest.window)
+        }
+        None if tolerance.admits(nearest, notice) => "sent more often than expected".into(),
+        None => format!("{} outside the expected time", span_text(distance(nearest))),
     }
 }
 
@@ -199,6 +201,6 @@ mod tests {
         assert!(text.contains("MISSING"), "{text}");
         let late = [notice(1.4, &["A"]), notice(2.0, &["B", "A"])];
         let text = verdict(&scenario, &late).expect_err("one is late");
-        assert!(text.contains("UNEXPECTED: 400ms off"), "{text}");
+        assert!(text.contains("UNEXPECTED: 400ms outside the expected time"), "{text}");
     }
 }

@@ -234,8 +234,8 @@ fn describe(step: &Step) -> String {
         Step::Behave(sink, Behaviour::Answers(status)) => format!("{sink} responds with {status}"),
         Step::Behave(sink, behaviour) => format!("{sink}: {behaviour:?}"),
         Step::ExpireSilence(name) => format!("expire silence {name}"),
-        Step::Lose(member) => format!("member {member} is lost"),
-        Step::Return(member) => format!("member {member} is back"),
+        Step::Lose(member) => format!("take down member {member}"),
+        Step::Return(member) => format!("bring back member {member}"),
         Step::Routed { labels, receivers, is_inhibited } => {
             let key = super::expect::key(labels.iter().map(|(name, value)| (&**name, &**value)));
             let inhibited = if *is_inhibited { " and is inhibited" } else { "" };
@@ -258,7 +258,7 @@ fn describe(step: &Step) -> String {
         Step::Reload { succeeds: false, .. } => "reload an invalid file".into(),
         Step::Request { method, path, .. } => format!("{method} {path}"),
         Step::Restart { clean: true } => "restart".into(),
-        Step::Restart { clean: false } => "kill and start".into(),
+        Step::Restart { clean: false } => "kill and restart".into(),
         Step::Silence(silence) => format!("silence {}", silence.name),
     }
 }
