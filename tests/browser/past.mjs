@@ -50,7 +50,7 @@ export const past = {
     await page.click("#what-if .main");
     await page.waitForURL(/what-if\?id=\d+/);
     await see(page, "would have reached nobody");
-    await see(page, "fewer notifications");
+    await see(page, "fewer in total");
     await page.locator(".diffs li").first().waitFor();
     await inspect(page);
     await page.click("#tabs a:has-text('New')");

@@ -614,7 +614,7 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
     let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
     let mean = all.checked_div(fired.len() as u32).unwrap_or_default();
     let text = match fired.len() {
-        0 => "No firing is recorded in this period.".to_owned(),
+        0 => "History has no record of this alert firing in this period.".to_owned(),
         1 => format!("Fired once, for {}.", long(all)),
         count => format!("Fired {count} times, for {} on average.", long(mean)),
     };

@@ -140,7 +140,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>
         let main = html! {
             h1 { "History" }
             p {
-                "History is off: " code { "--history.retention" }
+                "History is disabled: " code { "--history.retention" }
                 " or " code { "--history.size-max" } " is 0."
             }
         };

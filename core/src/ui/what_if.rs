@@ -34,8 +34,12 @@ impl Choice {
 }
 
 /// The kinds of differences, with the words for them in addresses and on the page.
-const TABS: [(&str, &str); 4] =
-    [("gone", "Gone"), ("new", "New"), ("elsewhere", "Elsewhere"), ("time", "Earlier or later")];
+const TABS: [(&str, &str); 4] = [
+    ("gone", "Lost"),
+    ("new", "New"),
+    ("elsewhere", "Other receivers"),
+    ("time", "Earlier or later"),
+];
 
 fn tab_of(changed: &Changed) -> &'static str {
     match changed.difference {
@@ -58,13 +62,13 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
             }
         }
         @if cx.remembers { (ask(cx)) } @else {
-            p { "History is off, so there is nothing to replay: " code { "--history.retention" } " or "
-                code { "--history.size-max" } " is 0." }
+            p { "History is disabled, so there is nothing to replay: "
+                code { "--history.retention" } " or " code { "--history.size-max" } " is 0." }
         }
         @match (question, choice.number) {
             (Some(question), _) => (answer(cx, choice, question)),
             (None, Some(_)) => p.empty {
-                "This result is gone: only that of the latest comparison is kept."
+                "This result is no longer available. Only the latest comparison is kept."
             },
             (None, None) => {},
         }
@@ -151,7 +155,7 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
                     (name) " " b { (count(word)) }
                 }
             }
-            span.end.soft.wideonly { (plural(it.alerts, "alert")) " in all" }
+            span.end.soft.wideonly { (plural(it.alerts, "alert")) " in total" }
         }
         @if shown.is_empty() { p.empty { "No differences of this kind." } } @else {
             section.list aria-label="Differences" { ul.diffs {
@@ -209,7 +213,7 @@ fn numbers(it: &Comparison) -> Markup {
         let by = grouped(usize::try_from(before.abs_diff(after)).unwrap_or(usize::MAX));
         match after.cmp(&before) {
             core::cmp::Ordering::Less => format!("{by} fewer"),
-            core::cmp::Ordering::Equal => "as many".to_string(),
+            core::cmp::Ordering::Equal => "no change".to_string(),
             core::cmp::Ordering::Greater => format!("{by} more"),
         }
     };
@@ -217,8 +221,9 @@ fn numbers(it: &Comparison) -> Markup {
     html! {
         section.card.flat aria-labelledby="sum" {
             h2.head #sum {
-                (change(before, after)) " notifications, " (change(night(0), night(1))) " at night "
-                span.soft.end.wideonly { "today’s → this file" }
+                "Notifications: " (change(before, after)) " in total, "
+                (change(night(0), night(1))) " at night "
+                span.soft.end.wideonly { "recorded configuration → this file" }
             }
             div.wide tabindex="0" role="group" aria-labelledby="sum" { table {
                 thead { tr {

@@ -140,7 +140,7 @@ impl Comparison {
         match (losses.is_empty(), self.lost()) {
             (false, 0) => format!("{alerts}: {losses}."),
             (false, lost) => format!("{alerts}: {losses}, and {lost} OF THEM WOULD REACH NOBODY."),
-            (true, _) => format!("{alerts}: no receiver loses one, {}.", self.lesser_change()),
+            (true, _) => format!("{alerts}: no receiver would lose any, {}.", self.lesser_change()),
         }
     }
 
@@ -154,7 +154,8 @@ impl Comparison {
                 _ => None,
             });
             let longest = format_prometheus(Duration::from_secs(shifts.clone().max()?));
-            Some(format!("but {} would be notified up to {longest} {word}", shifts.count()))
+            let count = shifts.count();
+            Some(format!("but notifications for {count} would be sent up to {longest} {word}"))
         };
         let counted = |word: &str, sides: [usize; 2]| {
             let all = self.receivers.iter().map(|(name, counts)| (name, counts.map(Counts::all)));
@@ -171,7 +172,7 @@ impl Comparison {
             })
             .or_else(|| counted("more", [1, 0]))
             .or_else(|| shifted("earlier"))
-            .unwrap_or_else(|| "and none is notified at another time or more often".into())
+            .unwrap_or_else(|| "and no notification would be added or rescheduled".into())
     }
 
     /// Returns the comparison as JSON; of the alerts at most `max`.

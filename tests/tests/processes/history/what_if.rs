@@ -57,12 +57,12 @@ fn the_first_line_names_the_worst_change() {
         ([", {url: 'http://h/b'}", ""], true, "pager webhook[1] WOULD LOSE 1."),
         (["h/a", "h/{{ template \"gone\" . }}"], true, "pager webhook[0] WOULD LOSE 1."),
         ([wait, "group_wait: 1h"], true, "chat WOULD LOSE 1, pager 1, and 1 OF THEM WOULD"),
-        ([wait, "group_wait: 90s"], false, "but 1 would be notified up to 1m later."),
+        ([wait, "group_wait: 90s"], false, "but notifications for 1 would be sent up to 1m later."),
         (["[{}]", "[{send_resolved: false}]"], false, "chat would get fewer notifications"),
         (["[{}]", "[{}, {}]"], false, "and chat log[1] would gain 1."),
         ([wait, "repeat_interval: 1m"], false, "pager would get more notifications"),
         ([wait, "group_wait: 0s"], false, "earlier."),
-        ([wait, wait], false, "and none is notified at another time or more often."),
+        ([wait, wait], false, "and no notification would be added or rescheduled."),
     ] {
         let (code, out, err) = what_if(directory.path(), change, &["--fail-if=dropped"]);
         assert!(out.lines().next().is_some_and(|it| it.contains(first)), "{change:?}\n{out}{err}");
