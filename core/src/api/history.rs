@@ -173,8 +173,10 @@ impl Question {
         }
         let fingerprint = last(params, "fingerprint").map(|text| {
             u64::from_str_radix(&text, 16).map_err(|_| {
-                let text =
-                    format!("fingerprint in query must be 16 hexadecimal digits: {}", quote(&text));
+                let text = format!(
+                    "fingerprint in query must be 1 to 16 hexadecimal digits: {}",
+                    quote(&text)
+                );
                 Response::error(422, 601, &text)
             })
         });

@@ -292,14 +292,14 @@ pub(super) const TABLE: &[Row] = &[
         Number,
         "0.9",
         Unrecorded,
-        "Share of memory for --auto-gomemlimit. Checked, without effect.",
+        "Fraction of memory for --auto-gomemlimit. Validated, but without effect.",
     ),
     flag(
         "auto-gomemlimit.refresh-interval",
         Duration,
         "0s",
         Unrecorded,
-        "Refresh interval of --auto-gomemlimit. Checked, without effect.",
+        "Refresh interval of --auto-gomemlimit. Validated, but without effect.",
     ),
     flag(
         "cluster.listen-address",

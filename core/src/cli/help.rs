@@ -51,7 +51,7 @@ pub(super) fn left(flag: &Flag, program: &str) -> String {
 pub(super) fn right(flag: &Flag, program: &str) -> String {
     let mut help = flag.help.to_string();
     if flag.name == "config.file" && !is_alertmanager(program) {
-        help.push_str(" Without this flag an embedded configuration logs every notification.");
+        help.push_str(" Without this flag, a built-in configuration logs every notification.");
     }
     if flag.missing.is_some() {
         help.push_str(" Not available in this version.");

@@ -245,7 +245,8 @@ impl Progress {
         print(&ids).ok();
         if self.shown && last.elapsed() >= PROGRESS_PAUSE {
             *last = Instant::now();
-            write!(io::stderr(), "\r{} silences, {} failed", tally.done, tally.failed).ok();
+            write!(io::stderr(), "\rsilences processed: {}, failed: {}", tally.done, tally.failed)
+                .ok();
         }
     }
 

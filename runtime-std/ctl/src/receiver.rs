@@ -90,7 +90,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
     if let Some(name) = wanted.iter().find(|name| !all.iter().any(|it| it.receiver == **name)) {
         let known: Vec<&str> = all.iter().map(|it| &*it.receiver).collect();
         return Err(format!(
-            "no route uses a receiver {name:?}; receivers in use: {}",
+            "no route uses the receiver {name:?}; receivers in use: {}",
             known.join(", ")
         ));
     }

@@ -22,7 +22,8 @@ pub(crate) fn render(session: &Session) -> Result<(), Failure> {
     let data = match session.optional("template.data") {
         Some(path) => {
             let bytes = source::read(path)?;
-            let text = text::decode(&bytes).map_err(|_| format!("{path}: not UTF-8"))?;
+            let text =
+                text::decode(&bytes).map_err(|_| format!("{path}: the file is not valid UTF-8"))?;
             Data::from_json(&text).map_err(|error| format!("{path}: {error}"))?
         }
         None => sample(now),
@@ -42,7 +43,8 @@ pub(crate) fn render(session: &Session) -> Result<(), Failure> {
 fn load(globs: &[String]) -> Result<Set, Failure> {
     let mut set = Set::with_defaults();
     for file in files::glob(globs)? {
-        let text = text::decode(&file.text).map_err(|_| format!("{}: not UTF-8", file.path))?;
+        let text = text::decode(&file.text)
+            .map_err(|_| format!("{}: the file is not valid UTF-8", file.path))?;
         let name = file.path.rsplit('/').next().unwrap_or(&file.path);
         set.parse(name, &text).map_err(|e| format!("{}: {e}", file.path))?;
     }

@@ -214,7 +214,7 @@ impl Session {
     /// Returns the time zone of this host, or UTC with a warning.
     pub(crate) fn local_zone(&self) -> LocalZone {
         zone::local().unwrap_or_else(|error| {
-            self.warn(format_args!("{error}; Local is UTC"));
+            self.warn(format_args!("{error}; using UTC as the local time zone"));
             LocalZone::default()
         })
     }

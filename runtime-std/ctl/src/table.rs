@@ -117,7 +117,10 @@ const SILENCE: Command = Command {
                    required unless the tool's configuration file sets require-comment: false.",
             examples: &[
                 ("silence add DiskFull -c 'new disk is coming'", "for an hour"),
-                ("silence add team=db 'env!=prod' -d 2h30m -c test", "for longer"),
+                (
+                    "silence add team=db 'env!=prod' -d 2h30m -c test",
+                    "with two matchers and a duration",
+                ),
                 (
                     "silence add team=db -d 12h -c night --dry-run",
                     "preview the suppressed notifications",
@@ -125,7 +128,7 @@ const SILENCE: Command = Command {
                 (
                     "silence add team=db -c move --start=2026-01-31T08:00:00Z \
                      --end=2026-01-31T18:00:00Z",
-                    "planned ahead",
+                    "for planned maintenance",
                 ),
             ],
             flags: &[

@@ -33,7 +33,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     let start = words::time(session, "from")?.map_or_else(now, |from| from.0.at);
     let resend = session.span("resend").unwrap_or_default();
     if resend.is_zero() {
-        return Err("--resend must be longer than 0".to_owned());
+        return Err("--resend must be greater than 0".to_owned());
     }
     // The files come with a file only; a server keeps its own.
     let config = if session.optional("config.file").is_some() {
@@ -107,7 +107,7 @@ fn head(labels: &Pairs, plan: &Plan, layout: &str) -> String {
 fn about(out: &mut String, route: &Route) {
     let group = match &route.group_by {
         GroupBy::All => "all labels".to_owned(),
-        GroupBy::Names(names) if names.is_empty() => "nothing, in one group".to_owned(),
+        GroupBy::Names(names) if names.is_empty() => "no labels (one group)".to_owned(),
         GroupBy::Names(names) => names.join(", "),
     };
     let _ = writeln!(

@@ -113,8 +113,8 @@ pub fn handshake(e: &io::Error) -> String {
             format!("{text} (the peer does not use TLS on this port)")
         }
         None if matches!(e.kind(), UnexpectedEof | ConnectionReset) => format!(
-            "the peer closed the connection during the handshake (if it is old: {VERSIONS}; \
-             {SUITES})"
+            "the peer closed the connection during the handshake (its TLS versions or cipher \
+             suites may be outdated: {VERSIONS}; {SUITES})"
         ),
         _ => text,
     }
