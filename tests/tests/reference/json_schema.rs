@@ -76,6 +76,16 @@ tests:
     alerts: [{labels: {a: b}, annotations: {}, expected_receivers: b, expected_inhibited: no}]
 ";
 
+/// Test files with single values in place of lists, and with the keys that may be empty.
+const SHORT_TESTS: [&str; 6] = [
+    "routes: {team=db: log}",
+    "{flags: , routes: , templates: , tests: {name: , events: {post: A}, expect: }}",
+    "tests: {events: {post: A}, expect: {receiver: log, firing: A, resolved: }}",
+    "tests: {alerts: {labels: {alertname: A}, expected_inhibited: false}, events: }",
+    "tests: {events: [{post: {labels: {a: 1}, annotations: }}, {restart: true}], expect: []}",
+    "tests: {events: [{silence: [a=b, c=d]}, {post: 404}], expect: [], until: 0}",
+];
+
 /// A YAML document, and where it comes from.
 struct Sample {
     name: String,
@@ -104,7 +114,8 @@ impl Sample {
     }
 
     fn to_json(&self) -> Value {
-        let node = yaml::load(&self.text).expect("it is YAML").expect("it is not empty");
+        let text = self.text.trim_start_matches('\u{feff}');
+        let node = yaml::load(text).expect("it is YAML").expect("it is not empty");
         let mut value = Any::of(&node);
         make_finite(&mut value);
         value.to_json().unwrap_or_else(|error| panic!("{}: {error}", self.name))
@@ -167,7 +178,7 @@ fn assert_rejected(kind: &str, valid: &str, is_valid: fn(&Sample) -> bool, edits
 /// files, in recorded outcomes, and in the string literals of tests.
 fn repository_samples() -> Vec<Sample> {
     let mut samples = Vec::new();
-    for directory in ["core/testdata", "core/tests", "docs", "runtime-smol", "sim", "tests"] {
+    for directory in ["core", "docs", "runtime-smol", "runtime-std", "sim", "tests"] {
         collect(&root().join(directory), &mut samples);
     }
     samples
@@ -189,7 +200,11 @@ fn collect(path: &Path, samples: &mut Vec<Sample>) {
         }
         Some("jsonl") => {
             let cases = text.lines().filter_map(|line| line.parse::<Value>().ok());
-            cases.filter_map(|case| Some(case["yaml"].as_str()?.to_owned())).collect()
+            let yaml = |case: Value| {
+                let text = case["yaml"].as_str().or(case["request"]["yaml"].as_str());
+                text.map(str::to_owned)
+            };
+            cases.filter_map(yaml).collect()
         }
         Some("rs") => {
             let is_document = |text: &str| text.contains("receivers:") || text.contains("tests:");
@@ -207,7 +222,7 @@ fn collect(path: &Path, samples: &mut Vec<Sample>) {
 fn every_valid_configuration_of_the_repository_is_accepted() {
     let mut samples = repository_samples();
     samples.retain(|sample| sample.text.contains("route") && sample.is_valid_config());
-    assert!(samples.len() > 450, "only {} samples were found", samples.len());
+    assert!(samples.len() > 1100, "only {} samples were found", samples.len());
     assert_accepted("config", &samples);
 }
 
@@ -218,13 +233,22 @@ fn every_test_file_of_the_repository_is_accepted() {
     samples.retain(Sample::is_valid_test_file);
     assert!(samples.len() > 5, "only {} samples were found", samples.len());
     assert!(samples.iter().any(|sample| sample.name.contains("alerts.test.yml")));
-    // The form that `history test` writes.
-    let mut command = Command::new(built_program("campanactl"));
-    command.args(["history", "test", "team=db", "severity=page"]);
-    command.args(["--since=2000-01-01T00:00:00Z", "--history"]);
-    let output = command.arg(root().join("tests/data/afternoon/campana")).output().expect("runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    samples.push(Sample::new("history test", &String::from_utf8_lossy(&output.stdout)));
+    for text in SHORT_TESTS {
+        let sample = Sample::new(text, text);
+        assert!(sample.is_valid_test_file(), "the loader rejects {text:?}");
+        samples.push(sample);
+    }
+    // The forms that `history test` writes.
+    let data = root().join("tests/data/afternoon");
+    for flags in [vec![], vec!["--anonymise"], vec!["--config.file=changed.yml"]] {
+        let mut command = Command::new(built_program("campanactl"));
+        command.current_dir(&data).args(["history", "test", "team=db", "severity=page"]);
+        command.args(["--since=2000-01-01T00:00:00Z", "--history=campana"]).args(&flags);
+        let output = command.output().expect("it runs");
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let name = format!("history test {flags:?}");
+        samples.push(Sample::new(&name, &String::from_utf8_lossy(&output.stdout)));
+    }
     assert_accepted("test", &samples);
 }
 
