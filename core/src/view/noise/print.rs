@@ -76,8 +76,8 @@ impl Report {
         }
         if self.has_peers {
             notes.push(
-                "this is the history of one cluster member; it includes notifications sent by peers \
-                 only if the notification log records them"
+                "this is the history of one cluster member; it includes notifications sent by \
+                 peers only if the notification log records them"
                     .into(),
             );
         }
