@@ -1,10 +1,12 @@
 //! Forecasts against what the simulated server then sends, for random configurations and alerts.
-//! `CAMPANA_SEEDS` sets the number of seeds.
+
+mod seeds;
 
 use std::{collections::BTreeSet, time::Duration};
 
-use campana_core::time::{Instant, Timestamp, rfc3339};
+use campana_core::time::{Instant, rfc3339};
 use campana_sim::{Behaviour, Chance, Fleet, HostSpec, Notice};
+use seeds::for_each_seed;
 use serde_json::{Value, json};
 
 /// The webhooks, by receiver and integration. The last one has outages.
@@ -160,8 +162,9 @@ impl Server {
     }
 
     fn seconds(&self, time: &Value) -> f64 {
-        let parse = |text: &str| -> Timestamp { rfc3339::parse_api(text).expect("a time").at };
-        parse(text(time)).since(parse(&self.fleet.stamp(self.asked_at, 0.0))).as_secs_f64()
+        let world = &self.fleet.world;
+        let asked_at = world.wall(self.fleet.host(0)) - world.now().since(self.asked_at);
+        rfc3339::parse_api(text(time)).expect("a time").at.since(asked_at).as_secs_f64()
     }
 
     fn predicted(&self, list: &Value) -> Vec<Sent> {
@@ -237,17 +240,17 @@ fn in_progress(predicted: &[Sent]) -> Vec<Sent> {
     now().filter(has_retry).cloned().collect()
 }
 
-fn seeds() -> impl Iterator<Item = u64> {
-    1..=std::env::var("CAMPANA_SEEDS").map_or(20, |it| it.parse().expect("a number"))
+/// Returns the sums of pairs of counts.
+fn sums(counts: Vec<[usize; 2]>) -> [usize; 2] {
+    [0, 1].map(|index| counts.iter().map(|pair| pair[index]).sum())
 }
 
 #[test]
 fn the_forecast_of_an_alert_is_what_the_server_sends() {
-    let (mut compared, mut retries) = (0, 0);
-    for (seed, ends) in seeds().flat_map(|seed| [(seed, false), (seed, true)]) {
+    fn check(seed: u64, ends: bool) -> [usize; 2] {
         let mut server = Server::new(seed);
         let firing = server.request("GET", "/api/v2/alerts", &Value::Null);
-        let Some(firing) = firing.as_array().filter(|all| !all.is_empty()) else { continue };
+        let Some(firing) = firing.as_array().filter(|all| !all.is_empty()) else { return [0, 0] };
         let alert = server.chance.pick(firing);
         let path = format!("/api/v2/alerts/{}/explain", text(&alert["fingerprint"]));
         let forecast = &server.request("GET", &path, &Value::Null)["forecast"];
@@ -265,16 +268,16 @@ fn the_forecast_of_an_alert_is_what_the_server_sends() {
             assert!(sent.iter().any(|real| is_it(real) && real.at < 10.0), "{what}: {it:?}");
         }
         let has_alert = |it: &Sent| it.alerts.contains(&name);
-        compared += compare(&what, &predicted, &sent, has_alert, (until, &retried));
-        retries += retried.len();
+        [compare(&what, &predicted, &sent, has_alert, (until, &retried)), retried.len()]
     }
+    let both = |seed| sums(vec![check(seed, false), check(seed, true)]);
+    let [compared, retries] = sums(for_each_seed(20, both));
     assert!(compared > 50 && retries > 0, "{compared} notifications, {retries} retries");
 }
 
 #[test]
 fn the_forecast_of_a_silence_is_the_difference_that_it_makes() {
-    let (mut held_back, mut at_its_end) = (0, 0);
-    for seed in seeds() {
+    let [held_back, at_its_end] = sums(for_each_seed(20, |seed| {
         let (mut server, without) = (Server::new(seed), Server::new(seed).watch());
         let labels = server.chance.pick(&server.alerts).clone();
         let silence = server.silence(&labels);
@@ -283,18 +286,17 @@ fn the_forecast_of_a_silence_is_the_difference_that_it_makes() {
             (server.predicted(&forecast["heldBack"]), server.predicted(&forecast["atItsEnd"]));
         let (until, end) = (server.seconds(&forecast["until"]), server.seconds(&silence["endsAt"]));
         assert!(until > end, "seed {seed}: {forecast}");
-        // Timestamps in JSON are cut to milliseconds.
-        let end = end - 0.002;
         server.request("POST", "/api/v2/silences", &silence);
         let (with, value) = (server.watch(), text(&silence["matchers"][0]["value"]));
         let is_matched = |it: &Sent| it.alerts.iter().any(|alert| alert.contains(value));
         let retried = in_progress(&held);
         let is_held = |it: &Sent| is_matched(it) && it.at < end;
-        held_back += compare(&format!("seed {seed}"), &held, &without, is_held, (until, &retried));
+        let held_back =
+            compare(&format!("seed {seed}"), &held, &without, is_held, (until, &retried));
         let is_after = |it: &Sent| is_matched(it) && it.at >= end;
-        at_its_end +=
-            compare(&format!("seed {seed}, end"), &after, &with, is_after, (until, &retried));
-    }
+        let what = format!("seed {seed}, end");
+        [held_back, compare(&what, &after, &with, is_after, (until, &retried))]
+    }));
     assert!(held_back > 10 && at_its_end > 10, "{held_back} held back, {at_its_end} at the end");
 }
 

@@ -1,9 +1,9 @@
 //! History, replay and what-if against what the receivers of a simulated server got, for random
 //! workloads. A difference that the answer does not announce is a failure.
-//!
-//! `CAMPANA_SEEDS` sets the seeds: a number, or a range such as `7..9`.
 
-use std::{collections::BTreeSet, ops::RangeInclusive, panic};
+mod seeds;
+
+use std::collections::BTreeSet;
 
 use campana_core::{
     cli::Options,
@@ -21,28 +21,13 @@ use campana_sim::{
     Chance, Fleet,
     workload::{Accepted, Faults, HOOKS, Workload, accepted, history},
 };
+use seeds::for_each_seed;
 
 /// The most that a request and its response take, in microseconds.
 const LATENCY: i64 = 100_000;
 
 const ALL: Faults =
     Faults { flags: true, reloads: true, restarts: true, crashes: true, outages: true };
-
-/// Runs a check for each seed, and returns the sum of its results. Reports all seeds that fail.
-fn for_each_seed(default: u64, check: fn(u64) -> usize) -> usize {
-    let number = |text: &str| text.parse::<u64>().expect("a number");
-    let seeds: RangeInclusive<u64> = match std::env::var("CAMPANA_SEEDS") {
-        Ok(text) => {
-            text.split_once("..").map_or_else(|| 1..=number(&text), |(a, b)| number(a)..=number(b))
-        }
-        Err(_) => 1..=default,
-    };
-    let results: Vec<_> =
-        seeds.map(|seed| panic::catch_unwind(|| check(seed)).map_err(|_| seed)).collect();
-    let failed: Vec<u64> = results.iter().filter_map(|result| result.err()).collect();
-    assert!(failed.is_empty(), "these seeds failed: {failed:?}");
-    results.into_iter().flatten().sum()
-}
 
 /// A delivered notification of a history.
 #[derive(Debug)]
@@ -176,6 +161,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
         check_replay(&what, &bundle, (begins.unwrap_or(since), period.1), &real);
         same
     });
+    let compared: usize = compared.into_iter().sum();
     assert!(compared > 100, "{compared} notifications");
 }
 
@@ -215,6 +201,7 @@ fn the_history_of_a_member_has_only_what_its_peers_sent() {
         }
         count
     });
+    let of_peers: usize = of_peers.into_iter().sum();
     assert!(of_peers > 10, "{of_peers} notifications of peers");
 }
 
@@ -259,6 +246,7 @@ fn what_if_is_what_a_second_run_sends() {
         }
         runs[1].len()
     });
+    let compared: usize = compared.into_iter().sum();
     assert!(compared > 100, "{compared} notifications");
 }
 

@@ -56,6 +56,13 @@ pub struct PostedRef<'a> {
 }
 
 impl AlertBatch {
+    /// Makes a batch that posts a known alert with some start and end.
+    pub(crate) fn of(alert: &super::Alert, times: (Option<Stamp>, Option<Stamp>)) -> Self {
+        let mut batch = Self::new();
+        batch.push_labels(&alert.labels, &alert.annotations, &alert.generator_url, times);
+        batch
+    }
+
     /// Makes an empty batch.
     pub fn new() -> Self {
         Self::default()

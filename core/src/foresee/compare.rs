@@ -146,7 +146,7 @@ fn why(
         let is_its = |slot: &Slot| slot.0 == *route.receiver;
         let failed = unsendable.keys().find(|slot| is_its(slot) && !received.contains_key(slot));
         let reason = if receiver.is_none_or(|it| it.integrations.is_empty()) {
-            format!("the receiver {} notifies nobody", route.receiver)
+            format!("receiver {} has no integrations", route.receiver)
         } else if let Some(name) = muted.first() {
             format!("the time interval {name} mutes it for {}", route.receiver)
         } else if let Some((receiver, integration)) = failed {

@@ -15,7 +15,7 @@ use crate::{
     id::{AlertId, CallId, GroupId},
     limits::{FORECAST_ALERTS_MAX, FORECAST_ITEMS_MAX, FORECAST_SPAN, FORECAST_STOPS},
     node::{Input, Node, Output},
-    silence::Draft,
+    silence::{self, Draft},
     time::{Now, Stamp, Timestamp},
     trail::Who,
     view::{Scratch, View, ahead::Forecast},
@@ -82,7 +82,7 @@ fn alert(view: &View, id: AlertId) -> Forecast {
     let ends_at = Stamp::utc(now.min(entry.alert.ends_at.at));
     // An alert that was posted with an end only also starts at that time.
     let starts_at = Stamp::utc(ends_at.at.min(entry.alert.starts_at.at));
-    let resolve = post(&Alert { starts_at, ends_at, ..entry.alert.clone() });
+    let resolve = Call::PostAlerts(AlertBatch::of(&entry.alert, (Some(starts_at), Some(ends_at))));
     let ends = subject.run(Some(resolve), end, FORECAST_ITEMS_MAX);
     let until = stays.until.min(ends.until);
     Forecast { alerts: 1, until, first: stays.before(until), second: ends.before(until) }
@@ -115,6 +115,15 @@ fn silence(view: &View, draft: &Draft) -> Forecast {
     Forecast { alerts, until, first, second }
 }
 
+/// Returns the groups that have any of some alerts.
+fn groups_of<'a>(view: &'a View, ids: &BTreeSet<AlertId>) -> impl Iterator<Item = &'a Group> {
+    let has_one = |group: &&Group| match ids.first().filter(|_| ids.len() == 1) {
+        Some(id) => group.members.binary_search(id).is_ok(),
+        None => group.members.iter().any(|id| ids.contains(id)),
+    };
+    view.groups.iter().map(|(_, group)| group).filter(has_one)
+}
+
 impl Outcome {
     fn before(mut self, until: Timestamp) -> Vec<Told> {
         self.sent.retain(|it| it.at < until);
@@ -124,14 +133,22 @@ impl Outcome {
 
 impl<'a> Subject<'a> {
     fn new(view: &'a View, ids: &BTreeSet<AlertId>) -> Self {
-        let has_one = |group: &&Group| match ids.first().filter(|_| ids.len() == 1) {
-            Some(id) => group.members.binary_search(id).is_ok(),
-            None => group.members.iter().any(|id| ids.contains(id)),
+        // The expiry of a silence flushes the groups of the alerts that any flush found muted, so
+        // the other groups of those alerts matter too.
+        let mut scratch = silence::Scratch::default();
+        let is_shared_and_silenced = |id: &AlertId| {
+            view.alerts.get(id.0).is_some_and(|it| {
+                it.groups > 1
+                    && view.silences.may_silence(&it.alert.labels, view.at.wall, &mut scratch)
+            })
         };
+        let members = groups_of(view, ids).flat_map(|group| group.members.iter().copied());
+        let shared = members.take(FORECAST_ALERTS_MAX).filter(is_shared_and_silenced);
+        let related = shared.chain(ids.iter().copied()).collect();
         Self {
             view,
             hashes: ids.iter().filter_map(|id| Some(view.alerts.get(id.0)?.nflog_hash)).collect(),
-            groups: view.groups.iter().map(|(_, group)| group).filter(has_one).collect(),
+            groups: groups_of(view, &related).collect(),
         }
     }
 
@@ -239,11 +256,4 @@ impl<'a> Subject<'a> {
                 || has(&it.resolved) && (sent.resolved > 0 || it.firing.is_empty() || !is_last)
         })
     }
-}
-
-fn post(alert: &Alert) -> Call {
-    let mut batch = AlertBatch::new();
-    let times = (Some(alert.starts_at), Some(alert.ends_at));
-    batch.push_labels(&alert.labels, &alert.annotations, &alert.generator_url, times);
-    Call::PostAlerts(batch)
 }

@@ -224,6 +224,10 @@ impl Replay {
         View { at: self.run.now, ..(*self.run.node.view()).clone() }
     }
 
+    pub(super) fn alert_count(&self) -> usize {
+        self.run.node.alert_count()
+    }
+
     /// Returns the state with which a history file would begin at that time.
     pub(super) fn state(&self) -> Option<State> {
         self.run.node.history_state(self.run.now)

@@ -118,9 +118,7 @@ impl Job {
             return Ok(Some(self.report(Comparison::default())));
         }
         for (replay, tally) in &mut self.sides {
-            // A stop can flush every alert.
-            let stops = (REPLAY_STOPS / (1 + replay.view().alerts.len() / 64)).max(1);
-            let is_done = replay.play(self.tail.unwrap_or_default(), stops).map_err(unreadable)?;
+            let is_done = play_part(replay, self.tail.unwrap_or_default()).map_err(unreadable)?;
             if is_done && self.tail.is_some() {
                 replay.stop();
             }
@@ -161,13 +159,24 @@ impl Job {
         let outages = self.script.course.outages.iter();
         let failing: BTreeSet<_> = outages.map(|it| (&it.receiver, &it.integration)).collect();
         for (receiver, integration) in failing {
-            notes.push(format!(
-                "{receiver} {integration} was down at times; both runs have these outages"
-            ));
+            notes.push(format!("{receiver} {integration} had outages; both runs include them"));
         }
         note_peers(&mut comparison, &self.script.course);
         Report { comparison, recorded: self.recorded, unchecked }
     }
+}
+
+/// Plays a part of a replay that takes some tenths of a second. Returns whether it has ended.
+fn play_part(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
+    let mut work = 0;
+    while work < REPLAY_STOPS {
+        // A stop can flush every alert, and each stop can add alerts.
+        work += 1 + replay.alert_count() / 64;
+        if replay.play(tail, 1)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn unreadable(error: impl core::fmt::Display) -> String {

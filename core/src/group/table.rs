@@ -395,6 +395,15 @@ impl Groups {
         self.timers.set(id, if flushes > 0 { now } else { group.next_flush });
     }
 
+    /// Returns the flushes that are [scheduled](Self::look_after) before their groups' next ticks,
+    /// by ascending id.
+    pub(crate) fn extra_flushes(&self) -> Vec<(GroupId, Instant)> {
+        let extra = |(id, group): (GroupId, &Group)| {
+            self.timers.get(id).filter(|at| *at < group.next_flush).map(|at| (id, at))
+        };
+        self.iter().filter_map(extra).collect()
+    }
+
     /// Sets a group's [phase](Group::other_phase), for a replay.
     pub(crate) fn set_other_phase(&mut self, id: GroupId, phase: Option<Option<Instant>>) {
         if let Some(group) = self.table.get_mut(id.0) {

@@ -34,7 +34,7 @@ pub fn unpack(bytes: &[u8]) -> Result<Vec<(String, Vec<u8>)>, &'static str> {
         return Err("the file is truncated");
     };
     if u32::from_le_bytes(*version) != VERSION {
-        return Err("a newer version wrote it");
+        return Err("a newer version of campana wrote the file; use that version");
     }
     let mut next = || -> Option<&[u8]> {
         let (length, after) = rest.split_first_chunk::<8>()?;

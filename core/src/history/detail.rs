@@ -104,6 +104,8 @@ pub(crate) struct Running {
     /// Where the stored state of the process before it ends, if that one crashed.
     pub(crate) crashed_after: Option<Timestamp>,
     pub(crate) timers: Vec<Timer>,
+    /// When alerts are collected next, and when the next maintenance is due.
+    pub(crate) next_rounds: [Timestamp; 2],
 }
 
 /// When a group of a running process flushes.
@@ -111,6 +113,8 @@ pub(crate) struct Running {
 pub(crate) struct Timer {
     pub(crate) mark: GroupMark,
     pub(crate) next_flush: Timestamp,
+    /// A flush that is scheduled before that tick.
+    pub(crate) extra_flush: Option<Timestamp>,
     pub(crate) flushes: u64,
     pub(crate) is_flushing: bool,
     /// The time intervals that muted it at its last flush.

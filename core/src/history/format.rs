@@ -109,7 +109,7 @@ pub(super) fn began(file: &[u8]) -> Result<i64, &'static str> {
     }
     let version = u32::from_le_bytes([header[8], header[9], header[10], header[11]]);
     if version != VERSION {
-        return Err("a newer version wrote it");
+        return Err("a newer version of campana wrote the file; use that version");
     }
     let mut began = [0; 8];
     began.copy_from_slice(&header[12..]);

@@ -352,7 +352,7 @@ impl Past {
         if !is_torn(rest) && self.problems.len() == known_problems {
             let offset = bytes.len() - rest.len();
             self.problems.push(format!(
-                "{name}: it is damaged at offset {offset}; the rest of the file is skipped"
+                "{name}: the file is damaged at offset {offset}; the rest of it is skipped"
             ));
         }
         self.files[file] = bytes;

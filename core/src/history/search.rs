@@ -48,6 +48,11 @@ impl Asked {
         !self.matchers.is_empty() || self.fingerprint.is_some()
     }
 
+    /// Returns whether labels satisfy all matchers.
+    pub fn matches(&self, labels: &Labels) -> bool {
+        self.matchers.iter().all(|matcher| matcher.matches(labels))
+    }
+
     /// Returns since when and until when, in microseconds.
     pub fn span(&self) -> (i64, i64) {
         (self.since.as_micros(), self.until.map_or(i64::MAX, Timestamp::as_micros))
@@ -109,7 +114,7 @@ impl Past {
     /// Tells of every alert whether it is one that is asked for.
     fn chosen(&self, asked: &Asked) -> Vec<bool> {
         let is_chosen = |(labels, _): &(Labels, Text)| {
-            asked.matchers.iter().all(|it| it.matches(labels))
+            asked.matches(labels)
                 && asked.fingerprint.is_none_or(|it| labels.fingerprint().0 == it)
                 && have(labels, &asked.words)
         };

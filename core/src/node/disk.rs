@@ -294,6 +294,14 @@ impl Disk {
         self.schedule.hasten(at);
     }
 
+    pub(super) const fn schedule(&self) -> &Schedule {
+        &self.schedule
+    }
+
+    pub(super) const fn schedule_mut(&mut self) -> &mut Schedule {
+        &mut self.schedule
+    }
+
     /// Takes the next round that is due.
     pub(super) fn pop_due(&mut self, now: Instant) -> Option<Round> {
         self.schedule.pop_due(now)

@@ -28,8 +28,8 @@ use crate::{
 pub(super) struct Dispatcher {
     external_url: Arc<str>,
     flushes_on_unmute: bool,
-    /// The silences that have not expired, by their ends. One that was changed may be listed twice;
-    /// its state at that time decides.
+    /// The silences that have not expired, by their ends. One that was changed is also listed under
+    /// its earlier ends, which have no effect.
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
 }
 
@@ -199,9 +199,8 @@ impl Dispatcher {
             if self.silence_ends.first().is_none_or(|(end, _)| *end > now) {
                 break;
             }
-            let (table, id) = (silences.table(), self.silence_ends.pop_first().map(|(_, id)| id));
-            let silence = id.and_then(|id| table.get(&id.0));
-            expired.extend(silence.filter(|it| it.state(now) == silence::State::Expired).cloned());
+            let (end, id) = self.silence_ends.pop_first().expect("just seen");
+            expired.extend(silences.table().get(&id.0).filter(|it| it.ends_at == end).cloned());
         }
         expired
     }

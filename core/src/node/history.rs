@@ -391,11 +391,13 @@ impl Node {
             silences: self.silences.table(),
             alerts: has_alerts.then(|| self.alerts.snapshot()),
             told: has_told.then(|| (self.nflog.clone(), self.groups.snapshot())),
+            extra_flushes: if has_told { self.groups.extra_flushes() } else { Vec::new() },
             restored: None,
             awaits_cluster: !self.notifier.is_settled(),
             is_after_gap: false,
             started_at: self.started_at,
             crashed_after: self.downtime.unrecorded_since,
+            next_rounds: self.disk.schedule().next_rounds(),
         }
     }
 

@@ -18,7 +18,7 @@ use core::time::Duration;
 
 pub(super) use self::{
     data::Resolutions,
-    inherit::{GroupKeys, is_outside},
+    inherit::{GroupKeys, is_outside, is_same_integration},
 };
 use crate::{
     alert::{self, Mark},

@@ -28,7 +28,7 @@ pub(super) use self::{
 };
 use self::{fallback::Fallbacks, lease::Leases, throttle::Throttles};
 use super::{
-    notification_log::{Accepted, NotificationLog},
+    notification_log::{Accepted, NotificationLog, is_same_integration},
     state::State,
 };
 use crate::{
@@ -217,15 +217,11 @@ impl Notifier {
 
     /// Ends the backoff of the delivery of a key, or of all to its integration. Poll afterwards.
     pub(super) fn retry_now(&mut self, key: &Key, all_groups: bool) {
-        let is_meant = |it: &Key| {
-            (&it.receiver, &it.integration, it.index)
-                == (&key.receiver, &key.integration, key.index)
-        };
         let ids: Vec<DeliveryId> = if all_groups {
             let plan = |id| self.deliveries.plan(id);
             self.deliveries
                 .ids()
-                .filter(|id| plan(*id).is_some_and(|it| is_meant(&it.log_key)))
+                .filter(|id| plan(*id).is_some_and(|it| is_same_integration(&it.log_key, key)))
                 .collect()
         } else {
             self.open.get(key).map(|open| open.id).into_iter().collect()

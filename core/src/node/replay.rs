@@ -40,17 +40,15 @@ impl Node {
         }
         // The process was running, so the effects of a restart are undone.
         let Some((running, states)) = &restart.running else {
-            let timer = |&(mark, GroupState { next_flush, flushes })| {
-                let (is_flushing, resolved, other_phase) = (false, Vec::new(), None);
-                Timer {
-                    mark,
-                    next_flush,
-                    flushes,
-                    is_flushing,
-                    resolved,
-                    other_phase,
-                    muted_by: Vec::new(),
-                }
+            let timer = |&(mark, GroupState { next_flush, flushes })| Timer {
+                mark,
+                next_flush,
+                extra_flush: None,
+                flushes,
+                is_flushing: false,
+                resolved: Vec::new(),
+                other_phase: None,
+                muted_by: Vec::new(),
             };
             let timers: Vec<Timer> = restart.saved.groups.iter().map(timer).collect();
             return self.continue_groups(now, &timers, &[]);
@@ -58,6 +56,8 @@ impl Node {
         self.started_at = running.started_at;
         self.notifier.continue_warm_up(running.started_at);
         self.downtime.unrecorded_since = running.crashed_after;
+        let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
+        self.disk.schedule_mut().set_next_rounds(rounds);
         let retention = self.options.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
         self.nflog.restore(restart.saved.nflog.clone(), false);
@@ -110,21 +110,8 @@ impl Node {
             if timer.is_flushing {
                 self.resume_flush(now, id, timer.next_flush - route.group_interval);
             }
-            // These alerts were left for a flush at the end of the warm-up.
-            let waits = |id: &AlertId| {
-                self.alerts.get(*id).is_some_and(|it| {
-                    let is_held =
-                        it.alert.starts_at.at < self.started_at || it.mark == Mark::Suppressed;
-                    is_held
-                        && config
-                            .inhibit_rules
-                            .iter()
-                            .any(|rule| rule.target.matches(&it.alert.labels))
-                })
-            };
-            let is_warming = now.instant < self.notifier.warm_up_ends();
-            if is_warming && timer.flushes > 0 && group.members.iter().any(waits) {
-                self.groups.look_after(id, self.notifier.warm_up_ends());
+            if let Some(at) = timer.extra_flush {
+                self.groups.look_after(id, instant(at).max(now.instant));
             }
         }
     }
@@ -138,6 +125,8 @@ impl Node {
             return saved;
         }
         let own = persist::decode(&self.state_to_save(now, 0).encode()).unwrap_or_default();
+        // Garbage collection follows this node's groups, not those of the recorded server.
+        saved.alerts.retain(|it| !it.is_resolved(self.now.wall) || self.find_alert(it).is_some());
         // Of two alerts with the same labels the first one counts.
         saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
         saved.nflog = own.nflog;
@@ -145,6 +134,10 @@ impl Node {
         saved.groups.retain(|(mark, _)| is_mark(mark));
         saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !is_mark(mark)));
         saved
+    }
+
+    pub(crate) fn alert_count(&self) -> usize {
+        self.alerts.len()
     }
 
     pub(crate) fn find_alert(&self, alert: &Alert) -> Option<AlertId> {
@@ -158,9 +151,7 @@ impl Node {
         alert: &Alert,
         times: (Option<Stamp>, Option<Stamp>),
     ) {
-        let mut batch = AlertBatch::new();
-        batch.push_labels(&alert.labels, &alert.annotations, &alert.generator_url, times);
-        self.handle(now, Input::Call(CallId(1), Call::PostAlerts(batch)));
+        self.handle(now, Input::Call(CallId(1), Call::PostAlerts(AlertBatch::of(alert, times))));
         let fires = alert.ends_at.at.since(now.wall) > LONG / 2;
         if let Some(id) = fires.then(|| self.find_alert(alert)).flatten() {
             self.alerts.set_end(id, alert.ends_at.at, now.wall);

@@ -41,6 +41,16 @@ impl Schedule {
         }
     }
 
+    /// Returns when alerts are collected next, and when the next maintenance is due.
+    pub(crate) const fn next_rounds(&self) -> [Instant; 2] {
+        [self.sweep_at, self.maintain_at]
+    }
+
+    /// Sets the [next rounds](Self::next_rounds), for a replay.
+    pub(crate) const fn set_next_rounds(&mut self, rounds: [Instant; 2]) {
+        [self.sweep_at, self.maintain_at] = rounds;
+    }
+
     /// Takes the next round that is due.
     pub fn pop_due(&mut self, now: Instant) -> Option<Round> {
         if self.sweep_at <= now {

@@ -109,6 +109,18 @@ impl Table {
         self.active_matches(labels, now, scratch).next().is_some()
     }
 
+    /// Returns whether an active or pending silence matches.
+    pub(crate) fn may_silence(
+        &self,
+        labels: &Labels,
+        now: Timestamp,
+        scratch: &mut Scratch,
+    ) -> bool {
+        self.tiers.candidates(labels, &mut scratch.candidates);
+        let mut candidates = scratch.candidates.iter().filter_map(|&slot| self.silences.get(slot));
+        candidates.any(|silence| silence.state(now) != State::Expired && silence.matches(labels))
+    }
+
     fn active_matches<'a>(
         &'a self,
         labels: &'a Labels,

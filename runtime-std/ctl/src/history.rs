@@ -61,7 +61,9 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
         bundle::unpack(&source::read(path)?).map_err(|e| format!("{path}: {e}"))?
     };
     if files.is_empty() {
-        return Err(format!("{path}: it contains no history"));
+        return Err(format!(
+            "cannot read {path}: it contains no history; pass a data directory or a bundle"
+        ));
     }
     Ok(files)
 }
@@ -133,7 +135,7 @@ pub(crate) fn export(session: &Session) -> Result<(), Failure> {
 /// Writes the history since a time into one file.
 pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
-    let [path] = session.values() else { return Err("name the file to write".to_owned()) };
+    let [path] = session.values() else { return Err("no output file specified".to_owned()) };
     // Devices and pipes have no length.
     if fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() > 0)
         && !fs::read(path).is_ok_and(|old| bundle::unpack(&old).is_ok())
@@ -178,7 +180,7 @@ pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     let verdict = verify(&past, &replayed.past, replayed.span, SAME_TIME);
     let noun = if verdict.told == 1 { "notification" } else { "notifications" };
     let mut out =
-        format!("{} {noun}, {} of them the same in the replay\n", verdict.told, verdict.same);
+        format!("{} {noun} in history, {} identical in the replay\n", verdict.told, verdict.same);
     for line in verdict.differences.iter().take(SHOWN_MAX) {
         out += &format!("{}\n", for_terminal(line));
     }

@@ -60,36 +60,34 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.switch("anonymise") {
         incident.anonymise(&config);
     }
-    let told = count(&past, &asked);
-    print(&incident.write(path, &text, told, &received(&past, &asked))?)
+    print(&incident.write(path, &text, &Delivered::of(&past, &asked))?)
 }
 
-/// Counts the notifications of history about the alerts.
-fn count(past: &Past, asked: &Asked) -> usize {
-    let events = past.select(asked);
-    let is_told = |what: &What| match what {
-        What::Told(place) => past.told[*place as usize].error.is_empty(),
-        _ => false,
-    };
-    events.iter().filter(|event| is_told(&event.what)).count()
+/// The delivered notifications of history about the selected alerts.
+#[derive(Default)]
+struct Delivered {
+    count: usize,
+    /// The selected alerts that each receiver got as firing.
+    firing: BTreeMap<String, BTreeSet<u32>>,
 }
 
-/// Counts, for each receiver, the distinct alerts that were asked for and delivered as firing.
-fn received(past: &Past, asked: &Asked) -> BTreeMap<String, usize> {
-    let mut alerts: BTreeMap<String, BTreeSet<u32>> = BTreeMap::new();
-    for event in past.select(asked) {
-        let What::Told(index) = event.what else { continue };
-        let told = &past.told[index as usize];
-        let is_asked = |alert: &u32| {
-            asked.matchers.iter().all(|it| it.matches(&past.alerts[*alert as usize].0))
-        };
-        let firing = past.told_alerts(told).iter().filter(|it| !it.1 && told.error.is_empty());
-        alerts
-            .entry(past.text(told.receiver).into_owned())
-            .or_default()
-            .extend(firing.map(|it| it.0).filter(is_asked));
+impl Delivered {
+    fn of(past: &Past, asked: &Asked) -> Self {
+        let mut all = Self::default();
+        for event in past.select(asked) {
+            let What::Told(index) = event.what else { continue };
+            let notification = &past.told[index as usize];
+            if notification.error.is_empty() {
+                all.count += 1;
+                let firing = past.told_alerts(notification).iter().filter(|it| !it.1);
+                let firing = firing.map(|it| it.0);
+                let selected = firing.filter(|it| asked.matches(&past.alerts[*it as usize].0));
+                let receiver = past.text(notification.receiver).into_owned();
+                all.firing.entry(receiver).or_default().extend(selected);
+            }
+        }
+        all
     }
-    alerts.into_iter().map(|(receiver, alerts)| (receiver, alerts.len())).collect()
 }
 
 /// Something that happened.
@@ -121,7 +119,7 @@ impl Incident {
         config: &Config,
         crashes: &[Gap],
     ) -> Result<Self, Failure> {
-        let is_asked = |labels: &Labels| asked.matchers.iter().all(|it| it.matches(labels));
+        let is_asked = |labels: &Labels| asked.matches(labels);
         let targets = targets(course, asked.since, is_asked);
         let is_meant = |labels: &Labels| {
             let mut rules = config.inhibit_rules.iter().filter(|rule| rule.source.matches(labels));
@@ -265,8 +263,7 @@ impl Incident {
         &self,
         path: Option<&str>,
         config: &str,
-        told: usize,
-        received: &BTreeMap<String, usize>,
+        delivered: &Delivered,
     ) -> Result<String, Failure> {
         let events = self.events();
         let test = |expect: Out| {
@@ -304,22 +301,23 @@ impl Incident {
         }
         let mut out = format!(
             "# Generated from history: the alerts, and the notifications of this configuration.\n\
-             # Notifications about these alerts: {told} in history, {} in this test.\n",
+             # Notifications about these alerts: {} in history, {} in this test.\n",
+            delivered.count,
             notices.len()
         );
-        if told != notices.len() {
+        if delivered.count != notices.len() {
             out += "# They differ because of other alerts of the same groups, or as noted below.\n";
         }
-        for (receiver, count) in received {
+        for (receiver, alerts) in &delivered.firing {
             let bodies =
                 notices.iter().filter(|it| it.sink == *receiver).map(|it| &it.body["alerts"]);
             let firing =
                 bodies.filter_map(Value::as_array).flatten().filter(|it| it["status"] == "firing");
             let own = firing.map(|it| it["labels"].to_string()).collect::<BTreeSet<_>>().len();
-            if own < *count {
-                let receiver = for_terminal(receiver);
+            if own < alerts.len() {
+                let (receiver, count) = (for_terminal(receiver), alerts.len());
                 out += &format!(
-                    "# Not covered: of the alerts that {receiver} received ({count}), this test has {own}.\n"
+                    "# Not covered: {receiver} received more alerts ({count}) than in this test ({own}).\n"
                 );
             }
         }

@@ -467,7 +467,7 @@ const HISTORY: Command = Command {
                    notifications of the configuration that was active at the time. With \
                    --config.file, it refers to that file and expects its notifications instead.",
             examples: &[
-                ("history test DiskFull --since=2h > incident.yml", "last night as a test"),
+                ("history test DiskFull --since=2h > incident.yml", "the last two hours as a test"),
                 (
                     "history test team=db --since=2h --anonymise > incident.yml",
                     "anonymised, for sharing",
@@ -593,11 +593,17 @@ const REPORT: Command = Command {
         ("report --since=7d --timezone=Asia/Tokyo --csv > noise.csv", "for a spreadsheet"),
     ],
     flags: &[
-        Flag::new("since", Text, "7d", "Start of the period: a duration or a timestamp.")
-            .of("TIME"),
+        Flag::new(
+            "since",
+            Text,
+            "7d",
+            "Start of the period: a duration ago or an RFC 3339 timestamp.",
+        )
+        .of("TIME"),
         UNTIL,
         HISTORY_FILE,
-        Flag::new("timezone", Text, "", "Time zone of the night. Default: this host's.").of("NAME"),
+        Flag::new("timezone", Text, "", "Time zone that defines night; defaults to this host's.")
+            .of("NAME"),
         Flag::new("csv", Switch, "false", "Print CSV instead of the format of --output."),
     ],
     ..Command::new("report", "Report noisy alerts, and unused silences and routes.")

@@ -21,7 +21,7 @@ use crate::{
 /// Says what another configuration would have made of the past.
 pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
     let [path] = session.values() else {
-        return Err("name the configuration file to compare".to_owned());
+        return Err("no configuration file specified".to_owned());
     };
     let conditions = Condition::read_all(session.text("fail-if"))?;
     if conditions.is_empty() && session.given("fail-if").is_some() {
@@ -115,8 +115,8 @@ impl Condition {
             }
             Self::Lost => match comparison.lost() {
                 0 => None,
-                1 => Some("one alert would reach nobody".to_owned()),
-                count => Some(format!("{count} alerts would reach nobody")),
+                1 => Some("1 alert would reach no receiver".to_owned()),
+                count => Some(format!("{count} alerts would reach no receiver")),
             },
             Self::More(percent) => {
                 let most = before.saturating_mul(percent.saturating_add(100)) / 100;

@@ -228,6 +228,8 @@ fn machine() -> String {
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
     let cpu = line(file("/proc/cpuinfo"), "model name");
     let memory = line(file("/proc/meminfo"), "MemTotal");
+    let kibibytes: f64 = memory.trim_end_matches(" kB").parse().unwrap_or_default();
+    let memory = format!("{:.0} GiB", kibibytes / f64::from(1 << 20));
     let kernel = file("/proc/sys/kernel/osrelease");
     format!("{cores} cores, {cpu}, {memory}, Linux {}", kernel.trim())
 }

@@ -379,7 +379,7 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
             }
         }
     }
-    row("**Total**", &all);
+    row("**Total**, without the breakdown by integration", &all);
     let files = |kind: &str| {
         let folder = folder("../core/testdata/config").join(kind);
         let entries = fs::read_dir(folder).expect("the files are there").flatten();

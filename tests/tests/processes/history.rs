@@ -188,7 +188,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
     // that resolved during an outage of the receiver. The replay reports exactly that.
     let differences = fs::read_to_string(afternoon("campana-std.replay.txt")).expect("it is there");
     for (program, replayed) in [
-        ("campana", (Some(0), "1272 notifications, 1272 of them the same in the replay\n")),
+        ("campana", (Some(0), "1272 notifications in history, 1272 identical in the replay\n")),
         ("campana-std", (Some(1), &*differences)),
     ] {
         let history = format!("--history={}", afternoon(program).display());
@@ -206,7 +206,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
         let (code, out, err) =
             ctl(home, &[&["what-if", changed, "--fail-if=lost"], &all[..]].concat());
         assert_eq!(code, Some(1), "{out}{err}");
-        assert!(err.contains("would reach nobody"), "{err}");
+        assert!(err.contains("would reach no receiver"), "{err}");
 
         let (code, test, err) =
             ctl(home, &[&["history", "test", "team=db", "severity=page"], &all[..]].concat());

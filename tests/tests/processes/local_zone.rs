@@ -76,7 +76,7 @@ fn intervals_templates_and_replays_use_the_zone_of_the_server(executable: &Path)
     thread::sleep(SAME_TIME);
     assert_eq!(server.stop(), Ok(0));
     let replayed = campanactl(directory.path(), "UTC", &["replay", "--history=data"]);
-    assert!(replayed.starts_with("2 notifications, 2 of them the same"), "{replayed}");
+    assert!(replayed.starts_with("2 notifications in history, 2 identical"), "{replayed}");
 
     // Another host reads the history in the zone of the server.
     let mut wider = config;

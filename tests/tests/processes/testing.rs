@@ -90,7 +90,7 @@ fn an_incident_can_be_given_away() {
     let output = command.output().expect("it runs");
     let text = String::from_utf8_lossy(&output.stdout);
     // Routes decide by these, so they are real, and the file says so.
-    assert!(text.contains("because the configuration decides by them: severity=page, team=db"));
+    assert!(text.contains("because the configuration matches on them: severity=page, team=db"));
     assert!(text.contains("alertname: alertname-1"), "{text}");
     let tests = text.split("\ntests:").nth(1).expect("it has tests");
     assert!(!tests.contains("Fast") && !tests.contains("example:9100"), "{tests}");

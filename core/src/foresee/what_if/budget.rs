@@ -43,8 +43,8 @@ impl Budget {
             if bytes > WHAT_IF_STATE_BYTES_MAX {
                 let limit = WHAT_IF_STATE_BYTES_MAX >> 20;
                 return Err(format!(
-                    "its groups would exceed the budget of {limit} MB; ask for a shorter time, or \
-                     use campanactl what-if"
+                    "the replay's groups would exceed the budget of {limit} MB; choose a shorter \
+                     period, or use campanactl what-if"
                 ));
             }
         }
@@ -57,7 +57,7 @@ impl Budget {
             return Ok(());
         }
         Err(format!(
-            "its notifications exceed the budget of {} MB; check group_interval and \
+            "the replay's notifications exceed the budget of {} MB; check group_interval and \
              repeat_interval, or use campanactl what-if",
             self.output_bytes_max >> 20
         ))

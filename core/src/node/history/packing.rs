@@ -17,7 +17,7 @@ use crate::{
         detail::{self, AlertState, Detail, Outcome, Process, Running, Timer},
         header,
     },
-    id::AlertId,
+    id::{AlertId, GroupId},
     metrics::Build,
     nflog,
     node::{notification_log::NotificationLog, resume},
@@ -101,6 +101,8 @@ pub(super) struct Opening {
     pub(super) alerts: Option<Snapshot<alert::Entry>>,
     /// What was told, and when groups flush next; `None` if it is too much.
     pub(super) told: Option<(NotificationLog, Snapshot<Group>)>,
+    /// The flushes that are scheduled between ticks, by ascending id.
+    pub(super) extra_flushes: Vec<(GroupId, Instant)>,
     /// At a start, the alerts, log and timers that were read from the disk.
     pub(super) restored: Option<Box<Saved>>,
     pub(super) awaits_cluster: bool,
@@ -108,6 +110,7 @@ pub(super) struct Opening {
     pub(super) is_after_gap: bool,
     pub(super) started_at: Timestamp,
     pub(super) crashed_after: Option<Timestamp>,
+    pub(super) next_rounds: [Instant; 2],
 }
 
 /// Notes to make a block of, and perhaps a new file to begin after them.
@@ -308,20 +311,30 @@ impl Opening {
             let entry = self.alerts.as_ref()?.get(id.0)?;
             entry.alert.is_resolved(now.wall).then_some(entry.nflog_hash)
         };
-        let timers = groups.iter().map(|(_, group)| Timer {
+        let extra_flush = |id: u32| {
+            let index = self.extra_flushes.binary_search_by_key(&GroupId(id), |it| it.0).ok()?;
+            Some(wall(self.extra_flushes[index].1))
+        };
+        let timers = groups.iter().map(|(id, group)| Timer {
             mark: resume::state(now, group, &self.config.tree).0,
             next_flush: wall(group.next_flush),
+            extra_flush: extra_flush(id),
             flushes: group.flushes,
             resolved: group.members.iter().filter_map(resolved).collect(),
             muted_by: group.muted_by.to_vec(),
             is_flushing: group.flight.is_some(),
             other_phase: group.other_phase().map(|first| first.map(wall)),
         });
-        let (started_at, crashed_after) = (self.started_at, self.crashed_after);
+        let running = Running {
+            started_at: self.started_at,
+            crashed_after: self.crashed_after,
+            timers: timers.collect(),
+            next_rounds: self.next_rounds.map(wall),
+        };
         Some(detail::State {
             alerts: alerts.map(|(_, entry)| state_of(entry)).collect(),
             nflog,
-            process: Process::Runs(Running { started_at, crashed_after, timers: timers.collect() }),
+            process: Process::Runs(running),
             awaits_cluster,
         })
     }

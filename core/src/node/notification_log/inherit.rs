@@ -74,7 +74,8 @@ fn alert_keys<'a>(config: &'a Config, entry: &'a alert::Entry) -> impl Iterator<
     routes.flat_map(|route| keys_of(config.receiver(&route.receiver), group_key(route, entry)))
 }
 
-fn is_same_integration(one: &Key, other: &Key) -> bool {
+/// Returns whether two keys are for the same integration of the same receiver.
+pub(in crate::node) fn is_same_integration(one: &Key, other: &Key) -> bool {
     (&one.receiver, &one.integration, one.index)
         == (&other.receiver, &other.integration, other.index)
 }

@@ -185,7 +185,10 @@ fn files_of_later_versions_are_named() {
     let mut file = crate::history::header(0);
     file[8] = 2;
     let past = Past::read(vec![("campana.history.00000001".into(), file)]);
-    assert_eq!(past.problems, ["campana.history.00000001: a newer version wrote it"]);
+    assert_eq!(
+        past.problems,
+        ["campana.history.00000001: a newer version of campana wrote the file; use that version"]
+    );
 }
 
 #[test]

@@ -74,7 +74,7 @@ impl<'a> Selection<'a> {
         let (since, until) = asked.span();
         let finds = |alert: usize, annotations: &Labels| {
             let (labels, _) = &past.alerts[alert];
-            asked.matchers.iter().all(|it| it.matches(labels)) && filters.finds(labels, annotations)
+            asked.matches(labels) && filters.finds(labels, annotations)
         };
         let mut chosen =
             Vec::from_iter((0..past.alerts.len()).map(|it| finds(it, &Labels::empty())));

@@ -94,9 +94,8 @@ impl Timeline<'_> {
     /// Names an alert that was asked for, with its state in the notification; a firing one if any.
     fn notification(&self, told: &Told) -> (&'static str, String) {
         let (past, alerts) = (self.past, self.past.told_alerts(told));
-        let is_asked = |(alert, _): &&(u32, bool)| {
-            self.asked.matchers.iter().all(|it| it.matches(&past.alerts[*alert as usize].0))
-        };
+        let is_asked =
+            |(alert, _): &&(u32, bool)| self.asked.matches(&past.alerts[*alert as usize].0);
         let mut text = format!("{} {}: ", past.text(told.receiver), past.text(told.integration));
         text += &match alerts.iter().filter(is_asked).min_by_key(|(_, is_resolved)| *is_resolved) {
             Some((alert, false)) => format!("firing {}", self.alert(*alert)),

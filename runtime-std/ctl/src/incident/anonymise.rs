@@ -29,7 +29,7 @@ impl Incident {
         if !aliases.kept.is_empty() {
             let kept: Vec<String> = aliases.kept.into_iter().collect();
             self.notes.push(format!(
-                "these values are not anonymised, because the configuration decides by them: {}",
+                "these values are not anonymised, because the configuration matches on them: {}",
                 kept.join(", ")
             ));
         }

@@ -57,9 +57,8 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         let (_, test, err) = run(&[&["history", "test"], &period]);
         assert_eq!(err, "", "seed {seed}");
         // A test has whole seconds and no start times, so it may lack notifications, and says so.
-        let is_announced = |hook: &str| {
-            test.contains(&format!("# Not covered: of the alerts that {} ", &hook[..1]))
-        };
+        let is_announced =
+            |hook: &str| test.contains(&format!("# Not covered: {} received ", &hook[..1]));
         let is_covered = before.symmetric_difference(&after).any(|(hook, _)| !is_announced(hook));
         let test = write("a.test.yml", test.as_bytes());
         let original = write("old.yml", workload.setup.text().as_bytes());

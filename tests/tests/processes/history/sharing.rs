@@ -199,7 +199,7 @@ fn anonymise_covers_silences_and_changes_no_notification() {
     }
     recording.at(600);
     let [_, test] = shared_files(recording.stop().path(), "--since=1h", &["--anonymise"]);
-    assert!(!test.contains("real-") && test.contains("decides by them: team=db"), "{test}");
+    assert!(!test.contains("real-") && test.contains("matches on them: team=db"), "{test}");
     assert!(
         test.contains("Notifications about these alerts: 2 in history, 2 in this test."),
         "{test}"

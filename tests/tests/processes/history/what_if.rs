@@ -150,8 +150,8 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     };
     let routes = vec![json!({"continue": true}); 300];
     let error = failure(json!({"receiver": "a", "group_by": ["..."], "routes": routes}), 1);
-    assert!(error.contains("its groups would exceed the budget"), "{error}");
+    assert!(error.contains("replay's groups would exceed the budget"), "{error}");
     let route = json!({"receiver": "a", "group_interval": "1ms", "repeat_interval": "1ms"});
     let error = failure(route, 4);
-    assert!(error.contains("its notifications exceed the budget"), "{error}");
+    assert!(error.contains("replay's notifications exceed the budget"), "{error}");
 }
