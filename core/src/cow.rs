@@ -1,8 +1,9 @@
-//! A slab whose snapshots are cheap: values live in chunks that readers share until they change.
+//! A copy-on-write slab with cheap snapshots: values are stored in chunks that snapshots share.
 //!
-//! The owner writes in place while nobody looks. [`Slab::snapshot`] copies one pointer per chunk;
-//! a later write clones just the chunk it touches, and only while the snapshot is still alive. So a
-//! refresh without readers allocates nothing, and a reader never stops a writer.
+//! The writer updates a chunk in place if no snapshot shares it. [`Slab::snapshot`] copies one
+//! pointer per chunk; a later write clones only the chunk it touches, and only while the snapshot
+//! is alive. An update without readers therefore allocates nothing, and readers never block the
+//! writer.
 
 mod sorted;
 
@@ -10,7 +11,7 @@ use alloc::{sync::Arc, vec::Vec};
 
 pub use self::sorted::Sorted;
 
-/// Values per chunk: small enough that a clone under a reader stays near a microsecond, large
+/// Values per chunk: small enough that cloning a shared chunk takes about a microsecond, large
 /// enough that a snapshot of 100,000 values copies fewer than 1,600 pointers.
 const CHUNK: usize = 64;
 
@@ -24,7 +25,7 @@ pub struct Slab<T> {
     len: usize,
 }
 
-/// A slab that goes on from a snapshot, which stays as it is.
+/// Forks a slab from a snapshot, which is left unchanged.
 impl<T: Clone> From<&Snapshot<T>> for Slab<T> {
     fn from(snapshot: &Snapshot<T>) -> Self {
         let mut slab =
@@ -34,7 +35,7 @@ impl<T: Clone> From<&Snapshot<T>> for Slab<T> {
     }
 }
 
-/// The state of a slab at one moment.
+/// An immutable point-in-time view of a slab.
 #[derive(Clone, Debug)]
 pub struct Snapshot<T> {
     chunks: Vec<Arc<Chunk<T>>>,
@@ -48,12 +49,12 @@ impl<T> Default for Slab<T> {
 }
 
 impl<T: Clone> Slab<T> {
-    /// Makes an empty slab.
+    /// Creates an empty slab.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Stores a value and returns its index, the lowest that was freed last or a new one.
+    /// Stores a value and returns its index: the most recently freed one, or else a new one.
     pub fn insert(&mut self, value: T) -> u32 {
         self.len += 1;
         if let Some(index) = self.free.pop() {
@@ -69,7 +70,7 @@ impl<T: Clone> Slab<T> {
         u32::try_from(base + chunk.len() - 1).expect("limits keep slabs below 2^32 values")
     }
 
-    /// Takes a value out; its index may be used again.
+    /// Removes and returns a value; its index may be reused.
     pub fn remove(&mut self, index: u32) -> Option<T> {
         self.get(index)?;
         let value = self.slot_mut(index).take();
@@ -78,11 +79,11 @@ impl<T: Clone> Slab<T> {
         value
     }
 
-    /// Returns a value for change. Clones its chunk when a snapshot shares it.
+    /// Returns a mutable reference to a value. Clones its chunk if a snapshot shares it.
     pub fn get_mut(&mut self, index: u32) -> Option<&mut T> {
         let index = index as usize;
         let chunk = self.chunks.get_mut(index / CHUNK)?;
-        // An empty slot is no reason to clone the chunk.
+        // Avoid cloning the chunk for an empty slot.
         chunk.get(index % CHUNK)?.as_ref()?;
         Arc::make_mut(chunk)[index % CHUNK].as_mut()
     }
@@ -102,7 +103,7 @@ impl<T: Clone> Slab<T> {
         self.len
     }
 
-    /// Tells whether there are no values.
+    /// Returns whether there are no values.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -113,7 +114,7 @@ impl<T: Clone> Slab<T> {
         u32::try_from(full + self.chunks.last().map_or(0, |chunk| chunk.len())).unwrap_or(u32::MAX)
     }
 
-    /// Returns the present state for readers.
+    /// Returns a snapshot of the current state for readers.
     pub fn snapshot(&self) -> Snapshot<T> {
         Snapshot { chunks: self.chunks.clone(), len: self.len }
     }
@@ -140,7 +141,7 @@ impl<T> Snapshot<T> {
         self.len
     }
 
-    /// Tells whether there are no values.
+    /// Returns whether there are no values.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
@@ -170,7 +171,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_snapshot_keeps_what_it_saw() {
+    fn a_snapshot_is_unaffected_by_later_writes() {
         let mut slab = Slab::new();
         let ids: Vec<u32> = (0..200).map(|n| slab.insert(n)).collect();
         let before = slab.snapshot();

@@ -1,4 +1,4 @@
-//! The hashes that are visible outside: fingerprints, notification-log hashes, group-key digests.
+//! Externally visible hashes: fingerprints, notification log hashes and group key digests.
 //!
 //! All of them must equal Alertmanager's byte for byte, since peers, links and receivers see them.
 
@@ -42,7 +42,7 @@ impl fmt::Display for Fingerprint {
     }
 }
 
-/// What FNV-1a begins with.
+/// The offset basis (initial state) of 64-bit FNV-1a.
 pub const FNV_OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
 const FNV_PRIME: u64 = 0x0000_0100_0000_01b3;
 
@@ -51,19 +51,19 @@ pub fn fnv1a(bytes: &[u8]) -> u64 {
     fnv1a_on(FNV_OFFSET, bytes)
 }
 
-/// Goes on with a hash of FNV-1a.
+/// Continues an FNV-1a hash with more bytes.
 pub fn fnv1a_on(hash: u64, bytes: &[u8]) -> u64 {
     bytes.iter().fold(hash, |hash, &byte| (hash ^ u64::from(byte)).wrapping_mul(FNV_PRIME))
 }
 
-/// Hashes several texts with FNV-1a side by side.
+/// Hashes several byte strings with FNV-1a, interleaved.
 ///
-/// Each step of this hash waits for the multiplication before it, and a processor can do others in
-/// the meantime: four texts of one length take hardly longer than one.
+/// Each step depends on the previous multiplication, and the CPU can run independent ones in the
+/// meantime: four strings of equal length take hardly longer than one.
 pub fn fnv1a_each<const N: usize>(texts: [&[u8]; N]) -> [u64; N] {
     let common = texts.iter().map(|text| text.len()).min().unwrap_or(0);
     let mut hashes = [FNV_OFFSET; N];
-    // The compiler sees now that none ends too early.
+    // Slicing to a common length lets the compiler omit bounds checks.
     let starts = texts.map(|text| &text[..common]);
     for at in 0..common {
         for (hash, text) in hashes.iter_mut().zip(&starts) {
@@ -81,12 +81,12 @@ pub fn xxh64(bytes: &[u8]) -> u64 {
     xxhash_rust::xxh64::xxh64(bytes, 0)
 }
 
-/// Returns the XXH64 of bytes under a seed, so that the same bytes elsewhere have another sum.
+/// Returns the seeded XXH64 of bytes, so that equal bytes at another position get another checksum.
 pub fn xxh64_seeded(bytes: &[u8], seed: u64) -> u64 {
     xxhash_rust::xxh64::xxh64(bytes, seed)
 }
 
-/// Returns bytes in lower-case hexadecimal digits.
+/// Encodes bytes as lower-case hexadecimal.
 pub fn hex(bytes: &[u8]) -> String {
     let mut hex = String::with_capacity(bytes.len() * 2);
     for byte in bytes {
@@ -95,7 +95,8 @@ pub fn hex(bytes: &[u8]) -> String {
     hex
 }
 
-/// Returns the lower-case hex SHA-256 of a text: what integrations use as a group's public id.
+/// Returns the SHA-256 of a string in lower-case hex, which integrations use as a group's public
+/// id.
 pub fn sha256_hex(text: &str) -> String {
     hex(&Sha256::digest(text.as_bytes()))
 }

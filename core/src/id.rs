@@ -1,4 +1,4 @@
-//! Typed ids: what one part hands to another instead of a reference.
+//! Typed ids, which components exchange instead of references.
 
 use core::fmt;
 
@@ -23,45 +23,45 @@ ids! {
     AlertId(u32);
     /// One write to the journal.
     AppendId(u64);
-    /// One API write, chosen by the runtime; answered by exactly one reply.
+    /// One API write. The runtime assigns the id, and the node sends exactly one reply.
     CallId(u64);
-    /// One notification on its way to one integration.
+    /// One notification in flight to one integration.
     DeliveryId(u64);
-    /// One flush of one group, never used twice.
+    /// One flush of one group. Never reused.
     FlightId(u64);
     /// A slot of the group table. Reused after the group is gone.
     GroupId(u32);
-    /// One file to read.
+    /// One file read.
     ReadId(u64);
     /// One write of the event recorder.
     RecordId(u64);
-    /// One name to resolve.
+    /// One DNS lookup.
     ResolveId(u64);
     /// A node of the routing tree, in depth-first order.
     RouteId(u32);
-    /// One file to write.
+    /// One file write.
     SaveId(u64);
-    /// One request on its way to a receiver.
+    /// One outgoing request to a receiver.
     SendId(u64);
-    /// One stream of gossip. Those that peers open have [`StreamId::ACCEPTED`] set and are numbered
-    /// by the runtime; the others are numbered by the cluster.
+    /// One gossip stream. Inbound streams have [`StreamId::ACCEPTED`] set and are numbered by the
+    /// runtime; outbound ones are numbered by the cluster.
     StreamId(u64);
-    /// One pure computation off the owner thread.
+    /// One pure computation that runs off the event loop.
     WorkId(u64);
 }
 
-/// The parts of a node that have files read and requests sent. The id of each says which it was.
+/// The components of a node that read files and send requests. Each id encodes its requester.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Asker {
-    /// Notifications on their way.
+    /// Notification delivery.
     Deliveries,
     /// The event recorder.
     Recorder,
-    /// A change of the configuration.
+    /// A configuration reload.
     Reload,
-    /// Spans of traces.
+    /// The trace exporter.
     Tracer,
-    /// What another configuration would have done.
+    /// A what-if job, which replays history with another configuration.
     WhatIf,
 }
 
@@ -79,24 +79,24 @@ impl Asker {
 }
 
 impl ReadId {
-    /// Makes the id of the `n`th file, for one of the parts.
+    /// Creates the id of a component's `n`th file read.
     pub const fn of(asker: Asker, n: u64) -> Self {
         Self(asker.mark(n))
     }
 
-    /// Returns who asked for it.
+    /// Returns the component that requested the read.
     pub const fn asker(self) -> Asker {
         Asker::of(self.0)
     }
 }
 
 impl SendId {
-    /// Makes the id of the `n`th request, for one of the parts.
+    /// Creates the id of a component's `n`th request.
     pub const fn of(asker: Asker, n: u64) -> Self {
         Self(asker.mark(n))
     }
 
-    /// Returns who asked for it.
+    /// Returns the component that issued the request.
     pub const fn asker(self) -> Asker {
         Asker::of(self.0)
     }
@@ -106,13 +106,13 @@ impl StreamId {
     /// The bit that marks a stream opened by a peer.
     pub const ACCEPTED: u64 = 1 << 63;
 
-    /// Makes the id of the `n`th stream that a peer opened.
+    /// Creates the id of the `n`th stream that a peer opened.
     pub const fn accepted(n: u64) -> Self {
         Self(n | Self::ACCEPTED)
     }
 }
 
-/// Hands out numbers that are never used twice.
+/// Generates unique sequential numbers.
 #[derive(Clone, Debug, Default)]
 pub struct Counter(u64);
 

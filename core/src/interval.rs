@@ -1,9 +1,9 @@
 //! Time intervals: calendars that mute routes.
 //!
-//! A named interval is a list of [`Spec`]s, of which one must hold. The fields of a spec must all
-//! hold, and of the ranges in a field one suffices. A field that is present but empty has no range
-//! that could hold, so its spec never matches. The configuration builds the fields by the parse
-//! functions of [`field`], one text at a time.
+//! A named interval is a list of [`Spec`]s and matches if any of them does. A spec matches if all
+//! its fields do, and a field matches if any of its ranges does. A field that is present but empty
+//! therefore never matches. The configuration builds the fields with the parse functions of
+//! [`field`], one string at a time.
 
 pub mod field;
 
@@ -36,47 +36,47 @@ pub struct Spec {
     pub months: Option<Vec<MonthRange>>,
     /// Years.
     pub years: Option<Vec<YearRange>>,
-    /// The zone in which the fields are read; UTC without one.
+    /// The time zone in which the fields are evaluated; UTC by default.
     pub location: Option<Location>,
 }
 
 impl Spec {
-    /// Tells whether `at` satisfies every field.
+    /// Returns whether `at` satisfies every field.
     pub fn contains(&self, at: Timestamp) -> bool {
         let (utc, _) = at.parts();
         let local = utc + self.location.as_ref().map_or(0, |l| l.offset_seconds(utc));
         let day_number = local.div_euclid(86_400);
         let minute = (local.rem_euclid(86_400) / 60) as u16;
         let (year, month, day) = date_of(day_number);
-        any_holds(&self.times, |range| range.contains(minute))
-            && any_holds(&self.days_of_month, |range| {
+        any_matches(&self.times, |range| range.contains(minute))
+            && any_matches(&self.days_of_month, |range| {
                 range.contains(day, days_in_month(year, month))
             })
-            && any_holds(&self.months, |range| range.contains(month))
-            && any_holds(&self.weekdays, |range| range.contains(weekday(day_number)))
-            && any_holds(&self.years, |range| range.contains(year))
+            && any_matches(&self.months, |range| range.contains(month))
+            && any_matches(&self.weekdays, |range| range.contains(weekday(day_number)))
+            && any_matches(&self.years, |range| range.contains(year))
     }
 }
 
-fn any_holds<T>(ranges: &Option<Vec<T>>, holds: impl Fn(&T) -> bool) -> bool {
-    ranges.as_ref().is_none_or(|ranges| ranges.iter().any(holds))
+fn any_matches<T>(ranges: &Option<Vec<T>>, is_match: impl Fn(&T) -> bool) -> bool {
+    ranges.as_ref().is_none_or(|ranges| ranges.iter().any(is_match))
 }
 
-/// The rules of one named interval. Without any it never matches.
+/// The rules of one named interval. An interval without rules never matches.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TimeInterval {
-    /// The rules, one of which must hold.
+    /// The rules, at least one of which must match.
     pub specs: Vec<Spec>,
 }
 
 impl TimeInterval {
-    /// Tells whether `at` lies in the interval.
+    /// Returns whether `at` lies in the interval.
     pub fn contains(&self, at: Timestamp) -> bool {
         self.specs.iter().any(|spec| spec.contains(at))
     }
 
-    /// Returns how many of the rules hold at `at`. The API lists a muting interval's name once for
-    /// each of them.
+    /// Returns how many rules match at `at`. The API lists a muting interval's name once per
+    /// matching rule.
     pub fn matching(&self, at: Timestamp) -> usize {
         self.specs.iter().filter(|spec| spec.contains(at)).count()
     }
@@ -87,17 +87,17 @@ impl TimeInterval {
 pub struct Intervals(BTreeMap<Arc<str>, TimeInterval>);
 
 impl Intervals {
-    /// Makes an empty table.
+    /// Creates an empty table.
     pub const fn new() -> Self {
         Self(BTreeMap::new())
     }
 
-    /// Adds an interval and returns the one that had this name.
+    /// Adds an interval and returns the previous one of that name.
     pub fn insert(&mut self, name: Arc<str>, interval: TimeInterval) -> Option<TimeInterval> {
         self.0.insert(name, interval)
     }
 
-    /// Makes the location `Local` stand for `local`.
+    /// Resolves the location `Local` to `local`.
     pub(crate) fn localize(&mut self, local: &LocalZone) {
         let specs = self.0.values_mut().flat_map(|interval| &mut interval.specs);
         specs.filter_map(|spec| spec.location.as_mut()).for_each(|it| it.localize(local));
@@ -108,13 +108,13 @@ impl Intervals {
         self.0.keys()
     }
 
-    /// Returns the interval of a name.
+    /// Returns the interval with this name.
     pub fn get(&self, name: &str) -> Option<&TimeInterval> {
         self.0.get(name)
     }
 
-    /// Returns those of `names` that hold at `at`, in the given order, each once for every rule of
-    /// it that holds. A name without an interval does not hold; the configuration refuses those.
+    /// Returns those of `names` that are active at `at`, in the given order, each once per matching
+    /// rule. An unknown name is never active; the configuration rejects such names.
     pub fn holding(&self, names: &[Arc<str>], at: Timestamp) -> Vec<Arc<str>> {
         let mut holding = Vec::new();
         for name in names {

@@ -10,7 +10,7 @@ pub mod regex;
 pub mod set;
 mod severity;
 mod shared;
-mod typed;
+mod split;
 
 pub(crate) use self::shared::share;
 pub use self::{
@@ -21,10 +21,10 @@ pub use self::{
     set::{Labels, LabelsBuilder},
     severity::Severity,
     shared::read_shared,
-    typed::split_labels,
+    split::split_labels,
 };
 
-/// How names and matchers are read (`--enable-feature=classic-mode`, `utf8-strict-mode`).
+/// How label names and matchers are parsed (`--enable-feature=classic-mode`, `utf8-strict-mode`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Mode {
     /// Names follow `[a-zA-Z_][a-zA-Z0-9_]*`; only the classic matcher parser runs.
@@ -37,7 +37,7 @@ pub enum Mode {
 }
 
 impl Mode {
-    /// Tells whether `name` may name a label in this mode.
+    /// Returns whether `name` is a valid label name in this mode.
     pub fn allows_name(self, name: &str) -> bool {
         match self {
             Self::Classic => is_classic_name(name),
@@ -46,7 +46,7 @@ impl Mode {
     }
 }
 
-/// Tells whether `name` follows `[a-zA-Z_][a-zA-Z0-9_]*`.
+/// Returns whether `name` follows `[a-zA-Z_][a-zA-Z0-9_]*`.
 pub fn is_classic_name(name: &str) -> bool {
     let mut bytes = name.bytes();
     bytes.next().is_some_and(|b| b.is_ascii_alphabetic() || b == b'_')

@@ -1,4 +1,4 @@
-//! Every bound of the product, with the reason for its size and what happens at it.
+//! All limits of campana, each with the reason for its value and the behaviour at the limit.
 
 mod events;
 
@@ -6,144 +6,144 @@ use core::time::Duration;
 
 pub use self::events::*;
 
-/// Most words of a command line, those from `@file` arguments included. A file that names itself
-/// would expand without end; parsing fails at the bound.
+/// Maximum number of command-line arguments, including those from `@file`. A file that includes
+/// itself would expand forever; parsing fails at the limit.
 pub const CLI_ARGUMENTS_MAX: usize = 10_000;
 
-/// How long a reason for refusing alerts is not logged again. Prometheus resends every minute.
+/// How long a reason for rejecting alerts is not logged again. Prometheus resends every minute.
 pub const REFUSAL_LOG_WINDOW: Duration = Duration::from_secs(60);
 
-/// Different reasons for refusing alerts that are logged per [`REFUSAL_LOG_WINDOW`]. Further ones
-/// are only counted.
+/// Maximum number of distinct reasons for rejecting alerts that are logged per
+/// [`REFUSAL_LOG_WINDOW`]. Further ones are only counted.
 pub const REFUSAL_LOG_LINES_MAX: usize = 10;
 
-/// Bytes of a logged reason for refusing alerts, and of the sender's name. The rest is cut.
+/// Maximum bytes of a logged rejection reason, and of the sender's name. The rest is truncated.
 pub const REFUSAL_LOG_BYTES_MAX: usize = 512;
 
-/// The longest text, in bytes, that the matcher parsers read; a longer one is an error. Far above
-/// what people write, and low enough that one request cannot keep the node parsing.
+/// Maximum input length of the matcher parsers in bytes; longer input is an error. Far above
+/// hand-written matchers, and low enough that one request cannot keep the node busy parsing.
 pub const MATCHERS_BYTES: usize = REGEX_NAMES_BYTES_MAX + 4096;
 
-/// Most values of one metric label whose values clients choose (alert names, group keys). A scrape
-/// stays below a few megabytes; what comes beyond is counted under one shared value.
+/// Maximum cardinality of a metric label whose values clients choose (alert names, group keys).
+/// Keeps a scrape below a few megabytes; further values are counted under one shared value.
 pub const METRIC_LABEL_VALUES_MAX: usize = 10_000;
 
-/// Bytes of a body of `POST /api/v2/alerts`. Prometheus posts 64 to 256 alerts at once, a few
-/// hundred kilobytes; beyond the limit the answer is 413.
+/// Maximum body size of `POST /api/v2/alerts` in bytes. Prometheus posts 64 to 256 alerts at once,
+/// a few hundred kilobytes. A larger body gets status 413.
 pub const ALERTS_BODY_MAX: usize = 32 << 20;
 
-/// Alerts of one request. The owner of the node takes them in one go, at about a microsecond each;
-/// beyond the limit the answer is 413.
+/// Maximum alerts per request. The event loop ingests them in one step, at about a microsecond
+/// each. A larger request gets status 413.
 pub const ALERTS_PER_POST_MAX: usize = 50_000;
 
-/// Labels, and annotations, of one posted alert or silence. Looking a label up takes time that
-/// follows their number; an alert with more is refused.
+/// Maximum labels, and maximum annotations, of one posted alert or silence. Label lookup is linear
+/// in their number; an alert with more is rejected.
 pub const LABELS_PER_ALERT_MAX: usize = 1000;
 
-/// Bytes of a body of `POST /api/v2/silences`; beyond the limit the answer is 413.
+/// Maximum body size of `POST /api/v2/silences` in bytes. A larger body gets status 413.
 pub const SILENCE_BODY_MAX: usize = 1 << 20;
 
-/// Silences of one request that brings many. The owner of the node takes them in one go, at some
-/// microseconds each; beyond the limit the answer is 413.
+/// Maximum silences per bulk request. The event loop ingests them in one step, at a few
+/// microseconds each. A larger request gets status 413.
 pub const SILENCES_PER_POST_MAX: usize = 10_000;
 
-/// Bytes of a body that brings many silences: several such requests fit into what may wait for the
-/// disk ([`JOURNAL_PENDING_BYTES_MAX`]). Beyond the limit the answer is 413.
+/// Maximum body size of a bulk silence request in bytes: several such requests fit into the
+/// journal's buffer ([`JOURNAL_PENDING_BYTES_MAX`]). A larger body gets status 413.
 pub const SILENCES_BODY_MAX: usize = 8 << 20;
 
-/// Matchers of one posted silence; one with more is refused.
+/// Maximum matchers of one posted silence; a silence with more is rejected.
 pub const MATCHERS_PER_SILENCE_MAX: usize = 1000;
 
-/// Bytes of a body that nobody looks at, as one sent with GET; beyond the limit the answer is 413.
+/// Maximum bytes of an ignored body, such as one sent with GET. A larger body gets status 413.
 pub const OTHER_BODY_MAX: usize = 64 << 10;
 
-/// Nesting of a JSON body. What is asked for is four levels deep; a deeper body is refused before
-/// it can exhaust the stack.
+/// Maximum nesting depth of a JSON body. Valid requests are four levels deep; a body over the limit
+/// is rejected before it can exhaust the stack.
 pub const JSON_DEPTH_MAX: usize = 64;
 
-/// Matchers in one parameter of a GET request; one with more is refused.
+/// Maximum matchers in one parameter of a GET request; a request with more is rejected.
 pub const FILTERS_MAX: usize = 100;
 
-// Configuration. The bounds keep a hostile or broken file from taking the memory of the process
-// that reloads it; at each of them the file is refused and the running configuration stays.
+// Configuration. These limits keep a hostile or broken file from exhausting memory during a reload.
+// A file that exceeds one is rejected, and the running configuration stays active.
 
-/// Bytes of a configuration file. A file of 20,000 routes has under 3 MB.
+/// Maximum bytes of a configuration file. A file with 20,000 routes is under 3 MB.
 pub const CONFIG_BYTES_MAX: usize = 16 << 20;
-/// Levels of nested lists and maps in a configuration, aliases followed. The deepest sensible
-/// routing trees use two levels a route and stay below ten routes.
+/// Maximum nesting depth of lists and maps in a configuration, with aliases expanded. A route takes
+/// two levels, and realistic routing trees are less than ten routes deep.
 pub const CONFIG_DEPTH_MAX: usize = 256;
-/// Values in a configuration as written. Above what real files of the greatest size hold.
+/// Maximum YAML nodes in a configuration as written. More than the largest real files have.
 pub const CONFIG_NODES_MAX: usize = 2_000_000;
-/// Values that aliases and merge keys may add to a configuration: stops files that double
-/// themselves from line to line.
+/// Maximum YAML nodes that aliases and merge keys may add to a configuration. Stops exponential
+/// expansion ("billion laughs").
 pub const CONFIG_ALIAS_NODES_MAX: usize = 250_000;
-/// Problems shown for one configuration; the rest is counted.
+/// Maximum errors shown for one configuration; the rest are only counted.
 pub const CONFIG_PROBLEMS_MAX: usize = 100;
 
-/// Longest regular expression in bytes, lists of names aside. The parse of this many bytes stays
-/// within tens of milliseconds. Longer ones are refused.
+/// Maximum bytes of a regular expression, except for lists of names. Parsing this much takes tens
+/// of milliseconds. Longer expressions are rejected.
 pub const REGEX_BYTES_MAX: usize = 256 << 10;
 
-/// Longest list of names (`a|b|…`) that is taken for a regular expression, in bytes: some 40,000
-/// names of hosts. It needs no engine, and about as much memory as the text.
+/// Maximum bytes of a regular expression that is a list of names (`a|b|…`): about 40,000 host
+/// names. Such a list needs no regex engine, and about as much memory as its source.
 pub const REGEX_NAMES_BYTES_MAX: usize = 2 << 20;
 
-/// How much of a wrong regular expression is shown.
+/// Maximum bytes of an invalid regular expression that its error message shows.
 pub const REGEX_SHOWN_BYTES_MAX: usize = 1024;
 
-/// Longest value in a line of the log, in bytes. The keys of groups hold the matchers of their
-/// routes, and people list thousands of hosts there.
+/// Maximum bytes of a value in a log line. Group keys contain the matchers of their routes, which
+/// may list thousands of hosts.
 pub const LOG_VALUE_BYTES_MAX: usize = 4096;
 
-/// Deepest nesting of a regular expression, as in Go. Deeper ones are refused.
+/// Maximum nesting depth of a regular expression, as in Go. Deeper ones are rejected.
 pub const REGEX_DEPTH_MAX: u32 = 1000;
 
-/// Deepest nesting of a regular expression that has to run in the engine. Its compiler calls itself
-/// for each level: this many take 0.2 MB of stack, 1.6 MB without optimization, and threads have
-/// 2 MB. Deeper ones are refused, which Go would accept up to its own bound above.
+/// Maximum nesting depth of a regular expression that needs the regex engine. Its compiler recurses
+/// per level: this depth takes 0.2 MB of stack, 1.6 MB unoptimized, and threads have 2 MB. Deeper
+/// expressions are rejected, although Go accepts them up to [`REGEX_DEPTH_MAX`].
 pub const REGEX_ENGINE_DEPTH_MAX: u32 = 128;
 
-/// Largest repeat count of a regular expression, alone or as the product of nested ones, as in Go.
+/// Maximum repeat count in a regular expression, alone or as the product of nested ones, as in Go.
 pub const REGEX_REPEAT_MAX: u32 = 1000;
 
 /// Budget for the character classes of one regular expression, counted in ranges: about 700 times
-/// `\pL`, 4 MB. An expression that needs more is refused.
+/// `\pL`, 4 MB. An expression that needs more is rejected.
 pub const REGEX_CLASS_RANGES_MAX: usize = 500_000;
 
-/// Memory one compiled regular expression may take for its automaton, in bytes. It allows some
-/// hundred thousand states; an expression that needs more is refused.
+/// Maximum bytes of the automaton of one regular expression, enough for a few hundred thousand
+/// states. An expression that needs more is rejected.
 pub const REGEX_NFA_BYTES_MAX: usize = 10 << 20;
 
-/// Most literals that a regular expression is compared with directly; with more it runs in the
-/// engine, where the cost no longer grows with their number.
+/// Maximum number of literals that a regular expression is expanded to for direct comparison. With
+/// more it runs in the regex engine, whose cost does not grow with their number.
 pub const REGEX_WORDS_MAX: usize = 1024;
 
-/// Most bytes of all those literals together, for the same reason.
+/// Maximum total bytes of the literals of [`REGEX_WORDS_MAX`], for the same reason.
 pub const REGEX_WORD_BYTES_MAX: usize = 64 << 10;
 
-/// Most literals a regular expression offers to an index; with more it counts as a pattern, since
-/// every literal costs an index entry.
+/// Maximum literals under which a regular expression is indexed. With more it is treated as a
+/// general pattern, since every literal costs an index entry.
 pub const REGEX_LITERALS_MAX: usize = 64;
 
-/// Longest literal prefix in bytes that is worked out for a regular expression; a longer one is
-/// cut, which only makes an index a little less selective.
+/// Maximum bytes of the literal prefix extracted from a regular expression. A longer prefix is
+/// truncated, which only makes an index slightly less selective.
 pub const REGEX_PREFIX_BYTES_MAX: usize = 256;
 
-/// Bytes of a receiver's answer that are kept for its error text and classification; the rest is
-/// read and dropped, so that the connection can be used again.
+/// Maximum bytes of a receiver's response that are kept for error messages and classification. The
+/// rest is read and discarded, so that the connection can be reused.
 pub const ANSWER_BYTES_MAX: usize = 64 * 1024;
 
-/// Deliveries of one integration that may be under way at once; further ones wait in line. Enough
-/// to hide a receiver's latency, few enough that a hanging one cannot take every connection.
+/// Maximum concurrent deliveries per integration; further ones are queued. Enough to hide a
+/// receiver's latency, few enough that a hanging receiver cannot take every connection.
 pub const INTEGRATION_SENDS_MAX: usize = 64;
 
-/// See [`INTEGRATION_SENDS_MAX`].
+/// Deprecated alias of [`INTEGRATION_SENDS_MAX`].
 #[deprecated(note = "places belong to an integration: `INTEGRATION_SENDS_MAX`")]
 pub const RECEIVER_SENDS_MAX: usize = INTEGRATION_SENDS_MAX;
 
-/// Deliveries of all integrations that may be under way at once, besides the one that each of them
-/// may always have. What is free of them is the most that one integration may hold, so that several
-/// hanging ones still leave room for the others; each costs a connection, and a thread in
+/// Maximum concurrent deliveries of all integrations, in addition to the one that each is always
+/// allowed. An integration may hold at most as many slots as are still free, so that several
+/// hanging ones leave room for the others. Each delivery costs a connection, and a thread in
 /// `campana-std`.
 pub const SENDS_MAX: usize = 256;
 
@@ -151,124 +151,122 @@ pub const SENDS_MAX: usize = 256;
 #[deprecated(note = "the node does not use it")]
 pub const UNHEARD_MAX: usize = 100_000;
 
-/// Bytes of a receiver's answer that an error text shows; the rest is replaced by an ellipsis. An
-/// answer explains itself at its start, and the text is kept per delivery and printed.
+/// Maximum bytes of a receiver's response in an error message; the rest is replaced by an ellipsis.
+/// Responses usually state the cause first, and the message is stored per delivery and logged.
 pub const ERROR_DETAIL_BYTES_MAX: usize = 1024;
 
 /// The largest `Retry-After` that is read from a response. Deliveries wait for a minute at most.
 pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 
-/// Alerts that one line of the `log` integration shows; the line says how many more there are.
+/// Maximum alerts in one line of the `log` integration; the line gives the number of omitted ones.
 pub const LOG_ALERTS_MAX: usize = 10;
 
-/// Bytes of one alert's labels that a line of the `log` integration shows; the rest is replaced by
+/// Maximum bytes of one alert's labels in a line of the `log` integration; the rest is replaced by
 /// an ellipsis.
 pub const LOG_LABELS_BYTES_MAX: usize = 512;
 
-/// Inputs from clients that may wait for the owner of the node; further clients wait for room. At
-/// the owner's pace this is a few milliseconds of work, and memory for as many decoded requests.
+/// Maximum client inputs queued for the event loop; further clients wait for room. This is a few
+/// milliseconds of work, and memory for as many decoded requests.
 pub const MAILBOX_MAX: usize = 1024;
 
-/// Pairs of routes with the same parent that advice on a configuration compares; what comes after
-/// them gets no advice on being reached. Enough for 600 routes side by side.
+/// Maximum pairs of sibling routes that the configuration linter compares; later routes get no
+/// reachability warnings. Enough for 600 siblings.
 pub const ADVICE_PAIRS_MAX: usize = 200_000;
 
-/// Bytes of a file that a receiver or the configuration names; a larger one is an error. Fits the
-/// largest configuration.
+/// Maximum bytes of a file that a receiver or the configuration references; a larger file is an
+/// error. Fits the largest configuration.
 pub const FILE_BYTES_MAX: usize = CONFIG_BYTES_MAX;
 
-/// How long reading a file may take, as on a file server that is gone, until further readings of it
-/// are errors at once. Each that hangs takes a thread, and those that come at every flush would
-/// take all there are.
+/// How long a file read may block, as on an unreachable file server, before further reads of that
+/// file fail immediately. Each blocked read holds a thread, and one per flush would exhaust the
+/// pool.
 pub const FILE_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Connections of clients that may be open at once. At the limit the one that idled longest gives
-/// way to a new client; if requests are under way on all of them, the new one is closed at once.
-/// Above what a large installation has, and at most some hundred megabytes of buffers. Where the
-/// process may open few files, a share of those is the limit; see [`CONNECTIONS_SHARE`].
+/// Maximum open client connections. At the limit, the connection that has been idle longest is
+/// evicted for a new client; if all have requests in flight, the new one is closed immediately.
+/// More than a large installation needs, and at most a few hundred megabytes of buffers. With a low
+/// open-file limit, a share of that applies instead; see [`CONNECTIONS_SHARE`].
 pub const CONNECTIONS_MAX: usize = 8192;
 
-/// The part of the files the process may open that connections of clients may take, in percent;
-/// the rest is for receivers and files, so that a flood of clients cannot stop notifications.
+/// Percentage of the open-file limit that client connections may use. The rest is reserved for
+/// receivers and files, so that a flood of clients cannot stop notifications.
 pub const CONNECTIONS_SHARE: usize = 70;
 
-/// Connections beyond the limit that have given way and are not closed yet, in percent of it: a
-/// client of HTTP/2 is told first. While there are more, new clients are closed at once.
+/// Maximum evicted connections that are not yet closed, in percent of the connection limit: an
+/// HTTP/2 client gets a GOAWAY first. While there are more, new clients are closed immediately.
 pub const CONNECTIONS_LEAVING_SHARE: usize = 5;
 
-/// Connections that wait in the kernel to be accepted; further ones are retried by their clients.
+/// The `listen` backlog: connections that wait in the kernel to be accepted. Further clients retry.
 pub const ACCEPT_BACKLOG: i32 = 1024;
 
-/// How long accepting pauses when the system has no descriptors or memory left, so that the log
-/// and a processor are not flooded meanwhile.
+/// How long accepting pauses when the system is out of file descriptors or memory, to avoid
+/// flooding the log and spinning a CPU.
 pub const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
-/// Bytes of a request's head; a larger one is refused with 431. Browsers and proxies stay below.
+/// Maximum bytes of a request head; a larger one gets status 431. Browsers and proxies stay below.
 pub const HEADER_BYTES_MAX: usize = 64 * 1024;
 
-/// Header lines of a request; more are refused with 431. What hyper takes by default.
+/// Maximum header lines of a request; more get status 431. Equals hyper's default.
 pub const HEADERS_MAX: usize = 100;
 
 /// How long a client may take to send a request's head before the connection is closed.
 pub const HEADER_WAIT: Duration = Duration::from_secs(10);
 
-/// How long the head of a request may take before its connection may give way to a new client, if
-/// none is idle. Heads arrive in one piece, and only who sends byte by byte takes longer.
+/// How long a request head may take to arrive before its connection may be evicted for a new
+/// client, if none is idle. Heads normally arrive at once; only a client that sends byte by byte
+/// takes longer.
 pub const HEAD_PATIENCE: Duration = Duration::from_secs(1);
 
-/// How long a connection may stay idle between requests. Prometheus keeps its side for five minutes
-/// and does not repeat a post that meets the end of a connection, so this side must keep it longer.
+/// Idle timeout between requests. Prometheus keeps idle connections for five minutes and does not
+/// retry a POST on a connection that was just closed, so the server's timeout must be longer.
 pub const IDLE_WAIT: Duration = Duration::from_secs(360);
 
-/// How long a client of HTTP/2 has to close an idle connection after it was told that the server
-/// takes no more requests on it.
+/// How long an HTTP/2 client has to close an idle connection after the server's GOAWAY.
 pub const LEAVE_NOTICE: Duration = Duration::from_secs(1);
 
 /// How long a client may take to send a request's body before the connection is closed.
 pub const BODY_WAIT: Duration = Duration::from_secs(30);
 
-/// How long a client may leave an answer untouched before the connection is closed.
+/// How long a client may stop reading a response before the connection is closed.
 pub const WRITE_WAIT: Duration = Duration::from_secs(30);
 
-/// Bytes of an answer that are written at once, if it is a list; then they are sent. Few enough to
-/// stay in the processor's cache from the writer to the socket, and enough to make the change
-/// between the two cheap.
+/// Chunk size of a streamed list response in bytes. Small enough to stay in the CPU cache between
+/// serialization and the socket, and large enough to make switching between the two cheap.
 pub const ANSWER_PIECE_BYTES: usize = 64 * 1024;
 
-/// Pieces of an answer that a thread with several connections writes before it looks after the
-/// others: half a millisecond.
+/// Response chunks that a thread with several connections writes before it yields to the others:
+/// about half a millisecond.
 pub const ANSWER_TURN_PIECES: usize = 8;
 
-/// How long what is left of a refused body is still read, so that the client sees the answer
-/// instead of a broken connection.
+/// How long the rest of a rejected body is drained, so that the client sees the response instead of
+/// a broken connection.
 pub const REFUSED_BODY_WAIT: Duration = Duration::from_millis(500);
 
-/// Bodies above this many bytes count as large: they are decoded where long computations run.
+/// Bodies above this many bytes count as large, and are decoded on a worker thread.
 pub const LARGE_BODY_BYTES: usize = 64 * 1024;
 
-/// As many bytes are set aside for a body before its first ones come: a post of 64 usual alerts.
+/// Bytes preallocated for a body before it arrives: a POST of 64 typical alerts.
 pub const USUAL_BODY_BYTES: usize = 64 * 1024;
 
-/// Large bodies held at once; further ones wait before they are read. Bounds the memory that
-/// requests can take together.
+/// Maximum large bodies held at once; further ones wait before they are read. Bounds the total
+/// memory of requests.
 pub const LARGE_BODIES_MAX: usize = 8;
 
-/// Bytes of a receiver's answer that are read at all; the connection to a receiver that sends more
-/// is closed.
+/// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
 pub const ANSWER_DRAIN_MAX: usize = 256 * 1024;
 
-/// Redirects followed for one request; one more is an error.
+/// Maximum redirects followed for one request; one more is an error.
 pub const REDIRECTS_MAX: usize = 10;
 
 /// How long the GET that follows a 303 may take. It only looks for a login page, so the request
 /// counts as delivered after this time.
 pub(crate) const SEE_OTHER_WAIT: Duration = Duration::from_secs(5);
 
-/// Bytes of a proxy's answer to `CONNECT` at most; it holds nothing of use but its first line. A
+/// Maximum bytes of a proxy's response to `CONNECT`, of which only the status line matters. A
 /// longer one counts as a refusal.
 pub const PROXY_HEAD_BYTES_MAX: usize = 16 * 1024;
 
-/// How long one address of a receiver may take to accept a connection, and TLS to be agreed.
+/// Timeout for connecting to one address of a receiver, and for the TLS handshake.
 pub const CONNECT_WAIT: Duration = Duration::from_secs(10);
 
 /// How long a connection attempt runs alone before the next address of the host is tried too. The
@@ -285,47 +283,47 @@ pub const KEEPALIVE_PROBES_MAX: u32 = 3;
 /// How often the system trust store and the TLS files of gossip are checked for changes.
 pub const TLS_RELOAD_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Idle connections to receivers that are kept for further notifications; the oldest are closed.
+/// Maximum idle connections to receivers that are kept for reuse; the oldest are closed.
 pub const IDLE_SENDS_MAX: usize = 128;
 
 /// How long an idle connection to a receiver is kept.
 pub const IDLE_SEND_AGE: Duration = Duration::from_secs(300);
 
-/// Inputs taken in one turn of the loop. At about a microsecond per refreshed alert and 64 alerts
-/// per request they take a millisecond, so that timers stay close to their time, and nobody
-/// waits long for an answer that leaves at the end of the turn.
+/// Maximum inputs per turn of the event loop. At about a microsecond per refreshed alert and 64
+/// alerts per request they take a millisecond, which keeps timers punctual and limits the delay of
+/// responses, which are sent at the end of the turn.
 pub const INPUTS_PER_TURN_MAX: usize = 16;
 
-/// Light pieces of work that the owner runs itself in one turn: at 10 to 20 microseconds each it
-/// keeps inputs waiting for a millisecond at most.
+/// Maximum light work items that the event loop runs inline per turn. At 10 to 20 microseconds
+/// each, they delay inputs by about a millisecond at most.
 pub const LIGHT_WORK_PER_TURN_MAX: usize = 64;
 
-/// The most alerts, and bytes of their labels and annotations, that a light notification has.
+/// Maximum alerts in a notification that counts as light work, which the event loop runs inline.
 pub const LIGHT_ALERTS_MAX: usize = 16;
-/// See [`LIGHT_ALERTS_MAX`].
+/// Maximum bytes of labels and annotations in a light notification; see [`LIGHT_ALERTS_MAX`].
 pub const LIGHT_ALERT_BYTES_MAX: usize = 16 << 10;
 
-/// The longest answer of a receiver that is read in passing.
+/// Maximum bytes of a receiver's response that the event loop processes inline.
 pub const LIGHT_ANSWER_BYTES_MAX: usize = 16 << 10;
 
-/// Things that a chore looks at in one call, as alerts that may be forgotten. At two microseconds
-/// for one that is, a helping takes half a millisecond; the rest makes the deadline "now".
+/// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
+/// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
 pub const CHORE_HELPING: usize = 256;
 
-/// Groups flushed in one call. What is left over makes the deadline "now", so that inputs get
-/// their turn between two helpings of a burst.
+/// Maximum groups flushed per call. Remaining groups make the deadline "now", so that inputs are
+/// handled between the batches of a burst.
 pub const FLUSHES_PER_CALL_MAX: usize = 8;
 
-/// How soon a checkpoint is tried again after it could not be written, as on a full disk. Nothing
-/// is lost in memory meanwhile; each failure is an error in the log.
+/// Delay before a failed checkpoint write is retried, as on a full disk. The state stays in memory
+/// meanwhile; each failure is logged as an error.
 pub const CHECKPOINT_RETRY: Duration = Duration::from_secs(10);
 
-/// Time between two syncs of what need not be synced at once. What a host loses when its power
-/// fails; the same as databases lose that are told to sync every second.
+/// Interval between fsyncs of changes that need not be durable immediately. This much is lost on
+/// power failure, as in databases that are configured to sync every second.
 pub const JOURNAL_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
-/// How long the disk may take for one append before the journal counts as broken, so that replies
-/// do not wait for ever for a disk that hangs.
+/// Timeout of one append, after which the journal counts as broken, so that responses do not wait
+/// forever for a hung disk.
 pub const JOURNAL_PATIENCE: Duration = Duration::from_secs(10);
 
 /// How long a post of alerts waits for the disk before it gets status 503. Senders post one batch
@@ -333,346 +331,350 @@ pub const JOURNAL_PATIENCE: Duration = Duration::from_secs(10);
 /// request, it stays below one second.
 pub(crate) const POST_DISK_WAIT: Duration = Duration::from_millis(900);
 
-/// The same while the disk is known to be slow: enough for a disk that has recovered.
+/// Replaces `POST_DISK_WAIT` while the disk is known to be slow: enough for a recovered disk.
 pub(crate) const POST_SLOW_DISK_WAIT: Duration = Duration::from_millis(50);
 
-/// How long a notification waits until what it is about to say is written. A write takes less than
-/// a millisecond; where the disk hangs, the page matters more than the record of it.
+/// How long a notification waits for its intent to be written. A write takes less than a
+/// millisecond; if the disk hangs, the page matters more than its record.
 pub const INTENT_PATIENCE: Duration = Duration::from_millis(100);
 
-/// How soon a checkpoint is begun after an append failed: what was gathered is not on disk, and
-/// only a checkpoint brings the journal back.
+/// Delay before a checkpoint starts after a failed append. The buffered changes are not on disk,
+/// and only a checkpoint restores the journal.
 pub const JOURNAL_RETRY: Duration = Duration::from_secs(1);
 
-/// Bytes of changes that may gather while the disk is busy; beyond, the journal counts as broken
-/// until a checkpoint, which is smaller than as many changes, has been written.
+/// Maximum bytes of changes buffered while the disk is busy. Beyond that, the journal counts as
+/// broken until a checkpoint, which is smaller than those changes, has been written.
 pub const JOURNAL_PENDING_BYTES_MAX: usize = 64 << 20;
 
-/// Bytes of changes that are written without waiting for the next sync: what gathers in a second of
-/// much work would take the owner of the node milliseconds to hand over.
+/// Bytes of buffered changes that trigger a write before the next sync. A full second of changes
+/// under load would take the event loop milliseconds to hand over.
 pub const JOURNAL_APPEND_BYTES: usize = 256 << 10;
 
-/// Repeated alerts that are written without waiting for the next sync, for the same reason: each
-/// takes a tenth of a microsecond, and half a million may come in a second.
+/// Number of refreshed alerts that triggers a write before the next sync, for the same reason as
+/// [`JOURNAL_APPEND_BYTES`]: each takes 0.1 µs, and half a million may arrive per second.
 pub const JOURNAL_REPETITIONS: usize = 4096;
 
-/// Bytes of the buffer for changes that are kept between two appends.
+/// Capacity in bytes that the change buffer retains between appends.
 pub const JOURNAL_BUFFER_BYTES_KEPT: usize = 256 << 10;
 
-/// How many times the length of a file is read at most in search of a good block after a bad one.
+/// Maximum bytes read while searching for a valid block after a corrupt one, as a multiple of the
+/// file length.
 pub const JOURNAL_SCAN_FACTOR: usize = 64;
 
-/// How long a shutdown waits for notifications under way before it gives them up. Alertmanager's
-/// budget for the same.
+/// How long a shutdown waits for in-flight notifications before it abandons them. Alertmanager's
+/// value.
 pub const SHUTDOWN_GRACE: Duration = Duration::from_secs(5);
 
-/// The least time a flush has for its notifications, whatever its group interval. Alertmanager's
+/// Minimum timeout of a flush's notifications, regardless of `group_interval`. Alertmanager's
 /// value.
 pub const FLUSH_TIME_MIN: Duration = Duration::from_secs(10);
 
-/// The least time that a first attempt had before its flush ended.
+/// The minimum time that a first attempt had before its flush ended.
 #[deprecated(note = "a first attempt has `FLUSH_TIME_MIN`, however long it waited")]
 pub const FIRST_ATTEMPT_TIME_MIN: Duration = Duration::from_secs(2);
 
-/// The furthest ahead that the sender of an alert puts an end which it means to put off again.
-/// Prometheus repeats itself every minute, or every evaluation, and puts the end four times as far
-/// ahead. An end that is further away was meant.
+/// How far ahead an `endsAt` may be and still count as an expiry that the sender intends to renew.
+/// Prometheus resends every minute, or every evaluation, and sets `endsAt` four such intervals
+/// ahead. A later `endsAt` is taken as deliberate.
 pub const END_SAID_AHEAD: Duration = Duration::from_secs(3600);
 
-/// How long after a start an alert may go on at most whose end nobody said, but that lapsed while
-/// the program was away.
+/// How long after a restart an alert may keep firing if it was not explicitly resolved but expired
+/// while the process was down.
 pub const END_GRACE_MAX: Duration = Duration::from_secs(15 * 60);
 
 /// How long 0.2 waited for a restored alert to be posted again.
 #[deprecated(note = "the node does not use it")]
 pub const RESEND_MAX: Duration = Duration::from_secs(60);
 
-/// What 0.2 added to that wait.
+/// The slack that 0.2 added to its wait for a restored alert.
 #[deprecated(note = "the node does not use it")]
 pub const RESEND_SLACK: Duration = Duration::from_secs(15);
 
-/// Bytes of bodies that the threaded runtime holds for clients at once; further requests are
-/// refused with 503, and further answers are streamed.
+/// Maximum total bytes of client bodies that the threaded runtime buffers. Further requests get
+/// status 503, and further responses are streamed.
 pub const BODIES_BYTES_MAX: usize = 64 << 20;
 
-/// Connections of clients that the threaded runtime keeps open at once, each of which costs it a
-/// small thread. At the limit it does as [`CONNECTIONS_MAX`] says.
+/// Maximum open client connections in the threaded runtime, each of which costs a small thread. The
+/// behaviour at the limit is as for [`CONNECTIONS_MAX`].
 pub const THREADED_CONNECTIONS_MAX: usize = 256;
 
-/// Threads of one kind that may wait for others at once: in the threaded runtime for receivers and
-/// for files, in the other one for name servers. Each exchange has its own while it lasts, so that
-/// none waits for another. Core never has as many under way: [`SENDS_MAX`] and one for each
-/// integration beyond, and those that were given up go on until their deadline. Only a fault could
-/// reach this; then further ones wait in line.
+/// Maximum threads per pool for blocking I/O: receivers and files in the threaded runtime, DNS in
+/// the async one. Each operation has its own thread, so that none waits for another. The core never
+/// has this many in flight: [`SENDS_MAX`] plus one per integration, plus abandoned ones that run
+/// until their deadline. Only a bug could reach the limit; further operations are then queued.
 pub const SENDERS_MAX: usize = 4096;
 
-// Gossip. Whoever can reach the cluster port can send anything there; these bounds keep one packet
-// or stream from costing more memory than the largest honest one. What is beyond is refused, and
-// the packet or the stream is dropped.
+// Gossip. Anyone who can reach the cluster port can send arbitrary data. These limits keep one
+// packet or stream from costing more memory than the largest legitimate one. A packet or stream
+// that exceeds one is dropped.
 
-/// Bytes of a packet that campana sends, the checksum not counted, as in Alertmanager; fits the
-/// usual 1500 of an Ethernet frame.
+/// Maximum bytes of an outgoing packet without its checksum, as in Alertmanager; fits the usual
+/// Ethernet MTU of 1500.
 pub const GOSSIP_PACKET_BYTES: usize = 1400;
 
-/// Bytes that may come out of one received packet, all layers of compression added up. Peers pack
-/// [`GOSSIP_PACKET_BYTES`] at most, so this only stops bombs.
+/// Maximum decompressed bytes of one received packet, summed over all compression layers. Peers
+/// send at most [`GOSSIP_PACKET_BYTES`], so this only stops decompression bombs.
 pub const GOSSIP_UNPACKED_BYTES_MAX: usize = 256 << 10;
 
-/// Layers of compounds and compression in one packet. Peers use two.
+/// Maximum nesting of compound and compressed messages in one packet. Peers use two layers.
 pub const GOSSIP_NESTING_MAX: u32 = 4;
 
-/// Bytes of a member's name. Above any host name.
+/// Maximum bytes of a member's name. More than any host name.
 pub const GOSSIP_NAME_BYTES_MAX: usize = 1024;
 
-/// Bytes of a member's metadata: memberlist's own bound.
+/// Maximum bytes of a member's metadata, as in memberlist.
 pub const GOSSIP_META_BYTES_MAX: usize = 512;
 
-/// Bytes of one structure on a stream, as a member or a header; fits the longest name and metadata
-/// and fields that we do not know.
+/// Maximum bytes of one structure on a stream, such as a member or a header; fits the longest name
+/// and metadata plus unknown fields.
 pub const GOSSIP_STRUCT_BYTES_MAX: usize = 8 << 10;
 
-/// Bytes of an error text on a stream; a longer one is refused.
+/// Maximum bytes of an error message on a stream; a longer one is rejected.
 pub const GOSSIP_ERROR_BYTES_MAX: usize = 4 << 10;
 
-/// Members in one exchange of state. Far above a cluster of alert managers; memberlist itself
+/// Maximum members in one state exchange. Far above any Alertmanager cluster; memberlist itself
 /// allows a million.
 pub const GOSSIP_NODES_MAX: usize = 10_000;
 
-/// Bytes of the application's state that a peer may give in one exchange, and of one user message
-/// on a stream. Alertmanagers but 0.34 give all they have at once: this is what 200,000 silences of
-/// theirs take. A larger state is refused, and this node says that it misses one.
+/// Maximum bytes of application state that a peer may send in one exchange, and of one user message
+/// on a stream. Alertmanager versions other than 0.34 send their whole state at once, and 200,000
+/// silences take this much. A larger state is rejected, and this node reports an incomplete sync.
 pub const GOSSIP_STATE_BYTES_MAX: usize = 256 << 20;
 
-/// Bytes of records that this node gives in one exchange to a peer that takes them all at once; the
-/// rest follows in pieces. Alertmanager 0.34 refuses more than 20 MiB.
+/// Maximum bytes of records that this node sends in one exchange to a peer that expects the whole
+/// state at once; the rest follows in chunks. Alertmanager 0.34 rejects more than 20 MiB.
 pub const GOSSIP_STATE_SENT_MAX: usize = 16 << 20;
 
-/// Bytes of records in one piece of a state, between members that ask for the next one. Large
-/// enough that a piece costs more than asking for it, and small enough for a slow line.
+/// Bytes of records per chunk of a state transfer, between members that request chunks one by one.
+/// Large enough to outweigh the cost of the request, and small enough for a slow link.
 pub const GOSSIP_PIECE_BYTES: usize = 2 << 20;
 
-/// For each piece both sides look at all their records. So a piece has this many bytes for each
-/// record of the state where that is more, up to [`GOSSIP_PIECE_BYTES_MAX`].
+/// Chunk bytes per record of the state, if that gives larger chunks, up to
+/// [`GOSSIP_PIECE_BYTES_MAX`]. Chunks grow with the state because both sides scan all their records
+/// for each chunk.
 pub const GOSSIP_PIECE_BYTES_PER_RECORD: usize = 8;
 
-/// Bytes of records in a piece of the largest states: at 10 Mbit/s it arrives within the usual
-/// timeout of a stream.
+/// Maximum bytes of records per chunk: at 10 Mbit/s it arrives within the usual stream timeout.
 pub const GOSSIP_PIECE_BYTES_MAX: usize = 8 << 20;
 
-/// Sums by which members compare their records, 8 bytes each. Beyond a million records more of them
-/// share one, and more travel for each that is missing.
+/// Maximum digests by which members compare their records, 8 bytes each. Beyond a million records
+/// each digest covers more of them, so more are transferred per missing record.
 pub const GOSSIP_SUMS_MAX: usize = 1 << 16;
 
-/// How long a node that joins may wait in all for the state of the others, however well it arrives,
-/// before it notifies without. A gigabyte takes two minutes on a usual network.
+/// Maximum total time that a joining node waits for its peers' state, even while the transfer makes
+/// progress, before it notifies without it. A gigabyte takes two minutes on a typical network.
 pub const GOSSIP_STATE_WAIT_MAX: Duration = Duration::from_secs(600);
 
 /// Names whose two addresses are probed at once. Further announcements are ignored; the member
 /// repeats its own with the next full exchange.
 pub(crate) const GOSSIP_ADDRESS_CHECKS_MAX: usize = 16;
 
-/// Members that are brought pieces of a state at once; others wait for their turn.
+/// Maximum members that receive a chunked state transfer concurrently; others are queued.
 pub const GOSSIP_FEEDS_MAX: usize = 4;
 
-/// Bytes that may come out of a compressed stream: the state, and the members beside it.
+/// Maximum decompressed bytes of a stream: the state plus the member list.
 pub const GOSSIP_STREAM_BYTES_MAX: usize = GOSSIP_STATE_BYTES_MAX + (4 << 20);
 
-/// As many bytes may come out of a compressed stream however few go in; above, at most
-/// [`GOSSIP_UNPACKED_FACTOR_MAX`] times what goes in. Who sends a bomb has to pay for it.
+/// Bytes that a stream may decompress to regardless of its compressed size. Above this, the ratio
+/// is limited to [`GOSSIP_UNPACKED_FACTOR_MAX`], which makes decompression bombs costly to send.
 pub const GOSSIP_UNPACKED_FREE_BYTES: usize = 24 << 20;
 
-/// See [`GOSSIP_UNPACKED_FREE_BYTES`]. Records shrink far less, even with the same texts, since
-/// each has a name of its own.
+/// Maximum compression ratio of a stream above [`GOSSIP_UNPACKED_FREE_BYTES`]. Records compress far
+/// less, even with identical strings, since each has a unique key.
 pub const GOSSIP_UNPACKED_FACTOR_MAX: usize = 64;
 
-/// Bytes of a compressed stream. The compression can grow what it packs by a half.
+/// Maximum bytes of a compressed stream. Compression can expand its input by half.
 pub const GOSSIP_PACKED_BYTES_MAX: usize = GOSSIP_STREAM_BYTES_MAX / 2 * 3;
 
-/// Bytes of unfinished streams from peers that are held at once, all together: two of the largest.
-/// The stream that would exceed it is closed.
+/// Maximum total bytes buffered for incomplete streams from peers: two of the largest. A stream
+/// that would exceed the limit is closed.
 pub const GOSSIP_HELD_BYTES_MAX: usize = 2 * GOSSIP_PACKED_BYTES_MAX;
 
-/// Bytes of one frame of the TLS transport. A frame holds one packet; the rest is names.
+/// Maximum bytes of one frame of the TLS transport. A frame holds one packet; the rest is names.
 pub const GOSSIP_FRAME_BYTES_MAX: usize = 128 << 10;
 
-/// Bytes of one record of a peer's state or a state file, as in Alertmanager; a larger one is
-/// refused.
+/// Maximum bytes of one record in a peer's state or a state file, as in Alertmanager; a larger one
+/// is rejected.
 pub const MESH_RECORD_BYTES_MAX: usize = 4 << 20;
 
-/// Matchers, annotations and the like that one such record may have: an empty one takes two bytes
-/// on the wire and many times that in memory.
+/// Maximum matchers, annotations and similar items in one record: an empty one takes two bytes on
+/// the wire and many times that in memory.
 pub const MESH_ITEMS_MAX: usize = 50_000;
 
-/// Members of the gossip cluster, the dead not yet forgotten included. Strangers beyond are not
-/// believed; as many as fit in one full exchange.
+/// Maximum members of the gossip cluster, including dead ones that are not yet removed: as many as
+/// fit in one full exchange. Further unknown members are ignored.
 pub const GOSSIP_MEMBERS_MAX: usize = GOSSIP_NODES_MAX;
 
-/// Missing peers that are remembered and tried again; beyond, the one missing longest is forgotten.
-/// Bounds what a stranger that comes and goes for ever can leave behind.
+/// Maximum failed peers that are kept for reconnection; beyond that, the one that failed first is
+/// dropped. Bounds the state left behind by unknown nodes that keep joining and leaving.
 pub const GOSSIP_FAILED_PEERS_MAX: usize = 1024;
 
-/// Pings relayed for others at once; further requests are dropped, and the asking member counts the
-/// missing word against itself. Three a second and member is the most that healthy members ask.
+/// Maximum concurrent indirect pings relayed for other members. Further requests are dropped, and
+/// the requester counts the missing nack against its own health. Healthy members request at most
+/// three per second each.
 pub const GOSSIP_RELAYS_MAX: usize = 4096;
 
-/// Members of a cluster up to which every member is told each record directly, as most clusters of
-/// alert managers are; above, a few at random are, and pass it on.
+/// Maximum cluster size at which each record is sent directly to every member, which covers most
+/// Alertmanager clusters. In larger ones, a few random members get it and pass it on.
 pub const GOSSIP_TELLS_ALL_MAX: usize = 8;
 
-/// Records that wait to be gossiped in packets. The queue is cut to it every 15 minutes, as
-/// Alertmanager does; records of others beyond it are not passed on, and arrive by full exchange.
+/// Maximum records queued for gossip packets. The queue is pruned to this size every 15 minutes, as
+/// in Alertmanager; other members' records beyond it are not relayed, and arrive by full exchange.
 pub const GOSSIP_QUEUE_MAX: usize = 4096;
 
-/// Records of a full exchange that are passed on; what the other members still miss beyond that
-/// they get by their own exchanges. Keeps a joining node from repeating all it learned.
+/// Maximum records of a full exchange that are relayed; other members get the rest through their
+/// own exchanges. Keeps a joining node from rebroadcasting its whole state.
 pub const GOSSIP_FULL_STATE_RELAYS_MAX: usize = 128;
 
-/// Bytes of records that wait to go to members by stream, for each key; beyond, the oldest are
+/// Maximum bytes of records queued per key for sending by stream; beyond that, the oldest are
 /// dropped and arrive by full exchange. A storm of 50,000 notifications fits.
 pub const GOSSIP_BULK_BYTES_MAX: usize = 16 << 20;
 
-/// Bytes of records in one stream; what is more waits for the next. Far below what any receiver
-/// takes (20 MiB), and large enough that a storm of 5,000 notifications fits in one.
+/// Maximum bytes of records per stream; the rest waits for the next one. Far below the limit of any
+/// peer (20 MiB), and large enough for a storm of 5,000 notifications.
 pub const GOSSIP_BULK_MESSAGE_BYTES: usize = 1 << 20;
 
-/// Streams of records open at once; members beyond wait for their turn.
+/// Maximum concurrent outbound record streams; further members are queued.
 pub const GOSSIP_BULK_STREAMS_MAX: usize = 64;
 
-/// Full exchanges that this node has open at once; further peers wait to be called.
+/// Maximum concurrent outbound full exchanges; further peers are queued.
 pub const GOSSIP_DIALS_MAX: usize = 16;
 
-/// Streams of gossip that peers may have open at once; further ones are closed at once.
+/// Maximum concurrent inbound gossip streams; further ones are closed immediately.
 pub const GOSSIP_STREAMS_MAX: usize = 512;
 
-/// Full exchanges that are answered at once, as in memberlist; further ones are closed.
+/// Maximum concurrent inbound full exchanges, as in memberlist; further ones are closed.
 pub const GOSSIP_ANSWERS_MAX: usize = 128;
 
-/// Topics of gossip that were told to the log in the last minutes and are not told again; what
-/// comes beyond is only counted.
+/// Maximum gossip log topics that are remembered to suppress repeated lines for some minutes.
+/// Further topics are only counted.
 pub const GOSSIP_NAMES_TOLD_MAX: usize = 256;
 
-/// Connections that carry gossip packets with TLS, in each direction, as in Alertmanager. Of more
-/// peers the one not written to for longest loses its connection.
+/// Maximum TLS connections for gossip packets in each direction, as in Alertmanager. With more
+/// peers, the least recently written connection is closed.
 pub const GOSSIP_PIPES_MAX: usize = 1024;
 
-/// Packets that wait for such a connection to open; further ones are dropped, as UDP may.
+/// Maximum packets queued while a TLS connection opens; further ones are dropped, as with UDP.
 pub const GOSSIP_PIPE_PACKETS_MAX: usize = 64;
 
-/// Packets and pieces of streams from peers that may wait for the owner of the node. Further
-/// packets are lost, further pieces wait; room of their own keeps clients from drowning the peers'
+/// Maximum packets and stream chunks from peers that are queued for the event loop. Further packets
+/// are dropped, and further chunks wait. The separate queue keeps clients from starving peers'
 /// probes.
 pub const GOSSIP_MAILBOX_MAX: usize = 1024;
 
-/// Writes that wait for one stream of gossip. A full exchange is one or two of them, and what
-/// waited for a connection to open comes all at once; a peer that lets more wait does not read.
+/// Maximum writes queued for one gossip stream. A full exchange takes one or two, and packets that
+/// waited for a connection arrive all at once; a longer queue means that the peer is not reading.
 pub const GOSSIP_WRITES_MAX: usize = 4 * GOSSIP_PIPE_PACKETS_MAX;
 
-/// Sockets of streams that peers opened, those included that the node has closed and that the peer
-/// has not.
+/// Maximum sockets of inbound streams, including those that the node has closed and the peer has
+/// not.
 pub const GOSSIP_SOCKETS_MAX: usize = 2 * GOSSIP_STREAMS_MAX + GOSSIP_PIPES_MAX;
 
-/// How long a closed stream waits for the peer to close it too: resetting it at once could cost the
-/// peer what it has not read yet.
+/// How long a closed stream waits for the peer to close it too: an immediate reset could discard
+/// data that the peer has not read yet.
 pub const GOSSIP_LINGER: Duration = Duration::from_secs(1);
 
-/// Bytes of a peer's message, or of the records in it, that are decoded at once; more are decoded
-/// elsewhere, so that a large state does not hold up the node.
+/// Maximum bytes of a peer's message, or of its records, that are decoded inline. Larger ones are
+/// decoded on a worker, so that a large state does not block the event loop.
 pub const GOSSIP_INLINE_BYTES_MAX: usize = 16 << 10;
 
-/// Claims of peers that are kept; beyond it new ones are not heard, which costs at most a
-/// notification sent twice.
+/// Maximum leases of peers that are stored. Further ones are ignored, which at worst causes a
+/// duplicate notification.
 pub const CLAIMS_MAX: usize = 100_000;
 
-/// Peers whose claims to one delivery are kept; of more than a few only the first matter.
+/// Maximum peers whose leases on one delivery are stored; only the first few matter.
 pub const CLAIMANTS_MAX: usize = 32;
 
-/// When the first in line claims a delivery that has not ended: most end before, and cost nothing.
+/// Delay before the first member in the cluster order announces a lease on an unfinished delivery.
+/// Most deliveries finish earlier and need no announcement.
 pub const CLAIM_DELAY: Duration = Duration::from_millis(100);
 
-/// How long everybody else waits between a claim and the first attempt: long enough that what the
-/// first in line began before it heard the claim is heard here, which takes [`CLAIM_DELAY`] and two
-/// gossip ticks of 200 ms on a network that is not worse than slow.
+/// How long every other member waits between announcing a lease and its first attempt. Long enough
+/// to learn of a delivery that the first member started before it received the lease, which takes
+/// [`CLAIM_DELAY`] plus two gossip ticks of 200 ms on a slow but working network.
 pub const CLAIM_PAUSE: Duration = Duration::from_secs(1);
 
-/// Of how many alerts that have left a group its record remembers that the receiver may believe
-/// they fire, 17 bytes each. Beyond, one that comes back and ends at once may be taken for never
-/// told.
+/// Maximum alerts that have left a group and that its record keeps as unconfirmed (possibly
+/// notified as firing), 17 bytes each. Beyond that, an alert that returns and resolves immediately
+/// may be treated as never notified.
 pub const DOUBTS_GONE_MAX: usize = 256;
 
-/// How far a peer's clock may be ahead for its timestamps to be compared with ours; beyond, its
-/// news counts, and what came before or after it is not known.
+/// How far a peer's clock may be ahead for its timestamps to be compared with local ones. Beyond
+/// that, its updates are accepted but their order is unknown.
 pub const CLOCK_SKEW_MAX: Duration = Duration::from_secs(60);
 
-/// The least head start that a peer has to notify, whatever `--cluster.peer-timeout` says: its word
-/// that it notified has to arrive within it.
+/// Minimum notification delay per position in the cluster, regardless of `--cluster.peer-timeout`:
+/// a peer's notification log entry must arrive within it.
 pub const PEER_TIMEOUT_MIN: Duration = Duration::from_millis(200);
 
-/// Time between two checkpoints where `--data.maintenance-interval` is zero, as without the flag.
+/// Interval between checkpoints if `--data.maintenance-interval` is zero; equals the flag's
+/// default.
 pub const MAINTENANCE_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
-/// What is kept, and how long, where `--data.retention` is zero.
+/// The retention period if `--data.retention` is zero.
 pub const RETENTION_OF_ZERO: Duration = Duration::from_secs(24 * 3600);
 
-/// The longest a peer's claim counts, whatever it says.
+/// Maximum duration of a peer's lease, regardless of the announced one.
 pub const CLAIM_LIFE_MAX: Duration = Duration::from_secs(120);
 
-/// How long a node that ends waits for its peers to learn that it leaves. Alertmanager's value.
+/// How long a node that shuts down waits for its peers to learn that it leaves. Alertmanager's
+/// value.
 pub const LEAVE_WAIT: Duration = Duration::from_secs(10);
 
-// Templates. Users write them, and a mistake in one must not stop the process; each bound makes the
-// rendering, or the loading, fail with an error that names it.
+// Templates. Users write them, and a mistake in one must not stop the process. Exceeding a limit
+// fails the rendering or the load with an error that names the limit.
 
-/// Bytes of one source of templates. The default templates together are 30 kilobytes.
+/// Maximum bytes of one template source. The default templates total 30 kilobytes.
 pub const TEMPLATE_BYTES_MAX: usize = 4 << 20;
 
-/// Blocks and parentheses nested in a template's text, `else if` counting as one. Reading them
-/// recurses.
+/// Maximum nesting of blocks and parentheses in a template source, `else if` counting as one level.
+/// The parser is recursive.
 pub const TEMPLATE_NESTING_MAX: usize = 200;
 
-/// Templates, blocks and parentheses nested in each other while a template runs, which recurses.
-/// Go's own bound of 100000 relies on stacks that grow.
+/// Maximum nesting of templates, blocks and parentheses during execution, which is recursive. Go's
+/// limit of 100000 relies on growable stacks.
 pub const TEMPLATE_DEPTH_MAX: usize = 400;
 
-/// Steps of one rendering: a notification about 10000 alerts with 50 labels each takes about two
-/// million.
+/// Maximum steps of one rendering. A notification of 10000 alerts with 50 labels each takes about
+/// two million.
 pub const TEMPLATE_STEPS_MAX: u64 = 10_000_000;
 
-/// Steps of one label of a route, which is rendered on the node's own thread: some milliseconds.
-/// The label is left out.
+/// Maximum steps for one route label, which is rendered on the event loop: a few milliseconds. A
+/// label that needs more is omitted.
 pub const ROUTE_LABEL_STEPS_MAX: u64 = 20_000;
 
-/// Bytes of one label of a route. A label over it is left out.
+/// Maximum bytes of one route label. A longer label is omitted.
 pub const ROUTE_LABEL_BYTES_MAX: usize = 16 * 1024;
 
-/// Labels of a route that may wait for one another. The one beyond is left out.
+/// Maximum depth of references between route labels. A deeper label is omitted.
 pub const ROUTE_LABEL_DEPTH_MAX: usize = 8;
 
-/// Bytes of one rendering, and of any text on the way to it. The largest thing an integration takes
-/// is a mail of some megabytes.
+/// Maximum bytes of one rendering, and of any intermediate string. The largest payload of any
+/// integration is an email of a few megabytes.
 pub const TEMPLATE_OUTPUT_MAX: usize = 16 << 20;
 
-/// Flaws that are told of one text; who mends these finds the others at the next load.
+/// Maximum static errors reported per template string; the next load reports the remaining ones.
 pub const TEMPLATE_FLAWS_MAX: usize = 10;
 
-/// Bytes of the plain facts that stand for a text whose template failed, and of those that stand
-/// for one beside the message, such as a footer. They are to be read at a glance; the rest is cut.
+/// Maximum bytes of the fallback message that replaces a failed template. It is meant to be read at
+/// a glance; the rest is truncated.
 pub const FACTS_BYTES_MAX: usize = 4000;
-/// See [`FACTS_BYTES_MAX`].
+/// As [`FACTS_BYTES_MAX`], for the fallback of a secondary field such as a footer.
 pub const FACTS_ASIDE_BYTES_MAX: usize = 200;
 
-/// Alerts that the plain facts name one by one; dots stand for the others.
+/// Maximum alerts listed in a fallback message; an ellipsis replaces the others.
 pub const FACTS_ALERTS_MAX: usize = 10;
 
-/// Bytes of one alert's summary in the plain facts; the rest is cut.
+/// Maximum bytes of one alert's summary in a fallback message; the rest is truncated.
 pub const FACTS_SAYING_BYTES_MAX: usize = 300;
 
-/// Nesting of the lists and maps that a template builds. Printing and dropping them recurses.
+/// Maximum nesting of the lists and maps that a template builds. Printing and dropping them
+/// recurses.
 pub const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
 
-/// How many tests of receivers may be under way at once, and how long each of their notifications
-/// may take.
+/// Maximum concurrent receiver tests.
 pub const DRILLS_MAX: usize = 16;
-/// See [`DRILLS_MAX`].
+/// Timeout of each notification of a receiver test.
 pub const DRILL_TIME: Duration = Duration::from_secs(10);
 
 /// The same as [`REFUSED_LOGIN_PAUSE_MAX`]: the pause does not grow.
@@ -682,7 +684,7 @@ pub const REFUSED_LOGIN_PAUSE_MIN: Duration = REFUSED_LOGIN_PAUSE_MAX;
 pub const REFUSED_LOGIN_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// How long an attempt waits for another one that tests the login of the same mail account or
-/// fetches its access token. Then it proceeds, so that a hanging connection does not hold it up.
+/// fetches its access token. Then it proceeds, so that a hanging connection does not block it.
 pub(crate) const ACCOUNT_WAIT_MAX: Duration = Duration::from_secs(5);
 /// As [`ACCOUNT_WAIT_MAX`], for a request with a refresh token. It is longer, since a server may
 /// revoke a refresh token that is used twice.
@@ -694,75 +696,77 @@ pub(crate) const REFRESH_TOKEN_RETENTION: Duration = Duration::from_secs(5 * 365
 /// newest refresh tokens are kept, up to half this number.
 pub(crate) const ACCOUNT_ENTRIES_MAX: usize = 8192;
 
-/// The most requests of one attempt: the longest conversation, SNS's with keys of the machine and
-/// of two roles, has eight.
+/// Maximum requests per attempt. The longest sequence, SNS with instance credentials and two roles,
+/// has eight.
 pub const ATTEMPT_REQUESTS_MAX: usize = 12;
 
-/// Groups and notifications that the answer to a rehearsed reload lists of each kind.
+/// Maximum entries in each list of groups or notifications in the response to a reload dry run.
 pub const REHEARSAL_ITEMS_MAX: usize = 1000;
 
-/// Users of the web side: each is a line of a file that a person writes.
+/// Maximum users in the web configuration, which is a hand-written file.
 pub const WEB_USERS_MAX: usize = 1000;
 
 /// The largest burst of a rate limit.
 pub const WEB_RATE_BURST_MAX: u64 = 1_000_000;
 
-/// Passwords of the web side that are remembered as right.
+/// Maximum verified basic auth passwords that are cached.
 pub const WEB_PROOFS_MAX: usize = 100;
 
-/// Passwords of the web side that wait to be checked, one after the other; further ones are refused
-/// with 503. At the usual cost the last of them waits five seconds.
+/// Maximum basic auth passwords queued for verification, which is sequential; further requests get
+/// status 503. At the usual bcrypt cost, the last one waits five seconds.
 pub const WEB_PROOFS_OPEN_MAX: usize = 64;
 
-/// How often the web side's file, and what it names, is read again at most; only when a request or
-/// a connection comes.
+/// Minimum interval between reloads of the web configuration and the files that it references. Only
+/// a request or a new connection triggers a reload.
 pub const WEB_LOOK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Requests at once on one connection of HTTP/2; further ones wait.
+/// Maximum concurrent requests per HTTP/2 connection; further ones wait.
 pub const HTTP2_STREAMS_MAX: u32 = 100;
 
-/// Bytes of bodies on one connection of HTTP/2 that arrive before anybody reads them.
+/// The HTTP/2 flow-control window: bytes of bodies per connection that may arrive before being
+/// read.
 pub const HTTP2_WINDOW_BYTES: u32 = 256 << 10;
 
-/// Sockets that a service manager may hand over.
+/// Maximum sockets that a service manager may pass by socket activation.
 pub const HANDED_SOCKETS_MAX: u32 = 64;
 
 // Mail servers.
 
-/// Bytes of one reply of a mail server, all its lines together; a longer one ends the session. The
-/// longest honest ones, lists of extensions, have some hundred bytes.
+/// Maximum bytes of one SMTP reply, including all its lines; a longer one ends the session. The
+/// longest legitimate replies, lists of extensions, have a few hundred bytes.
 pub const SMTP_REPLY_BYTES_MAX: usize = 32 << 10;
 
-/// How long a mail server may take to answer a command: the least that RFC 5321 asks clients for.
-/// The notification's own deadline mostly comes first.
+/// Timeout for the reply to an SMTP command: the minimum that RFC 5321 recommends. The
+/// notification's own deadline usually expires first.
 pub const SMTP_REPLY_WAIT: Duration = Duration::from_secs(300);
 
-/// How long a mail server may take to accept a mail, likewise.
+/// Timeout for a mail server to accept a message: the minimum that RFC 5321 recommends.
 pub const SMTP_ACCEPT_WAIT: Duration = Duration::from_secs(600);
 
-/// How long a mail server that has accepted a mail may take to say goodbye; nothing depends on it.
+/// Timeout for the reply to `QUIT` after a message was accepted; the result does not depend on it.
 pub const SMTP_FAREWELL_WAIT: Duration = Duration::from_secs(2);
 
-/// Addresses in one list of recipients; more are an error. Mail servers mostly take a hundred.
+/// Maximum addresses in one recipient list; more are an error. Most mail servers accept a hundred.
 pub const MAIL_ADDRESSES_MAX: usize = 1000;
 
-/// Comments nested in a mail address. Reading them counts only, but no honest one nests.
+/// Maximum nesting of comments in a mail address. The parser only counts levels, but legitimate
+/// addresses do not nest comments.
 pub const MAIL_COMMENTS_MAX: usize = 50;
-/// Decisions that are remembered for explanations: about 150 bytes each.
+/// Maximum records in the decision log, which explanations are based on: about 150 bytes each.
 pub const TRAIL_RECORDS_MAX: usize = 4096;
 
-/// Problems on one page of alerts.
+/// Maximum alert groups on one page of the web UI.
 pub const PAGE_GROUPS_MAX: usize = 30;
 
-/// Alerts of one problem on one page, about 400 bytes each. The rest is a click away, in pages of
-/// as many.
+/// Maximum alerts of one group on one page, about 400 bytes each. The rest is paginated with the
+/// same page size.
 pub const PAGE_ALERTS_MAX: usize = 40;
 
-/// Bytes of the rows of a page, without its frame: with that and the files it loads the page stays
-/// below 150 kB. Problems are always there; their alerts as long as there is room.
+/// Maximum bytes of a page's rows, which keeps the page below 150 kB with its layout and assets.
+/// Groups are always shown, and their alerts as long as there is room.
 pub const PAGE_LIST_BYTES_MAX: usize = 60_000;
 
-/// Alerts of a closed problem on a page with others.
+/// Maximum alerts of a collapsed group on a page with several groups.
 pub const PAGE_GROUP_ALERTS_MAX: usize = 10;
 
 /// The web UI of 0.1 expanded all groups on a page with at most this many alerts.
@@ -773,57 +777,60 @@ pub const PAGE_OPEN_ALERTS_MAX: usize = 30;
 #[deprecated(since = "0.2.0", note = "the web UI no longer uses this limit")]
 pub const CHIPS_MAX: usize = 24;
 
-/// Characters of a label's name or value in lists.
+/// Maximum characters of a label name or value in lists.
 pub const CHIP_TEXT_MAX: usize = 120;
 
-/// Bytes of a matcher that a label in a list links to: a longer one makes no sensible address.
+/// Maximum bytes of the matcher that a label in a list links to; a longer one makes an unusable
+/// URL.
 pub const CHIP_LINK_MAX: usize = 600;
 
-/// Characters of an annotation in lists.
+/// Maximum characters of an annotation in lists.
 pub const ANNOTATION_TEXT_MAX: usize = 600;
 
-/// Problems in the picture of the past.
+/// Maximum rows in the history timeline.
 pub const HISTORY_LANES_MAX: usize = 100;
 
-/// Silences on one page.
+/// Maximum silences on one page.
 pub const PAGE_SILENCES_MAX: usize = 50;
 
-/// Alerts in a preview.
+/// Maximum alerts in a preview.
 pub const PREVIEW_ALERTS_MAX: usize = 20;
 
-/// Texts offered while somebody types a filter.
+/// Maximum completions offered while a user types a filter.
 pub const COMPLETIONS_MAX: usize = 20;
 
-/// Routes that a picture of the tree shows: more would be no picture.
+/// Maximum routes in the diagram of the routing tree; more would be unreadable.
 pub const PICTURE_ROUTES_MAX: usize = 500;
 
-/// Decisions shown about one alert.
+/// Maximum decisions shown for one alert.
 pub const EXPLAINED_RECORDS_MAX: usize = 200;
 
-/// Spans that wait for their export; the oldest are dropped beyond. As Alertmanager's library.
+/// Maximum spans queued for export; beyond that, the oldest are dropped. As in Alertmanager's
+/// tracing library.
 pub const SPANS_WAITING_MAX: usize = 2048;
 
-/// Spans of one export, which goes out when as many wait. As Alertmanager's library.
+/// Maximum spans per export; a full batch is sent immediately. As in Alertmanager's tracing
+/// library.
 pub const SPANS_PER_EXPORT_MAX: usize = 512;
 
-/// How long spans wait for others before they are exported. As Alertmanager's library.
+/// How long spans are batched before they are exported. As in Alertmanager's tracing library.
 pub const SPAN_WAIT: Duration = Duration::from_secs(5);
 
-/// How often a batch of spans goes out while the collector is too busy for it, with pauses from
-/// [`SPAN_WAIT`] on that double: over a minute, as Alertmanager's library.
+/// Maximum attempts to export a batch of spans while the collector is overloaded. The backoff
+/// doubles from [`SPAN_WAIT`] and totals over a minute, as in Alertmanager's tracing library.
 pub const SPAN_TRIES_MAX: u32 = 5;
 
-/// How long a shutdown waits for spans that are still to be exported. Alertmanager's budget.
+/// How long a shutdown waits for pending spans to be exported. Alertmanager's value.
 pub const SPAN_DRAIN: Duration = Duration::from_secs(5);
 
-/// Bytes that a server may say during one gRPC call, whose answer is empty where all is well; more
-/// ends the call.
+/// Maximum bytes received during one gRPC call, whose response is empty on success; more aborts the
+/// call.
 pub const GRPC_ANSWER_MAX: usize = 1 << 20;
 
-/// Bytes of the header lines of an answer to a gRPC call; more ends it.
+/// Maximum header bytes of a gRPC response; more aborts the call.
 pub const GRPC_HEADERS_MAX: usize = 32 << 10;
 
-/// How long a gRPC call waits for the next word of the server. Its own deadline is shorter.
+/// Read timeout of a gRPC call. The call's own deadline is shorter.
 pub const GRPC_WAIT: Duration = Duration::from_secs(120);
 
 /// Consecutive failures that opened the circuit breaker of 0.2.
@@ -864,55 +871,57 @@ pub const RATE_PAUSE_MAX: Duration = Duration::from_secs(60);
 #[deprecated(note = "the node does not use it")]
 pub const ATTEMPT_TIME_MIN: Duration = Duration::from_secs(30);
 
-/// How long a receiver is tried before somebody else is told, where `on_failure` does not say it.
+/// How long a receiver is retried before its fallback is notified, unless `on_failure` sets it.
 pub const STAND_IN_AFTER: Duration = Duration::from_secs(300);
 
-/// Time between two digests for who is told instead: what else could not be delivered comes
-/// together in the next one.
+/// Interval between digests to a fallback receiver. Alerts that become undeliverable in between are
+/// batched into the next digest.
 pub const STAND_IN_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Failed attempts in a row after which a receiver counts as failing. One that was given up does so
-/// at once.
+/// Consecutive failed attempts after which a receiver counts as failing. An abandoned delivery has
+/// that effect immediately.
 pub const FAILING_ATTEMPTS: u32 = 3;
 
-/// Integrations that a scrape shows the health of; of more, the ones in trouble.
+/// Maximum integrations with health metrics in a scrape. If there are more, unhealthy ones are
+/// shown.
 pub const HEALTH_SERIES_MAX: usize = 1000;
 
-/// Notes of history that gather before they are packed and written, unless [`HISTORY_WAIT`] has
-/// passed. Of a notification each alert counts.
+/// History records that are buffered before they are compressed and written, unless
+/// [`HISTORY_WAIT`] passes first. Each alert of a notification counts as one.
 pub const HISTORY_NOTES: usize = 4096;
-/// How long history waits to be written. A crash loses as much of it, and nothing else.
+/// How long history is buffered before it is written. A crash loses that much history, and nothing
+/// else.
 pub const HISTORY_WAIT: Duration = Duration::from_secs(2);
-/// Bytes after which a new file of history begins, besides those that it began with. One that
-/// began with more gets as much again.
+/// Bytes after which a new history file is started, not counting its initial snapshot. A file with
+/// a larger snapshot may grow by the size of that snapshot.
 pub const HISTORY_FILE_BYTES: u64 = 8 << 20;
-/// How long one file of history lasts at most: what is too old goes a file at a time.
+/// Maximum period covered by one history file, since expired history is deleted file by file.
 pub const HISTORY_FILE_LASTS: Duration = Duration::from_secs(86_400);
-/// How long no history is written after that failed, so that what matters more has the room.
+/// How long history writes pause after a failure, to leave disk space for more important data.
 pub const HISTORY_PAUSE: Duration = Duration::from_secs(600);
-/// Alerts, and records of the log, that stand at the beginning of a file of history. Where there
-/// are more, what was known then is left out: it would take more room than what happens.
+/// Maximum alerts, and notification log entries, in the snapshot at the start of a history file. A
+/// larger snapshot is omitted: it would take more space than the events.
 pub const HISTORY_STATE_MAX: usize = 20_000;
 
-/// Events of history in one answer; older ones are asked for with `skip`.
+/// Maximum history events per response; older ones are requested with `skip`.
 pub const HISTORY_EVENTS_MAX: usize = 10_000;
 
-/// Stops of a replay that are made in one go: some tenths of a second, so that notifications which
-/// wait for the same core come in between.
+/// Replay steps per batch: a few tenths of a second, so that notifications that wait for the same
+/// CPU core can run in between.
 pub const REPLAY_STOPS: usize = 4096;
-/// Bytes of history that a server goes through to say what another configuration would have done.
-/// Decoded, they take many times as much memory. A larger request is refused.
+/// Maximum bytes of history that a server reads for a what-if job. Decoded, they take many times as
+/// much memory. A larger request is rejected.
 pub const WHAT_IF_BYTES_MAX: u64 = 16 << 20;
-/// Estimated bytes of the groups that the other configuration makes. More fail the job.
+/// Maximum estimated bytes of the groups under the what-if configuration. More fails the job.
 pub(crate) const WHAT_IF_STATE_BYTES_MAX: usize = 64 << 20;
 /// A replay may write this much history, plus [`WHAT_IF_OUTPUT_FACTOR`] times what was read. More
 /// fails the job: an interval is probably mistyped.
 pub(crate) const WHAT_IF_OUTPUT_BYTES: u64 = 2 << 20;
-/// See [`WHAT_IF_OUTPUT_BYTES`].
+/// Bytes of history that a replay may write per byte read, on top of [`WHAT_IF_OUTPUT_BYTES`].
 pub(crate) const WHAT_IF_OUTPUT_FACTOR: u64 = 8;
-/// How long that may take.
+/// Timeout of a what-if job.
 pub const WHAT_IF_TIME: Duration = Duration::from_secs(600);
-/// Differences that its answer lists.
+/// Maximum differences listed in a what-if result.
 pub const WHAT_IF_ITEMS_MAX: usize = 1000;
 
 /// How far the forecast of an alert looks ahead.
@@ -924,6 +933,5 @@ pub const FORECAST_STOPS: usize = 2000;
 /// The maximum number of alerts in the groups of a forecast. Beyond it, nothing is predicted.
 pub const FORECAST_ALERTS_MAX: usize = 20_000;
 
-/// Times that differ by less count as the same when two runs are compared: a request takes a
-/// moment.
+/// Tolerance for times when two runs are compared, which allows for request latency.
 pub const SAME_TIME: Duration = Duration::from_secs(5);

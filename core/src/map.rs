@@ -1,10 +1,11 @@
-//! The hash map of core: it looks up and does not iterate.
+//! The core's hash map, which supports lookups but not iteration.
 //!
-//! The order of a hash map depends on its hasher and its history, so iterating one would leak
-//! accidents into outputs. What must be walked lives in a `BTreeMap`, a `Vec` or a slab.
+//! The order of a hash map depends on its hasher and its history, so iterating one would make
+//! outputs nondeterministic. Data that needs iteration is stored in a `BTreeMap`, a `Vec` or a
+//! slab.
 //!
-//! It grows and shrinks in parts of some thousand keys (linear hashing): a table that moves a
-//! million keys at once keeps everybody waiting for a tenth of a second.
+//! The map grows and shrinks in shards of a few thousand keys (linear hashing), because rehashing a
+//! million keys at once would block the event loop for a tenth of a second.
 #![allow(clippy::disallowed_types, reason = "the one place that wraps a hash table")]
 
 use alloc::vec::Vec;
@@ -17,26 +18,26 @@ use core::{
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxBuildHasher;
 
-/// How many keys a part has on average, when the next one is made. Twice as many, and some more,
-/// fit into a table of 4096 places.
-const PART: usize = 1700;
+/// Average keys per shard at which another shard is added. A little over twice as many fit into a
+/// table of 4096 slots.
+const SHARD_KEYS: usize = 1700;
 
-/// The bits of a hash below these say where a key is in its part.
+/// The number of low hash bits that select a key's slot within its shard.
 const SHIFT: u32 = 12;
 
-/// A look-up table. Keys are ids and fingerprints, which peers cannot choose freely enough to make
-/// the fast hasher a danger; raw client strings belong in a `BTreeMap`.
+/// A lookup table. Keys are ids and fingerprints, which peers cannot choose freely enough to attack
+/// the fast hasher; raw client strings belong in a `BTreeMap`.
 #[derive(Clone, Debug)]
 pub struct Map<K, V> {
-    parts: Vec<HashTable<(K, V)>>,
-    /// The bits of a hash that choose among the parts, and among those that are still to come.
+    shards: Vec<HashTable<(K, V)>>,
+    /// Selects the shard from a hash; may also select a shard that does not exist yet.
     mask: usize,
     len: usize,
 }
 
 impl<K, V> Default for Map<K, V> {
     fn default() -> Self {
-        Self { parts: Vec::new(), mask: 0, len: 0 }
+        Self { shards: Vec::new(), mask: 0, len: 0 }
     }
 }
 
@@ -44,45 +45,45 @@ fn hash<K: Hash + ?Sized>(key: &K) -> u64 {
     FxBuildHasher.hash_one(key)
 }
 
-/// Returns the part of a hash, where there are so many.
-fn part_of(hash: u64, mask: usize, parts: usize) -> usize {
-    let part = (hash >> SHIFT) as usize & mask;
-    // One that is not there yet is still in the one that it will be split from.
-    if part < parts { part } else { part & (mask >> 1) }
+/// Returns the shard index of a hash, given the number of shards.
+fn shard_of(hash: u64, mask: usize, shards: usize) -> usize {
+    let shard = (hash >> SHIFT) as usize & mask;
+    // Keys of a shard that does not exist yet are in the shard that it will be split from.
+    if shard < shards { shard } else { shard & (mask >> 1) }
 }
 
-/// Finds a key, or the place for it.
+/// Returns the occupied or vacant entry of a key.
 fn entry<'a, K: Eq + Hash, V>(
-    parts: &'a mut [HashTable<(K, V)>],
+    shards: &'a mut [HashTable<(K, V)>],
     mask: usize,
     key: &K,
 ) -> Entry<'a, (K, V)> {
     let hash = hash(key);
-    let part = part_of(hash, mask, parts.len());
-    parts[part].entry(hash, |(known, _)| known == key, |(known, _)| self::hash(known))
+    let shard = shard_of(hash, mask, shards.len());
+    shards[shard].entry(hash, |(known, _)| known == key, |(known, _)| self::hash(known))
 }
 
 impl<K: Eq + Hash, V> Map<K, V> {
-    /// Makes an empty map.
+    /// Creates an empty map.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Makes room for so many keys in a map that has none.
+    /// Reserves capacity for `count` keys. Does nothing unless the map is empty.
     pub fn reserve(&mut self, count: usize) {
         if self.len == 0 {
-            let parts = count.div_ceil(PART).next_power_of_two();
-            let each = count / parts;
-            self.parts = Vec::new();
-            self.parts.resize_with(parts, || HashTable::with_capacity(each + each / 16));
-            self.mask = parts - 1;
+            let shards = count.div_ceil(SHARD_KEYS).next_power_of_two();
+            let each = count / shards;
+            self.shards = Vec::new();
+            self.shards.resize_with(shards, || HashTable::with_capacity(each + each / 16));
+            self.mask = shards - 1;
         }
     }
 
-    /// Sets a key's value and returns the one it had.
+    /// Sets a key's value and returns the previous one.
     pub fn insert(&mut self, key: K, value: V) -> Option<V> {
         self.make_room();
-        match entry(&mut self.parts, self.mask, &key) {
+        match entry(&mut self.shards, self.mask, &key) {
             Entry::Occupied(known) => Some(mem::replace(&mut known.into_mut().1, value)),
             Entry::Vacant(free) => {
                 free.insert((key, value));
@@ -98,31 +99,32 @@ impl<K: Eq + Hash, V> Map<K, V> {
         K: Borrow<Q>,
     {
         let hash = hash(key);
-        let part = part_of(hash, self.mask, self.parts.len());
-        let found = self.parts.get_mut(part)?.find_entry(hash, |(known, _)| known.borrow() == key);
+        let shard = shard_of(hash, self.mask, self.shards.len());
+        let found =
+            self.shards.get_mut(shard)?.find_entry(hash, |(known, _)| known.borrow() == key);
         let ((_, value), _) = found.ok()?.remove();
         self.len -= 1;
-        if self.parts.len() > 1 && self.len < self.parts.len() * (PART / 4) {
-            self.join();
+        if self.shards.len() > 1 && self.len < self.shards.len() * (SHARD_KEYS / 4) {
+            self.merge();
         }
         Some(value)
     }
 
-    /// Returns a key's value for change.
+    /// Returns a mutable reference to a key's value.
     pub fn get_mut<Q: Eq + Hash + ?Sized>(&mut self, key: &Q) -> Option<&mut V>
     where
         K: Borrow<Q>,
     {
         let hash = hash(key);
-        let part = part_of(hash, self.mask, self.parts.len());
-        let found = self.parts.get_mut(part)?.find_mut(hash, |(known, _)| known.borrow() == key);
+        let shard = shard_of(hash, self.mask, self.shards.len());
+        let found = self.shards.get_mut(shard)?.find_mut(hash, |(known, _)| known.borrow() == key);
         found.map(|(_, value)| value)
     }
 
-    /// Returns a key's value, making it first where it is missing.
+    /// Returns a key's value, inserting it first if it is missing.
     pub fn get_or_insert_with(&mut self, key: K, make: impl FnOnce() -> V) -> &mut V {
         self.make_room();
-        let entry = match entry(&mut self.parts, self.mask, &key) {
+        let entry = match entry(&mut self.shards, self.mask, &key) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(free) => {
                 self.len += 1;
@@ -138,19 +140,19 @@ impl<K: Eq + Hash, V> Map<K, V> {
         K: Borrow<Q>,
     {
         let hash = hash(key);
-        let part = self.parts.get(part_of(hash, self.mask, self.parts.len()))?;
-        part.find(hash, |(known, _)| known.borrow() == key).map(|(_, value)| value)
+        let shard = self.shards.get(shard_of(hash, self.mask, self.shards.len()))?;
+        shard.find(hash, |(known, _)| known.borrow() == key).map(|(_, value)| value)
     }
 
-    /// Forgets some thousand keys, and returns whether any are left. For a map that nobody looks
-    /// into any more: to drop a large one at once takes long.
+    /// Drops a few thousand keys and returns whether any remain. Only for a map that is no longer
+    /// used: dropping a large one at once would take too long.
     pub fn forget_some(&mut self) -> bool {
-        let part = self.parts.pop();
-        self.len -= part.map_or(0, |part| part.len());
+        let shard = self.shards.pop();
+        self.len -= shard.map_or(0, |shard| shard.len());
         self.len > 0
     }
 
-    /// Tells whether a key is present.
+    /// Returns whether a key is present.
     pub fn contains<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> bool
     where
         K: Borrow<Q>,
@@ -163,49 +165,49 @@ impl<K: Eq + Hash, V> Map<K, V> {
         self.len
     }
 
-    /// Tells whether there are no keys.
+    /// Returns whether there are no keys.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Makes another part before those that are there become too large.
+    /// Adds a shard before the existing ones become too large.
     fn make_room(&mut self) {
-        if self.len >= self.parts.len() * PART {
+        if self.len >= self.shards.len() * SHARD_KEYS {
             self.split();
         }
     }
 
-    /// Makes another part, out of the one that has its keys until now.
+    /// Adds a shard by splitting the one that held its keys.
     #[cold]
     fn split(&mut self) {
-        let new = self.parts.len();
+        let new = self.shards.len();
         self.mask = (new + 1).next_power_of_two() - 1;
         if new == 0 {
-            self.parts.push(HashTable::new());
+            self.shards.push(HashTable::new());
             return;
         }
         let from = new & (self.mask >> 1);
-        let whole = mem::take(&mut self.parts[from]);
+        let whole = mem::take(&mut self.shards[from]);
         let half = whole.len() / 2 + whole.len() / 16;
         let [mut stay, mut leave] = [half; 2].map(HashTable::with_capacity);
         for (key, value) in whole {
             let hash = hash(&key);
-            let leaves = part_of(hash, self.mask, new + 1) == new;
-            let part = if leaves { &mut leave } else { &mut stay };
-            part.insert_unique(hash, (key, value), |(known, _)| self::hash(known));
+            let leaves = shard_of(hash, self.mask, new + 1) == new;
+            let shard = if leaves { &mut leave } else { &mut stay };
+            shard.insert_unique(hash, (key, value), |(known, _)| self::hash(known));
         }
-        self.parts[from] = stay;
-        self.parts.push(leave);
+        self.shards[from] = stay;
+        self.shards.push(leave);
     }
 
-    /// Puts the last part back into the one that it was split from.
+    /// Merges the last shard back into the one that it was split from.
     #[cold]
-    fn join(&mut self) {
-        let Some(last) = self.parts.pop() else { return };
-        let into = self.parts.len() & (self.mask >> 1);
-        self.mask = self.parts.len().next_power_of_two() - 1;
+    fn merge(&mut self) {
+        let Some(last) = self.shards.pop() else { return };
+        let into = self.shards.len() & (self.mask >> 1);
+        self.mask = self.shards.len().next_power_of_two() - 1;
         for (key, value) in last {
-            self.parts[into].insert_unique(hash(&key), (key, value), |(known, _)| hash(known));
+            self.shards[into].insert_unique(hash(&key), (key, value), |(known, _)| hash(known));
         }
     }
 }
@@ -231,7 +233,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(16))]
         #[test]
-        fn it_is_a_map_of_any_size(
+        fn behaves_like_a_map_at_any_size(
             spans in proptest::collection::vec((0u64..30_000, 0u64..30_000, any::<bool>()), 1..8),
             reserved in 0usize..40_000,
         ) {
@@ -239,9 +241,9 @@ mod tests {
             let mut map = Map::new();
             let mut model = BTreeMap::new();
             map.reserve(reserved);
-            for (from, count, comes) in spans {
+            for (from, count, is_insert) in spans {
                 for key in from..from + count {
-                    if !comes {
+                    if !is_insert {
                         prop_assert_eq!(map.remove(&key), model.remove(&key));
                     } else if key % 3 == 0 {
                         let value = *map.get_or_insert_with(key, || from);
@@ -251,8 +253,8 @@ mod tests {
                     }
                 }
                 check(&map, &model, KEYS);
-                let most = map.parts.iter().map(HashTable::len).max().unwrap_or(0);
-                prop_assert!(most < 3 * PART, "a part has {} keys", most);
+                let most = map.shards.iter().map(HashTable::len).max().unwrap_or(0);
+                prop_assert!(most < 3 * SHARD_KEYS, "a part has {} keys", most);
             }
             let keys: Vec<u64> = model.keys().copied().collect();
             for key in keys {
@@ -260,8 +262,8 @@ mod tests {
                 prop_assert_eq!(map.remove(&key), model.remove(&key).map(|value| value + 1));
             }
             check(&map, &model, KEYS);
-            let made = reserved.div_ceil(PART).next_power_of_two();
-            prop_assert!(map.parts.len() <= made, "{} parts for no key", map.parts.len());
+            let made = reserved.div_ceil(SHARD_KEYS).next_power_of_two();
+            prop_assert!(map.shards.len() <= made, "{} parts for no key", map.shards.len());
         }
     }
 }

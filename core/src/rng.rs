@@ -1,5 +1,5 @@
-//! Seeded randomness: one seed enters the node, every part draws from a stream of its own, so that
-//! a draw in one part never changes what another part sees.
+//! Seeded randomness. The node gets one seed, and each component draws from its own stream, so that
+//! a draw in one component never affects another.
 
 use rand_chacha::{
     ChaCha8Rng,
@@ -7,12 +7,12 @@ use rand_chacha::{
 };
 use serde::{Deserialize, Serialize};
 
-/// What the runtime draws from the system's entropy once, at start.
+/// The seed that the runtime reads from the system's entropy source once, at startup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seed(pub [u8; 32]);
 
 impl Seed {
-    /// Makes a seed of a small number, for tests and simulations.
+    /// Creates a seed from a number, for tests and simulations.
     pub fn from_number(n: u64) -> Self {
         let mut bytes = [0; 32];
         bytes[..8].copy_from_slice(&n.to_le_bytes());
@@ -20,16 +20,16 @@ impl Seed {
     }
 }
 
-/// The parts that draw random numbers.
+/// The components that draw random numbers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Stream {
     /// Jitter of delivery back-off.
     Delivery = 1,
     /// Ids of silences.
     Silence = 2,
-    /// Choices of gossip: whom to probe, when, whom to tell.
+    /// Gossip: probe targets, probe timing and gossip targets.
     Cluster = 3,
-    /// Numbers that tell attempts apart.
+    /// Nonces that distinguish attempts.
     Nonce = 4,
     /// Ids of traces and spans.
     Trace = 5,
@@ -37,12 +37,12 @@ pub enum Stream {
     Event = 6,
 }
 
-/// One part's stream of random numbers.
+/// One component's stream of random numbers.
 #[derive(Clone, Debug)]
 pub struct Rng(ChaCha8Rng);
 
 impl Rng {
-    /// Starts the stream of one part.
+    /// Creates the stream of one component.
     pub fn new(seed: Seed, stream: Stream) -> Self {
         let mut rng = ChaCha8Rng::from_seed(seed.0);
         rng.set_stream(stream as u64);

@@ -1,8 +1,9 @@
-//! Settings as tables: one list of fields gives a struct, its defaults, how it is read from YAML
-//! and how it is printed again.
+//! Declarative settings: one field list defines a struct, its defaults, and how it is read from and
+//! printed as YAML.
 //!
-//! A [`Field`] reads itself in place, over its default, as the Go library fills structs: null
-//! empties a field of a struct. The macro `schema!` makes such structs fields again.
+//! A [`Field`] is decoded in place over its default, as Go's YAML library fills structs: null
+//! clears a struct field. The macro `schema!` implements `Field` for such structs, so that they
+//! nest.
 
 mod any;
 mod describe;
@@ -34,44 +35,44 @@ use crate::{
     yaml::{At, Problem},
 };
 
-/// What reading needs besides the document.
+/// The context for decoding a document.
 pub struct Context<'a> {
-    /// How names and matchers are read.
+    /// How label names and matchers are parsed.
     pub mode: Mode,
-    /// The folder that relative paths start from.
+    /// The base directory of relative paths.
     pub directory: &'a str,
-    /// What is suspicious but legal.
+    /// Warnings about suspicious but valid settings.
     pub warnings: RefCell<Vec<Warning>>,
-    /// What of that means that somebody will not be told.
+    /// The subset of the warnings that imply missed notifications.
     pub(crate) untold: RefCell<Vec<Warning>>,
 }
 
 impl<'a> Context<'a> {
-    /// Makes a context without warnings.
+    /// Creates a context without warnings.
     pub const fn new(mode: Mode, directory: &'a str) -> Self {
         let untold = RefCell::new(Vec::new());
         Self { mode, directory, warnings: RefCell::new(Vec::new()), untold }
     }
 
-    /// Notes something suspicious.
+    /// Records a warning.
     pub fn warn(&self, at: &At<'_>, text: impl Into<String>) {
         self.warnings.borrow_mut().push(Warning(at.problem(text)));
     }
 
-    /// Notes something suspicious that means that somebody will not be told.
+    /// Records a warning about a setting that causes missed notifications.
     pub fn warn_untold(&self, at: &At<'_>, text: impl Into<String>) {
         let warning = Warning(at.problem(text));
         self.untold.borrow_mut().push(warning.clone());
         self.warnings.borrow_mut().push(warning);
     }
 
-    /// Returns a path as seen from the configuration's folder.
+    /// Resolves a path relative to the configuration's directory.
     pub fn join(&self, path: &str) -> String {
         join(self.directory, path)
     }
 }
 
-/// Something suspicious but legal; prints as `LINE:COLUMN: path: text`.
+/// A suspicious but valid setting; displays as `LINE:COLUMN: path: text`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Warning(pub Problem);
 
@@ -81,8 +82,8 @@ impl fmt::Display for Warning {
     }
 }
 
-/// Joins a relative path to a folder and removes `.`, `..` and doubled slashes, without looking at
-/// any file. Absolute and empty paths stay as they are.
+/// Joins a relative path to a directory and removes `.`, `..` and doubled slashes, without
+/// accessing the file system. Absolute and empty paths are unchanged.
 pub fn join(directory: &str, path: &str) -> String {
     if path.is_empty() || path.starts_with('/') || directory.is_empty() {
         return path.to_string();

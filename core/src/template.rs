@@ -1,9 +1,9 @@
 //! Templates as Alertmanager's users write them: Go's `text/template` and `html/template`, with
 //! Alertmanager's functions and data.
 //!
-//! A [`Set`] holds named templates. A text is rendered with the set at hand: what it defines itself
-//! counts for that rendering only. The rules, messages and positions are Go's; in addition every
-//! run has [`Limits`], because a template must not be able to stop the process.
+//! A [`Set`] holds named templates. A string is rendered against a set, and its own definitions
+//! apply to that rendering only. The rules, messages and positions are Go's; in addition every run
+//! has [`Limits`], because a template must not be able to stop the process.
 
 mod ast;
 mod builtin;
@@ -12,7 +12,6 @@ mod compare;
 mod data;
 mod defaults;
 mod exec;
-mod flaw;
 mod float;
 mod func;
 mod funcs;
@@ -25,6 +24,7 @@ mod number;
 mod parse;
 mod print;
 mod quote;
+mod static_check;
 mod structure;
 #[cfg(test)]
 mod tests;
@@ -52,7 +52,7 @@ use crate::{
     time::{Timestamp, zone::LocalZone},
 };
 
-/// How deep templates may nest the values they build.
+/// Maximum nesting depth of the values that templates build.
 const DEPTH_MAX: Depth = TEMPLATE_VALUE_DEPTH_MAX;
 
 /// Templates by name.
@@ -65,7 +65,7 @@ pub struct Set {
     local: LocalZone,
 }
 
-/// Why a text is no template, in Go's words: `template: name:line: reason`.
+/// A template syntax error, with Go's message: `template: name:line: reason`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ParseError(pub(crate) String);
@@ -78,13 +78,13 @@ impl ParseError {
     }
 }
 
-/// Why a rendering failed, in Go's words.
+/// A rendering error, with Go's message.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct ExecError(pub(crate) String);
 
 impl ExecError {
-    /// Tells whether the rendering was stopped by its [`Limits`], and so took long.
+    /// Returns whether the rendering exceeded its [`Limits`], which means that it was expensive.
     pub fn is_limit(&self) -> bool {
         self.0.contains(">: exceeded ")
     }
@@ -96,14 +96,14 @@ impl From<ParseError> for ExecError {
     }
 }
 
-/// What stops a rendering.
+/// The resource limits of one rendering.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Nodes, commands, iterations, and the like for long texts.
+    /// Maximum steps: nodes, commands and iterations, plus a charge for long strings.
     pub steps: u64,
-    /// Nested templates, blocks and parentheses together.
+    /// Maximum combined nesting of templates, blocks and parentheses.
     pub depth: usize,
-    /// Bytes of the result, and of any text on the way to it.
+    /// Maximum bytes of the result, and of any intermediate string.
     pub output: usize,
 }
 
@@ -116,24 +116,24 @@ impl Default for Limits {
 /// Resolves a route label for the function `routeLabels`.
 pub type RouteLabel<'a> = &'a dyn Fn(&str) -> Result<Text, String>;
 
-/// What a rendering sees besides its data.
+/// The environment of a rendering, apart from its data.
 #[derive(Clone, Copy, Default)]
 pub struct Env<'a> {
-    /// The time the function `now` gives.
+    /// The time that the function `now` returns.
     pub now: Timestamp,
-    /// What stops the rendering.
+    /// The resource limits.
     pub limits: Limits,
     /// Resolves route labels; without it they come from the data.
     pub route_label: Option<RouteLabel<'a>>,
 }
 
 impl Set {
-    /// Makes a set without templates.
+    /// Creates a set without templates.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Makes a set of the default templates.
+    /// Creates a set of the default templates.
     pub fn with_defaults() -> Self {
         let mut set = Self::new();
         for text in defaults::sources() {
@@ -150,11 +150,11 @@ impl Set {
         Self { local: local.clone(), ..self }
     }
 
-    /// Checks that a text is a template with Go's own functions only, as Alertmanager reads some
-    /// settings when it loads them.
+    /// Checks that a string is a valid template with only Go's built-in functions, which is how
+    /// Alertmanager parses some settings at load time.
     ///
     /// # Errors
-    /// It is none.
+    /// The string is not such a template.
     pub fn check_bare(text: &str) -> Result<(), ParseError> {
         parse::parse_with("", text, func::lookup_go).map(drop)
     }
@@ -163,7 +163,7 @@ impl Set {
     /// an earlier one unless it is empty. Nothing is added when there is an error.
     ///
     /// # Errors
-    /// The text is no template, or over a limit.
+    /// The source has a syntax error or exceeds a limit.
     pub fn parse(&mut self, name: &str, text: &str) -> Result<(), ParseError> {
         check_length(name, text)?;
         let trees = parse::parse(name, text)?;
@@ -182,10 +182,10 @@ impl Set {
         self.templates.keys().map(|name| &**name)
     }
 
-    /// Renders a text. An empty text is an empty result.
+    /// Renders a template string. An empty string gives an empty result.
     ///
     /// # Errors
-    /// The text is no template, or fails, or hits a limit.
+    /// The template has a syntax error, fails, or exceeds a limit.
     pub fn render(&self, text: &str, data: &Value, env: &Env<'_>) -> Result<String, ExecError> {
         if text.is_empty() {
             return Ok(String::new());
@@ -195,7 +195,7 @@ impl Set {
         if let [tree] = &trees[..]
             && tree.name.is_empty()
         {
-            // It defines no others: there is no need for a set of its own.
+            // The string defines no other templates, so the set need not be copied.
             return exec::run(&self.templates, tree, data, env, &self.local);
         }
         let Some(set) = self.with_text(text)? else { return Ok(String::new()) };
@@ -203,7 +203,7 @@ impl Set {
         exec::run(&set.templates, tree, data, env, &self.local)
     }
 
-    /// Renders a text as HTML: what actions write is escaped for the place it stands in.
+    /// Renders a template string as HTML, escaping the output of each action for its context.
     ///
     /// # Errors
     /// As [`Set::render`], and when there is no safe way to escape.
@@ -219,7 +219,7 @@ impl Set {
         exec::run(&escaped, tree, data, env, &self.local)
     }
 
-    /// Returns a set in which a text is the nameless template.
+    /// Returns a copy of the set with `text` as the unnamed template.
     fn with_text(&self, text: &str) -> Result<Option<Self>, ExecError> {
         if text.is_empty() {
             return Ok(None);

@@ -1,8 +1,8 @@
-//! Points in time, spans between them, and the deadline a part asks for.
+//! Points in time, durations, and the deadlines that components request.
 //!
-//! Two clocks reach the core, both as plain numbers: a monotonic one that drives timers
+//! The core gets two clocks, both as plain numbers: a monotonic one that drives timers
 //! ([`Instant`]) and the wall clock that users and peers see ([`Timestamp`]). Both may start at any
-//! number, so a test starts at zero and a simulator skews them as it likes.
+//! value, so tests can start at zero and the simulator can skew them.
 
 pub mod civil;
 pub mod duration;
@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 pub struct Instant(u64);
 
 impl Instant {
-    /// Makes the instant `ns` nanoseconds after the clock's start.
+    /// Creates the instant `ns` nanoseconds after the clock's start.
     pub const fn from_nanos(ns: u64) -> Self {
         Self(ns)
     }
@@ -34,12 +34,12 @@ impl Instant {
         self.0
     }
 
-    /// Returns how far `self` lies after `earlier`, or zero when it does not.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub const fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
 
-    /// Returns the instant that lies so long before this one, or the clock's start.
+    /// Returns the instant `span` before this one, saturating at the clock's start.
     pub fn before(self, span: Duration) -> Self {
         Self(self.0.saturating_sub(u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)))
     }
@@ -56,9 +56,9 @@ impl Add<Duration> for Instant {
 
 /// A point on the wall clock: nanoseconds since 1970-01-01T00:00:00Z, negative before.
 ///
-/// The range is 1677 to 2262; values from outside (a silence "until 9999") are clamped to its ends
-/// when they are parsed. [`Timestamp::ZERO`] stands for Go's zero time, `0001-01-01T00:00:00Z`,
-/// which the API and the notifications use for "not set".
+/// The range is 1677 to 2262; values outside it (a silence "until 9999") are clamped when they are
+/// parsed. [`Timestamp::ZERO`] represents Go's zero time, `0001-01-01T00:00:00Z`, which the API and
+/// the notifications use for "not set".
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Timestamp(i64);
 
@@ -72,17 +72,18 @@ impl Timestamp {
     /// 1970-01-01T00:00:00Z.
     pub const EPOCH: Self = Self(0);
 
-    /// Makes the timestamp `ns` nanoseconds after the epoch.
+    /// Creates the timestamp `ns` nanoseconds after the epoch.
     pub const fn from_nanos(ns: i64) -> Self {
         Self(ns)
     }
 
-    /// Makes a timestamp from microseconds since 1970.
+    /// Creates a timestamp from microseconds since 1970.
     pub const fn from_micros(us: i64) -> Self {
         Self::from_nanos(us.saturating_mul(1000))
     }
 
-    /// Makes the timestamp of whole seconds and nanoseconds after the epoch, clamped to the range.
+    /// Creates the timestamp of whole seconds and nanoseconds after the epoch, clamped to the
+    /// range.
     pub const fn from_parts(secs: i64, nanos: u32) -> Self {
         let ns = secs as i128 * 1_000_000_000 + nanos as i128;
         if ns > i64::MAX as i128 {
@@ -109,12 +110,12 @@ impl Timestamp {
         (self.0.div_euclid(1_000_000_000), self.0.rem_euclid(1_000_000_000) as u32)
     }
 
-    /// Tells whether this is Go's zero time.
+    /// Returns whether this is Go's zero time.
     pub const fn is_zero(self) -> bool {
         self.0 == i64::MIN
     }
 
-    /// Returns how far `self` lies after `earlier`, or zero when it does not.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is later.
     pub const fn since(self, earlier: Self) -> Duration {
         let ns = self.0 as i128 - earlier.0 as i128;
         if ns <= 0 { Duration::ZERO } else { Duration::from_nanos(ns as u64) }
@@ -165,7 +166,7 @@ impl Stamp {
     /// Not set.
     pub const ZERO: Self = Self { at: Timestamp::ZERO, offset_minutes: 0 };
 
-    /// Makes a stamp in UTC.
+    /// Creates a stamp in UTC.
     pub const fn utc(at: Timestamp) -> Self {
         Self { at, offset_minutes: 0 }
     }
@@ -186,16 +187,16 @@ pub struct Now {
     pub wall: Timestamp,
 }
 
-/// When a part wants to be woken, and which part.
+/// When a component needs to be woken, and which component.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Deadline {
     /// The instant at which a `Timeout` input should arrive.
     pub at: Instant,
-    /// Who asked.
+    /// The component that requested the deadline.
     pub reason: Reason,
 }
 
-/// The part that wants to wake.
+/// The component that requests a deadline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Reason {
     /// Inputs or groups are left over from the last call: handle them now.
@@ -204,11 +205,11 @@ pub enum Reason {
     Cluster,
     /// A delivery waits for its position, its next attempt or its deadline.
     Delivery,
-    /// Recorded events wait for others, or for their next attempt.
+    /// Recorded events wait for their batch to fill, or for their next attempt.
     Event,
     /// A group waits for `group_wait` or `group_interval`.
     Group,
-    /// Changes have gathered to be written, or a write takes too long.
+    /// Buffered changes are due to be written, or a write times out.
     Journal,
     /// Garbage collection of alerts, silences or the notification log, or a checkpoint.
     Maintenance,

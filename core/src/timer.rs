@@ -1,13 +1,14 @@
 //! Timers, which can be moved or dropped in logarithmic time.
 //!
-//! They stand in a tree, where most come at one end and leave at the other. A heap would move one
-//! on each of its levels for every timer that fires, and each move is a wait for memory.
+//! Timers are stored in a B-tree, where most are inserted at one end and removed at the other. A
+//! heap would move an entry on every level for each timer that fires, and each move is a cache
+//! miss.
 
 use alloc::collections::BTreeSet;
 
 use crate::{map::Map, time::Instant};
 
-/// Timers keyed by `K`, at most one a key. Equal instants fire in the order of their keys.
+/// Timers keyed by `K`, at most one per key. Timers with equal instants fire in key order.
 #[derive(Clone, Debug)]
 pub struct Timers<K> {
     order: BTreeSet<(Instant, K)>,
@@ -21,7 +22,7 @@ impl<K> Default for Timers<K> {
 }
 
 impl<K: Copy + Ord + core::hash::Hash> Timers<K> {
-    /// Makes an empty set of timers.
+    /// Creates an empty set of timers.
     pub fn new() -> Self {
         Self::default()
     }
@@ -69,7 +70,7 @@ impl<K: Copy + Ord + core::hash::Hash> Timers<K> {
         self.order.len()
     }
 
-    /// Tells whether no timer is armed.
+    /// Returns whether no timer is armed.
     pub fn is_empty(&self) -> bool {
         self.order.is_empty()
     }

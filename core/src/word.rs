@@ -1,20 +1,19 @@
-//! Texts, eight bytes at a time.
+//! Byte searches that process eight bytes at a time (SWAR).
 //!
-//! Most bytes of most texts are plain. A search for those that are not takes eight of them as one
-//! number and marks the bytes that are looked for by their highest bit. A subtraction that borrows
-//! from the next byte may mark bytes above the first marked one wrongly; the first mark is always
-//! right, and with it that there is none.
+//! Most bytes of most strings need no special handling. A search for the others loads eight bytes
+//! as one `u64` and marks each match by its highest bit. A borrow in a subtraction may falsely mark
+//! bytes above the first match; the first mark is always correct, and so is the absence of marks.
 
-/// A byte of one in each place.
+/// The value 1 in every byte.
 const ONES: u64 = 0x0101_0101_0101_0101;
 
-/// The bits that marks are.
+/// The highest bit of every byte, which serves as its mark.
 const HIGH: u64 = ONES << 7;
 
 /// Marks the bytes below `n`, which is at most 0x80.
 #[inline]
 pub(crate) const fn below(word: u64, n: u8) -> u64 {
-    // The subtraction reaches the highest bit of a byte that is below n, where it was clear.
+    // The subtraction sets the highest bit of a byte below n, in which that bit was clear.
     word.wrapping_sub(ONES * n as u64) & !word & HIGH
 }
 
@@ -39,11 +38,11 @@ pub(crate) const fn beyond_ascii(word: u64) -> u64 {
 /// Marks the bytes that are 0xFF, and no others.
 #[inline]
 pub(crate) const fn full(word: u64) -> u64 {
-    // Only of a byte whose lower bits are all set does the sum reach the highest one.
+    // The addition carries into the highest bit only if all lower bits of the byte are set.
     ((word & !HIGH) + ONES) & word & HIGH
 }
 
-/// Returns the place of the first marked byte; 8 if none is.
+/// Returns the index of the first marked byte, or 8 if there is none.
 #[inline]
 pub(crate) const fn first(marks: u64) -> usize {
     marks.trailing_zeros() as usize / 8
@@ -60,7 +59,7 @@ pub(crate) fn run(bytes: &[u8], marks: impl Fn(u64) -> u64) -> usize {
         }
         rest = after;
     }
-    // What is missing is zeros, which may be marked: they lie behind the text.
+    // The padding zeros may be marked, so the result is clamped to the input length.
     let last = rest.iter().rev().fold(0, |word, &byte| word << 8 | u64::from(byte));
     bytes.len() - rest.len() + first(marks(last)).min(rest.len())
 }
@@ -73,14 +72,14 @@ mod tests {
 
     use super::*;
 
-    /// Returns the places of all marks.
-    fn places(marks: u64) -> Vec<usize> {
+    /// Returns the indexes of all marked bytes.
+    fn indexes(marks: u64) -> Vec<usize> {
         assert_eq!(marks & !HIGH, 0);
-        (0..8).filter(|place| marks >> (8 * place) & 0x80 != 0).collect()
+        (0..8).filter(|index| marks >> (8 * index) & 0x80 != 0).collect()
     }
 
     fn wanted(bytes: [u8; 8], is_wanted: impl Fn(u8) -> bool) -> Vec<usize> {
-        (0..8).filter(|&place| is_wanted(bytes[place])).collect()
+        (0..8).filter(|&index| is_wanted(bytes[index])).collect()
     }
 
     proptest! {
@@ -92,15 +91,15 @@ mod tests {
             mask in 0u8..8,
         ) {
             let word = u64::from_le_bytes(bytes);
-            let first_of = |marks| places(marks).first().copied();
+            let first_of = |marks| indexes(marks).first().copied();
             type Is<'a> = &'a dyn Fn(u8) -> bool;
             let first_wanted = |is_wanted: Is<'_>| wanted(bytes, is_wanted).first().copied();
             prop_assert_eq!(first_of(below(word, n)), first_wanted(&|b| b < n));
             prop_assert_eq!(first_of(equal(word, byte)), first_wanted(&|b| b == byte));
             let masked = equal_with(word, mask, byte | mask);
             prop_assert_eq!(first_of(masked), first_wanted(&|b| b | mask == byte | mask));
-            prop_assert_eq!(places(beyond_ascii(word)), wanted(bytes, |b| b >= 0x80));
-            prop_assert_eq!(places(full(word)), wanted(bytes, |b| b == 0xff));
+            prop_assert_eq!(indexes(beyond_ascii(word)), wanted(bytes, |b| b >= 0x80));
+            prop_assert_eq!(indexes(full(word)), wanted(bytes, |b| b == 0xff));
             prop_assert_eq!(first(masked), first_of(masked).unwrap_or(8));
         }
 

@@ -1,7 +1,7 @@
 //! YAML as Alertmanager reads and writes it: the YAML 1.1 of `gopkg.in/yaml.v2`.
 //!
-//! [`load()`] makes a tree of the first document, [`decode`] reads typed values out of it and
-//! collects what is wrong, [`emit`] writes a tree in the style of that library.
+//! [`load()`] parses the first document into a tree, [`decode`] reads typed values from it and
+//! collects errors, and [`emit`] writes a tree in the style of that library.
 
 pub mod decode;
 pub mod emit;
@@ -17,54 +17,53 @@ pub use self::{
 
 use alloc::{boxed::Box, vec::Vec};
 
-/// A value of the document, with the place where it is written.
+/// A value of the document with its source location.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Node {
-    /// What it is.
+    /// The value.
     pub value: Value,
-    /// Its line, from 1.
+    /// The line, from 1.
     pub line: u32,
-    /// Its column, from 1, in characters.
+    /// The column, from 1, in characters.
     pub column: u32,
-    /// Whether it is a key that a `<<` brought into its map.
+    /// Whether this is a key that a `<<` merged into its map.
     pub is_merged: bool,
 }
 
 /// The shapes of a value. Aliases and merge keys are resolved already.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value {
-    /// A single text, not interpreted yet.
+    /// A scalar whose type is not resolved yet.
     Scalar(Scalar),
     /// A list.
     List(Vec<Node>),
-    /// Keys and values in the order of the document; keys may repeat, of merged ones the last
-    /// counts.
+    /// Keys and values in document order. Keys may repeat; among merged ones the last wins.
     Map(Vec<(Node, Node)>),
 }
 
-/// A single text and how it is to be read.
+/// A scalar and how its type is resolved.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scalar {
     /// The text, escapes resolved.
     pub text: Box<str>,
-    /// How it is to be read.
+    /// How the type is resolved.
     pub form: Form,
 }
 
-/// How the text of a scalar is to be read.
+/// How the type of a scalar is resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
-    /// Unquoted, without a tag: its look decides.
+    /// Unquoted and untagged: the content determines the type.
     Plain,
     /// Quoted, a block, or tagged as a string or as something unknown: always a string.
     Text,
-    /// Tagged `!!null`, `!!bool`, `!!int` or `!!float`: read as if unquoted, and of that kind.
+    /// Tagged `!!null`, `!!bool`, `!!int` or `!!float`: resolved as if unquoted, and of that type.
     Tagged,
 }
 
 impl Node {
-    /// Tells whether the value is null in a form that even types with a reader of their own take
-    /// as not set: all forms but an unquoted `Null` and `NULL`.
+    /// Returns whether the value is a null that even types with a custom unmarshaler treat as
+    /// unset: every form except an unquoted `Null` or `NULL`.
     pub fn is_unset(&self) -> bool {
         match &self.value {
             Value::Scalar(Scalar { text, form }) => {
@@ -74,7 +73,7 @@ impl Node {
         }
     }
 
-    /// Tells whether the value is null: `~`, `null` or nothing at all.
+    /// Returns whether the value is null: `~`, `null` or nothing at all.
     pub fn is_null(&self) -> bool {
         match &self.value {
             Value::Scalar(scalar) => scalar.resolve() == scalar::Resolved::Null,
@@ -82,7 +81,7 @@ impl Node {
         }
     }
 
-    /// Returns the text of a scalar, whatever it would be read as.
+    /// Returns the text of a scalar, regardless of its type.
     pub fn text(&self) -> Option<&str> {
         match &self.value {
             Value::Scalar(scalar) => Some(&scalar.text),

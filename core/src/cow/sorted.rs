@@ -1,21 +1,22 @@
-//! A sorted table whose clones are cheap: its entries live in chunks that clones share until one of
-//! them writes.
+//! A copy-on-write sorted map with cheap clones: entries are stored in chunks that clones share
+//! until one of them writes.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::borrow::Borrow;
 
-/// The most entries of a chunk; one more splits it. So a write beside a reader clones a few dozen.
+/// Maximum entries per chunk; one more splits it. A write to a shared chunk therefore clones only a
+/// few dozen entries.
 const CHUNK_MAX: usize = 64;
 
-/// By how many entries a full chunk grows: one that doubled would mostly be a third empty.
+/// Number of entries by which a full chunk grows. Doubling would typically leave a third unused.
 const GROWTH: usize = 8;
 
 type Chunk<K, V> = Vec<(K, V)>;
 
-/// Values by their keys, in the order of the keys.
+/// A map that is ordered by key.
 #[derive(Clone, Debug)]
 pub struct Sorted<K, V> {
-    /// None is empty, and each ends before the next begins.
+    /// No chunk is empty, and their key ranges ascend without overlap.
     chunks: Arc<Vec<Arc<Chunk<K, V>>>>,
     len: usize,
 }
@@ -27,11 +28,11 @@ impl<K, V> Default for Sorted<K, V> {
 }
 
 impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
-    /// Makes a table of entries whose keys ascend.
+    /// Creates a map from entries in ascending key order.
     pub fn from_ascending(entries: impl IntoIterator<Item = (K, V)>) -> Self {
         let mut chunks = Vec::new();
         let mut len = 0;
-        // Half full, so that the next entries split none of them.
+        // Leave chunks half full, so that the next inserts do not split them.
         let mut chunk = Vec::with_capacity(CHUNK_MAX / 2);
         for entry in entries {
             len += 1;
@@ -53,12 +54,12 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         K: Borrow<Q>,
     {
         let chunk = self.chunks.get(self.chunk_of(key))?;
-        let place = chunk.binary_search_by(|(known, _)| known.borrow().cmp(key)).ok()?;
-        Some(&chunk[place].1)
+        let index = chunk.binary_search_by(|(known, _)| known.borrow().cmp(key)).ok()?;
+        Some(&chunk[index].1)
     }
 
-    /// Stores a value. Where there is one, `replaces` says whether the new one (first) takes the
-    /// place of the old. Tells whether it was stored.
+    /// Stores a value. If the key exists, `replaces(new, old)` decides whether to overwrite it.
+    /// Returns whether the value was stored.
     pub fn put(&mut self, key: K, value: V, replaces: impl FnOnce(&V, &V) -> bool) -> bool {
         let at = self.chunk_of(&key);
         let Some(chunk) = self.chunks.get(at) else {
@@ -67,18 +68,18 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
             return true;
         };
         match chunk.binary_search_by(|(known, _)| known.cmp(&key)) {
-            Ok(place) if !replaces(&value, &chunk[place].1) => return false,
-            Ok(place) => {
+            Ok(index) if !replaces(&value, &chunk[index].1) => return false,
+            Ok(index) => {
                 let chunks = Arc::make_mut(&mut self.chunks);
-                Arc::make_mut(&mut chunks[at])[place].1 = value;
+                Arc::make_mut(&mut chunks[at])[index].1 = value;
             }
-            Err(place) => {
+            Err(index) => {
                 let chunks = Arc::make_mut(&mut self.chunks);
                 let chunk = Arc::make_mut(&mut chunks[at]);
                 if chunk.len() == chunk.capacity() {
                     chunk.reserve_exact(GROWTH);
                 }
-                chunk.insert(place, (key, value));
+                chunk.insert(index, (key, value));
                 if chunk.len() > CHUNK_MAX {
                     let upper = chunk.split_off(CHUNK_MAX / 2);
                     chunk.shrink_to_fit();
@@ -90,17 +91,17 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         true
     }
 
-    /// Takes a value out.
+    /// Removes a key and returns its value.
     pub fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<V>
     where
         K: Borrow<Q>,
     {
         let at = self.chunk_of(key);
         let chunk = self.chunks.get(at)?;
-        let place = chunk.binary_search_by(|(known, _)| known.borrow().cmp(key)).ok()?;
+        let index = chunk.binary_search_by(|(known, _)| known.borrow().cmp(key)).ok()?;
         let chunks = Arc::make_mut(&mut self.chunks);
         let chunk = Arc::make_mut(&mut chunks[at]);
-        let (_, value) = chunk.remove(place);
+        let (_, value) = chunk.remove(index);
         if chunk.is_empty() {
             chunks.remove(at);
         }
@@ -108,14 +109,14 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         Some(value)
     }
 
-    /// Of the next entries after a key, about `count`, keeps those that `stays` says yes to.
-    /// Returns the last one that it looked at, or `None` when there are no more. Chunks that lose
-    /// none stay shared.
+    /// Scans about `count` entries after the key `after`, and keeps those for which `keep` returns
+    /// true. Returns the last key scanned, or `None` at the end of the map. Unchanged chunks stay
+    /// shared.
     pub fn retain_some(
         &mut self,
         after: Option<&K>,
         count: usize,
-        stays: impl Fn(&K, &V) -> bool,
+        keep: impl Fn(&K, &V) -> bool,
     ) -> Option<K> {
         let first = after.map_or(0, |key| self.chunks.partition_point(|it| it[0].0 <= *key));
         let mut end = first;
@@ -128,21 +129,21 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         }
         let last = self.chunks[first..end].last().and_then(|chunk| chunk.last());
         let last = last.filter(|_| end < self.chunks.len()).map(|(key, _)| key.clone());
-        let is_whole =
-            |chunk: &Arc<Chunk<K, V>>| chunk.iter().all(|(key, value)| stays(key, value));
-        if self.chunks[first..end].iter().all(is_whole) {
+        let is_unchanged =
+            |chunk: &Arc<Chunk<K, V>>| chunk.iter().all(|(key, value)| keep(key, value));
+        if self.chunks[first..end].iter().all(is_unchanged) {
             return last;
         }
         let mut kept: Vec<Arc<Chunk<K, V>>> = Vec::with_capacity(end - first);
         for chunk in &mut Arc::make_mut(&mut self.chunks)[first..end] {
-            if !is_whole(chunk) {
+            if !is_unchanged(chunk) {
                 let before = chunk.len();
                 let chunk = Arc::make_mut(chunk);
-                chunk.retain(|(key, value)| stays(key, value));
+                chunk.retain(|(key, value)| keep(key, value));
                 self.len -= before - chunk.len();
             }
             match kept.last_mut() {
-                // What has shrunk joins its neighbour.
+                // Merge a small chunk into its predecessor.
                 Some(last) if last.len() + chunk.len() <= CHUNK_MAX / 2 => {
                     Arc::make_mut(last).extend(chunk.iter().cloned());
                 }
@@ -164,12 +165,12 @@ impl<K: Ord + Clone, V: Clone> Sorted<K, V> {
         self.len
     }
 
-    /// Tells whether there are no entries.
+    /// Returns whether there are no entries.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Returns the place of the chunk that has the key, if any has.
+    /// Returns the index of the chunk that would contain the key.
     fn chunk_of<Q: Ord + ?Sized>(&self, key: &Q) -> usize
     where
         K: Borrow<Q>,
@@ -192,12 +193,12 @@ mod tests {
 
     proptest! {
         #[test]
-        fn it_is_a_map_whose_clones_keep_what_they_saw(
+        fn behaves_like_a_map_and_clones_are_isolated(
             first in proptest::collection::btree_map(0u16..900, any::<u8>(), 0..300),
             steps in proptest::collection::vec((0u16..900, any::<u8>(), any::<bool>()), 0..300),
-            gone in proptest::collection::vec(0u16..900, 0..300),
+            removed in proptest::collection::vec(0u16..900, 0..300),
             limit in any::<u8>(),
-            helping in 1usize..400,
+            batch in 1usize..400,
         ) {
             let mut table = Sorted::from_ascending(first.clone());
             let mut map = first.clone();
@@ -210,14 +211,14 @@ mod tests {
                 }
                 prop_assert_eq!(table.get(&key), map.get(&key));
             }
-            for key in gone {
+            for key in removed {
                 prop_assert_eq!(table.remove(&key), map.remove(&key));
             }
             prop_assert_eq!(entries(&table), Vec::from_iter(map.clone()));
             let mut after = None;
             loop {
-                let stays = |key: &u16, value: &u8| *value < limit || key.is_multiple_of(7);
-                after = table.retain_some(after.as_ref(), helping, stays);
+                let keep = |key: &u16, value: &u8| *value < limit || key.is_multiple_of(7);
+                after = table.retain_some(after.as_ref(), batch, keep);
                 if after.is_none() {
                     break;
                 }

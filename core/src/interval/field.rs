@@ -1,6 +1,6 @@
-//! The ranges of a time interval: how each is read, printed and compared.
+//! The ranges of a time interval: parsing, formatting and matching.
 //!
-//! The printed form is the one of the configuration dump; reading it back gives the same range.
+//! Ranges are formatted as in the configuration dump, and that form parses back to the same range.
 
 use alloc::{format, string::String, sync::Arc};
 use core::{fmt, num::IntErrorKind};
@@ -9,7 +9,7 @@ use jiff::tz::TimeZone;
 
 use crate::time::zone::{self, LocalZone};
 
-/// Why a field of a time interval is refused, in Alertmanager's words.
+/// An invalid field of a time interval, with Alertmanager's error message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IntervalError(String);
 
@@ -39,7 +39,7 @@ const MONTHS: [&str; 12] = [
     "december",
 ];
 
-/// A span within one day, in minutes since midnight, without the end.
+/// A range within one day, in minutes since midnight; the end is exclusive.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TimeRange {
     start: u16,
@@ -47,7 +47,7 @@ pub struct TimeRange {
 }
 
 impl TimeRange {
-    /// Tells whether a minute of the day lies in the range.
+    /// Returns whether a minute of the day lies in the range.
     pub const fn contains(self, minute: u16) -> bool {
         self.start <= minute && minute < self.end
     }
@@ -70,7 +70,7 @@ fn clock(minutes: u16) -> String {
 /// Reads `start_time` and `end_time`, each `HH:MM` up to `24:00`.
 ///
 /// # Errors
-/// One is missing (empty) or malformed, or the start is not before the end.
+/// Either time is missing (empty) or malformed, or the start is not before the end.
 pub fn parse_time_range(start: &str, end: &str) -> Result<TimeRange, IntervalError> {
     if start.is_empty() || end.is_empty() {
         return Err(IntervalError("both start and end times must be provided".into()));
@@ -96,8 +96,8 @@ fn parse_clock(text: &str) -> Result<u16, IntervalError> {
         .ok_or_else(|| IntervalError(format!("couldn't parse timestamp {text}, invalid format")))
 }
 
-/// Days of the week, both ends included. Sunday is the first day; a range that ends before it
-/// begins goes on over the end of the week.
+/// An inclusive range of weekdays. Sunday is the first day; a range that ends before it begins
+/// wraps around the end of the week.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct WeekdayRange {
     begin: u8,
@@ -105,7 +105,7 @@ pub struct WeekdayRange {
 }
 
 impl WeekdayRange {
-    /// Tells whether a day (Sunday is 0) lies in the range.
+    /// Returns whether a day (Sunday is 0) lies in the range.
     pub const fn contains(self, weekday: u8) -> bool {
         if self.begin <= self.end {
             self.begin <= weekday && weekday <= self.end
@@ -125,7 +125,7 @@ impl fmt::Display for WeekdayRange {
 /// Reads `monday` or `friday:monday`: English names in any case.
 ///
 /// # Errors
-/// A name is no weekday.
+/// A name is not a valid weekday.
 pub fn parse_weekday_range(text: &str) -> Result<WeekdayRange, IntervalError> {
     let (begin, end) = parse_range(text, |name| {
         let day = WEEKDAYS.iter().position(|known| *known == name);
@@ -142,9 +142,10 @@ pub struct DayOfMonthRange {
 }
 
 impl DayOfMonthRange {
-    /// Tells whether `day` lies in the range in a month of `days` days.
+    /// Returns whether `day` lies in the range in a month of `days` days.
     ///
-    /// A range that begins after the month's end holds no day of it; any other is cut to the month.
+    /// A range that begins after the end of the month matches nothing; others are clamped to the
+    /// month.
     pub const fn contains(self, day: u8, days: u8) -> bool {
         let day = day as i8;
         let days = days as i8;
@@ -163,10 +164,10 @@ impl fmt::Display for DayOfMonthRange {
 /// Reads `5`, `1:15` or `-3:-1`.
 ///
 /// # Errors
-/// A day is no number, or not in -31..=-1 or 1..=31; the range goes from the month's end to its
-/// start; or it is empty even in the shortest month.
+/// A day is not a number in -31..=-1 or 1..=31; the start is negative and the end positive; or the
+/// range is empty even in the shortest month.
 pub fn parse_day_of_month_range(text: &str) -> Result<DayOfMonthRange, IntervalError> {
-    /// Days every month has; Alertmanager decides by it whether a range can hold anything.
+    /// Length of the shortest month, which Alertmanager uses to decide whether a range is empty.
     const SHORTEST: i64 = 28;
     let (begin, end) = parse_range(text, parse_number)?;
     let valid = |day: i64| match i8::try_from(day) {
@@ -185,8 +186,8 @@ pub fn parse_day_of_month_range(text: &str) -> Result<DayOfMonthRange, IntervalE
     Ok(range)
 }
 
-/// Months, both ends included. Numbers outside 1 to 12 are kept, as Alertmanager did for long, and
-/// match no month.
+/// An inclusive range of months. Numbers outside 1 to 12 are accepted, as Alertmanager long did,
+/// and match no month.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MonthRange {
     begin: i64,
@@ -194,12 +195,12 @@ pub struct MonthRange {
 }
 
 impl MonthRange {
-    /// Tells whether both ends are months.
+    /// Returns whether both ends are valid months (1 to 12).
     pub const fn is_real(self) -> bool {
         1 <= self.begin && self.end <= 12
     }
 
-    /// Tells whether a month (1 to 12) lies in the range.
+    /// Returns whether a month (1 to 12) lies in the range.
     pub const fn contains(self, month: u8) -> bool {
         self.begin <= month as i64 && month as i64 <= self.end
     }
@@ -243,7 +244,7 @@ pub struct YearRange {
 }
 
 impl YearRange {
-    /// Tells whether a year lies in the range.
+    /// Returns whether a year lies in the range.
     pub const fn contains(self, year: i64) -> bool {
         self.begin <= year && year <= self.end
     }
@@ -258,7 +259,7 @@ impl fmt::Display for YearRange {
 /// Reads `2024` or `2024:2026`.
 ///
 /// # Errors
-/// A year is no number, or the range ends before it begins.
+/// A year is not a number, or the range ends before it begins.
 pub fn parse_year_range(text: &str) -> Result<YearRange, IntervalError> {
     let (begin, end) = parse_range(text, parse_number)?;
     if begin > end {
@@ -267,7 +268,7 @@ pub fn parse_year_range(text: &str) -> Result<YearRange, IntervalError> {
     Ok(YearRange { begin, end })
 }
 
-/// `begin:end`, or just `begin` where both are the same.
+/// Writes `begin:end`, or just `begin` if both are equal.
 fn show<T: fmt::Display + PartialEq>(f: &mut fmt::Formatter<'_>, begin: T, end: T) -> fmt::Result {
     if begin == end { write!(f, "{begin}") } else { write!(f, "{begin}:{end}") }
 }
@@ -287,7 +288,7 @@ fn parse_range<T: Copy>(
     }
 }
 
-/// Reads a whole number with an optional sign.
+/// Reads an integer with an optional sign.
 fn parse_number(text: &str) -> Result<i64, String> {
     text.parse().map_err(|error: core::num::ParseIntError| {
         let reason = match error.kind() {
@@ -311,15 +312,15 @@ impl Location {
         &self.name
     }
 
-    /// Makes `Local` stand for `local`. Other locations stay as they are.
+    /// Resolves `Local` to `local`. Other locations are unchanged.
     pub(super) fn localize(&mut self, local: &LocalZone) {
         if matches!(&*self.name, "Local" | "localtime") {
             self.zone = local.rules().cloned().unwrap_or(TimeZone::UTC);
         }
     }
 
-    /// Returns how many seconds the zone is ahead of UTC at `utc` (seconds since the epoch). A
-    /// second outside of the years -9999 to 9999 counts as UTC.
+    /// Returns the zone's UTC offset in seconds at `utc` (seconds since the epoch). The offset is 0
+    /// outside the years -9999 to 9999.
     pub fn offset_seconds(&self, utc: i64) -> i64 {
         jiff::Timestamp::from_second(utc)
             .map_or(0, |at| i64::from(self.zone.to_offset(at).seconds()))
@@ -343,10 +344,10 @@ impl fmt::Display for Location {
 
 /// Finds a zone by its IANA name.
 ///
-/// The empty name is UTC. So is `Local`, until the configuration is given the zone of the host.
+/// The empty name is UTC. So is `Local`, until the configuration is given the host's time zone.
 ///
 /// # Errors
-/// The name could leave the database's folder, or no zone has it (case counts).
+/// The name could escape the database directory, or is unknown (names are case-sensitive).
 pub fn parse_location(name: &str) -> Result<Location, IntervalError> {
     let zone = match name {
         "" | "UTC" | "Local" | "localtime" => TimeZone::UTC,

@@ -96,12 +96,12 @@ fn shown(spec: &Spec) -> Value {
     Value::Object(fields)
 }
 
-fn holds(yaml: &str, at: &str) -> bool {
+fn is_active(yaml: &str, at: &str) -> bool {
     build(yaml).expect(yaml).contains(parse_api(at).expect(at).at)
 }
 
 #[test]
-fn intervals_equal_the_recorded_answers() {
+fn intervals_match_the_recorded_results() {
     for line in include_str!("../../testdata/timeinterval.jsonl").lines() {
         let case: Value = serde_json::from_str(line).expect("a recorded case");
         let request = &case["request"];
@@ -128,10 +128,10 @@ fn intervals_equal_the_recorded_answers() {
 
 #[test]
 fn an_empty_list_never_matches_and_a_missing_one_always() {
-    assert!(holds("[{}]", "2026-11-22"));
+    assert!(is_active("[{}]", "2026-11-22"));
     for name in ["times", "weekdays", "days_of_month", "months", "years"] {
         let yaml = alloc::format!("[{{{name}: []}}]");
-        assert!(!holds(&yaml, "2026-11-22"), "{yaml}");
+        assert!(!is_active(&yaml, "2026-11-22"), "{yaml}");
     }
     assert!(!TimeInterval::default().contains(Timestamp::EPOCH));
 }
@@ -139,10 +139,10 @@ fn an_empty_list_never_matches_and_a_missing_one_always() {
 #[test]
 fn days_count_from_either_end_of_the_month() {
     let in_range =
-        |range: &str, at: &str| holds(&alloc::format!("[{{days_of_month: ['{range}']}}]"), at);
+        |range: &str, at: &str| is_active(&alloc::format!("[{{days_of_month: ['{range}']}}]"), at);
     assert!(in_range("-1", "2024-02-29") && !in_range("-1", "2024-02-28"));
     assert!(in_range("-1", "2023-02-28") && in_range("-3:-1", "2023-02-26"));
-    // The end is cut to the month, a begin past the month matches nothing.
+    // The end is clamped to the month; a start past the end of the month matches nothing.
     assert!(in_range("25:31", "2023-02-28") && in_range("-31:-1", "2023-02-01"));
     assert!(!in_range("31", "2023-04-30") && !in_range("30:31", "2023-02-28"));
     assert!(in_range("1:-1", "2023-04-15") && in_range("15:-3", "2023-02-26"));
@@ -152,17 +152,23 @@ fn days_count_from_either_end_of_the_month() {
 }
 
 #[test]
-fn zones_shift_the_day_and_follow_summer_time() {
+fn zones_shift_the_day_and_follow_daylight_saving_time() {
     let berlin = "[{location: Europe/Berlin, times: [{start_time: '09:00', end_time: '17:00'}]}]";
-    assert!(holds(berlin, "2023-01-10T08:00:00Z") && !holds(berlin, "2023-01-10T07:59:59Z"));
-    assert!(holds(berlin, "2023-07-10T07:00:00Z") && !holds(berlin, "2023-07-10T15:00:00Z"));
+    assert!(
+        is_active(berlin, "2023-01-10T08:00:00Z") && !is_active(berlin, "2023-01-10T07:59:59Z")
+    );
+    assert!(
+        is_active(berlin, "2023-07-10T07:00:00Z") && !is_active(berlin, "2023-07-10T15:00:00Z")
+    );
     let sunday = "[{location: Asia/Tokyo, weekdays: [sunday]}]";
-    assert!(holds(sunday, "2023-01-07T15:00:00Z") && !holds(sunday, "2023-01-08T15:00:00Z"));
-    // October has 31 days although summer time ends in it.
+    assert!(
+        is_active(sunday, "2023-01-07T15:00:00Z") && !is_active(sunday, "2023-01-08T15:00:00Z")
+    );
+    // October has 31 days although daylight saving time ends in it.
     let last = "[{location: Europe/Berlin, days_of_month: ['-1']}]";
-    assert!(holds(last, "2023-10-31T12:00:00Z") && !holds(last, "2023-10-30T12:00:00Z"));
+    assert!(is_active(last, "2023-10-31T12:00:00Z") && !is_active(last, "2023-10-30T12:00:00Z"));
     let night = "[{times: [{start_time: '23:59', end_time: '24:00'}]}]";
-    assert!(holds(night, "2023-01-01T23:59:59.999Z") && !holds(night, "2023-01-02"));
+    assert!(is_active(night, "2023-01-01T23:59:59.999Z") && !is_active(night, "2023-01-02"));
     for name in ["", "UTC"] {
         assert_eq!(parse_location(name).map(|zone| zone.to_string()), Ok("UTC".into()));
     }
@@ -170,7 +176,7 @@ fn zones_shift_the_day_and_follow_summer_time() {
 }
 
 #[test]
-fn mistakes_are_reported_in_upstreams_words() {
+fn errors_have_alertmanagers_messages() {
     fn error<T: core::fmt::Debug>(result: Result<T, IntervalError>) -> String {
         result.expect_err("refused").to_string()
     }
@@ -229,7 +235,7 @@ fn mistakes_are_reported_in_upstreams_words() {
 }
 
 #[test]
-fn a_name_is_listed_once_for_each_rule_that_holds() {
+fn a_name_is_listed_once_per_matching_rule() {
     let name: Arc<str> = "night".into();
     let mut intervals = Intervals::new();
     intervals

@@ -1,8 +1,8 @@
-//! Finding words in texts, whatever the case of their letters.
+//! Case-insensitive substring search.
 
 use alloc::string::String;
 
-/// Tells whether a text holds a word that is in small letters.
+/// Returns whether `text` contains `word`, ignoring case. `word` must be in lower case.
 pub fn holds_word(text: &[u8], word: &[u8]) -> bool {
     let Some((first, rest)) = word.split_first() else { return true };
     if !word.is_ascii() {
@@ -10,7 +10,7 @@ pub fn holds_word(text: &[u8], word: &[u8]) -> bool {
         return lower.as_bytes().windows(word.len()).any(|part| part == word);
     }
     let Some(last) = text.len().checked_sub(rest.len()) else { return false };
-    // The first letter is found at a glance in most texts, and mostly it is not there.
+    // Scanning for the first letter alone is fast, and it is usually absent.
     let mut from = 0;
     while let Some(at) =
         text[from..last].iter().position(|byte| byte.to_ascii_lowercase() == *first)
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_are_found_whatever_their_case() {
+    fn search_ignores_case() {
         for (text, word, is_found) in [
             ("Host Host-0123", "host-0", true),
             ("hhhost", "host", true),

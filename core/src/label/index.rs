@@ -1,8 +1,8 @@
-//! An index over matcher lists: which of many can match a label set.
+//! An index over matcher lists, which finds the lists that can match a label set.
 //!
-//! A list matches only where all of its matchers do, so it is enough to file it under one of them
-//! and to look up what each label of a set brings along. Lists that can be filed under a value
-//! cost nothing where that value does not occur.
+//! A list matches only if all its matchers do, so it is enough to index it under one of them and to
+//! look up each label of a set. A list that is indexed by value costs nothing for label sets
+//! without that value.
 
 #[cfg(test)]
 mod tests;
@@ -15,53 +15,52 @@ use rustc_hash::FxHasher;
 use super::{Labels, Matcher, Matchers, Op};
 use crate::map::Map;
 
-/// Keys of matcher lists, filed so that a label set finds the lists that may match it.
+/// Keys of matcher lists, indexed so that a label set finds the lists that may match it.
 ///
-/// A key may have several lists. Look-ups do not allocate once `out` has grown.
+/// A key may have several lists. Lookups do not allocate once `out` has grown.
 #[derive(Clone, Debug)]
 pub struct Index<K> {
-    /// Lists that ask for one of some values, by name and value.
+    /// Lists that require one of a set of values, by name and value.
     values: Buckets<K>,
-    /// Lists that ask for a value with a prefix, by name and prefix.
+    /// Lists that require a value prefix, by name and prefix.
     prefixes: Buckets<K>,
-    /// What else is filed under a name.
+    /// The remaining index data for each label name.
     names: Map<u64, Name<K>>,
-    /// A bit for each name that something was filed under, chosen by its hash. A clear one spares
-    /// the look-up: most labels are asked for by nobody.
-    asked: u64,
-    /// Lists that ask for no label to be present.
+    /// One bit per indexed name, selected by its hash. A clear bit skips the lookup, which helps
+    /// because most labels are used by no matcher.
+    name_filter: u64,
+    /// Lists that require no label to be present.
     always: Vec<K>,
-    /// Where each list is, by its key and its hash. Two lists of one key with the same hash would
-    /// be taken for one; only who writes both can bring that about.
-    filed: BTreeMap<(K, u64), Filed>,
+    /// How each list is indexed, by key and list hash. Two lists of one key with colliding hashes
+    /// would be treated as one; only the author of both can cause that.
+    indexed: BTreeMap<(K, u64), ListEntry>,
     len: usize,
 }
 
-/// Sorted keys by a hash. Names and values are not kept: where two have the same hash, there are
-/// only more candidates.
+/// Sorted keys by hash. Names and values are not stored: a collision only adds candidates.
 type Buckets<K> = Map<u64, Vec<K>>;
 
 #[derive(Clone, Debug)]
 struct Name<K> {
-    /// How many values are filed, each as often as a list asks for it.
+    /// Number of indexed values, each counted once per list that requires it.
     values: usize,
-    /// Lists that ask for the label to be present.
+    /// Lists that require the label to be present.
     present: Vec<K>,
-    /// The lengths in bytes of the prefixes that are filed, sorted, and how many there are of each.
+    /// The byte lengths of the indexed prefixes, sorted, each with its count.
     lengths: Vec<(usize, usize)>,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Filed {
-    /// Which matcher of the list the list is filed under.
+struct ListEntry {
+    /// Position of the matcher under which the list is indexed.
     under: Option<usize>,
     /// How many times the list was inserted.
-    times: usize,
+    references: usize,
 }
 
-/// What a matcher asks for, the most selective first.
+/// The condition that a matcher requires of its label, most selective first.
 #[derive(Clone, Copy)]
-enum Place<'a> {
+enum Requirement<'a> {
     Value(&'a str),
     Literals(&'a [Arc<str>]),
     Prefix(&'a str),
@@ -74,16 +73,16 @@ impl<K> Default for Index<K> {
             values: Map::default(),
             prefixes: Map::default(),
             names: Map::default(),
-            asked: 0,
+            name_filter: 0,
             always: Vec::new(),
-            filed: BTreeMap::new(),
+            indexed: BTreeMap::new(),
             len: 0,
         }
     }
 }
 
 impl<K: Copy + Ord> Index<K> {
-    /// Makes an empty index.
+    /// Creates an empty index.
     pub fn new() -> Self {
         Self::default()
     }
@@ -93,73 +92,73 @@ impl<K: Copy + Ord> Index<K> {
         self.len
     }
 
-    /// Tells whether there are no lists.
+    /// Returns whether there are no lists.
     pub const fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Files a list, and returns whether it was not there. The same list of the same key counts as
-    /// often as it is inserted.
+    /// Indexes a list and returns whether it is new. Repeated inserts of the same key and list are
+    /// reference-counted.
     pub fn insert(&mut self, key: K, matchers: &Matchers) -> bool {
         self.len += 1;
         let id = (key, hash_list(matchers));
-        if let Some(filed) = self.filed.get_mut(&id) {
-            filed.times += 1;
+        if let Some(indexed) = self.indexed.get_mut(&id) {
+            indexed.references += 1;
             return false;
         }
-        // Of equally selective matchers the one that shares its place with the fewest lists wins:
-        // under `cluster="prod"` there would soon be everything.
+        // Among equally selective matchers, prefer the one with the smallest bucket. Otherwise
+        // nearly every list would end up under `cluster="prod"`.
         let under = (0..matchers.len())
             .filter_map(|at| Some((self.cost(&matchers.as_slice()[at])?, at)))
             .min()
             .map(|(_, at)| at);
         match under.map(|at| &matchers.as_slice()[at]) {
-            Some(matcher) => self.file(key, matcher),
+            Some(matcher) => self.add_entry(key, matcher),
             None => add(&mut self.always, key),
         }
-        self.filed.insert(id, Filed { under, times: 1 });
+        self.indexed.insert(id, ListEntry { under, references: 1 });
         true
     }
 
-    /// Takes a list out again; without effect where it was not inserted.
+    /// Removes a list; does nothing if it was not inserted.
     pub fn remove(&mut self, key: K, matchers: &Matchers) {
         let id = (key, hash_list(matchers));
-        let Some(filed) = self.filed.get_mut(&id) else { return };
+        let Some(indexed) = self.indexed.get_mut(&id) else { return };
         self.len -= 1;
-        filed.times -= 1;
-        if filed.times > 0 {
+        indexed.references -= 1;
+        if indexed.references > 0 {
             return;
         }
-        let under = filed.under;
-        self.filed.remove(&id);
+        let under = indexed.under;
+        self.indexed.remove(&id);
         match under.and_then(|at| matchers.as_slice().get(at)) {
-            Some(matcher) => self.unfile(key, matcher),
+            Some(matcher) => self.remove_entry(key, matcher),
             None => take(&mut self.always, key),
         }
     }
 
-    /// Forgets some thousand lists, of any keys, and returns whether any are left. To drop a large
-    /// index at once takes long.
+    /// Drops a few thousand arbitrary lists and returns whether any remain. Dropping a large index
+    /// at once would take too long.
     pub fn forget_some(&mut self) -> bool {
         for _ in 0..2000 {
-            self.filed.pop_last();
+            self.indexed.pop_last();
         }
         let has_values = self.values.forget_some();
         let has_prefixes = self.prefixes.forget_some();
-        has_values || has_prefixes || !self.filed.is_empty()
+        has_values || has_prefixes || !self.indexed.is_empty()
     }
 
-    /// Finds the keys of all lists that match a label set, and perhaps of some that do not.
+    /// Finds the keys of all lists that match a label set, possibly with false positives.
     ///
-    /// Empties `out` first; leaves it sorted, each key once.
+    /// Clears `out` first, and leaves it sorted and deduplicated.
     pub fn candidates(&self, labels: &Labels, out: &mut Vec<K>) {
         candidates_of(core::iter::once(self), labels, out);
     }
 
-    /// Appends the keys that are filed under a label.
+    /// Appends the keys that are indexed under a label.
     #[inline]
-    fn look(&self, name: u64, value: &[u8], out: &mut Vec<K>) {
-        if self.asked & bit(name) == 0 {
+    fn look_up(&self, name: u64, value: &[u8], out: &mut Vec<K>) {
+        if self.name_filter & bit(name) == 0 {
             return;
         }
         let Some(entry) = self.names.get(&name) else { return };
@@ -177,101 +176,103 @@ impl<K: Copy + Ord> Index<K> {
         }
     }
 
-    /// Ranks a matcher as a place for a list: by kind, then by how many lists are there already.
+    /// Ranks a matcher as the index entry of its list: by kind, then by current bucket size.
     fn cost(&self, matcher: &Matcher) -> Option<(u8, usize)> {
         let name = hash(matcher.name().as_bytes());
         let load = |buckets: &Buckets<K>, text: &str| {
             buckets.get(&hash_pair(name, text.as_bytes())).map_or(0, Vec::len)
         };
-        Some(match place(matcher)? {
-            Place::Value(value) => (0, load(&self.values, value)),
-            Place::Literals(literals) => {
+        Some(match requirement(matcher)? {
+            Requirement::Value(value) => (0, load(&self.values, value)),
+            Requirement::Literals(literals) => {
                 (0, literals.iter().map(|literal| load(&self.values, literal)).max().unwrap_or(0))
             }
-            Place::Prefix(prefix) => (1, load(&self.prefixes, prefix)),
-            Place::Present => (2, self.names.get(&name).map_or(0, |entry| entry.present.len())),
+            Requirement::Prefix(prefix) => (1, load(&self.prefixes, prefix)),
+            Requirement::Present => {
+                (2, self.names.get(&name).map_or(0, |entry| entry.present.len()))
+            }
         })
     }
 
-    fn file(&mut self, key: K, matcher: &Matcher) {
+    fn add_entry(&mut self, key: K, matcher: &Matcher) {
         let name = hash(matcher.name().as_bytes());
-        match place(matcher) {
-            Some(Place::Value(value)) => {
+        match requirement(matcher) {
+            Some(Requirement::Value(value)) => {
                 add_to(&mut self.values, name, value, key);
                 self.name(name).values += 1;
             }
-            Some(Place::Literals(literals)) => {
+            Some(Requirement::Literals(literals)) => {
                 for literal in literals {
                     add_to(&mut self.values, name, literal, key);
                 }
                 self.name(name).values += literals.len();
             }
-            Some(Place::Prefix(prefix)) => {
+            Some(Requirement::Prefix(prefix)) => {
                 add_to(&mut self.prefixes, name, prefix, key);
                 self.name(name).count_prefix(prefix.len());
             }
-            Some(Place::Present) => add(&mut self.name(name).present, key),
+            Some(Requirement::Present) => add(&mut self.name(name).present, key),
             None => {}
         }
     }
 
-    fn unfile(&mut self, key: K, matcher: &Matcher) {
+    fn remove_entry(&mut self, key: K, matcher: &Matcher) {
         let name = hash(matcher.name().as_bytes());
-        match place(matcher) {
-            Some(Place::Value(value)) => {
+        match requirement(matcher) {
+            Some(Requirement::Value(value)) => {
                 take_from(&mut self.values, name, value, key);
                 self.name(name).values -= 1;
             }
-            Some(Place::Literals(literals)) => {
+            Some(Requirement::Literals(literals)) => {
                 for literal in literals {
                     take_from(&mut self.values, name, literal, key);
                 }
                 self.name(name).values -= literals.len();
             }
-            Some(Place::Prefix(prefix)) => {
+            Some(Requirement::Prefix(prefix)) => {
                 take_from(&mut self.prefixes, name, prefix, key);
                 self.name(name).discount_prefix(prefix.len());
             }
-            Some(Place::Present) => take(&mut self.name(name).present, key),
+            Some(Requirement::Present) => take(&mut self.name(name).present, key),
             None => {}
         }
         if self.names.get(&name).is_some_and(Name::is_empty) {
             self.names.remove(&name);
             // Other names may share the bit.
             if self.names.is_empty() {
-                self.asked = 0;
+                self.name_filter = 0;
             }
         }
     }
 
     fn name(&mut self, name: u64) -> &mut Name<K> {
-        self.asked |= bit(name);
+        self.name_filter |= bit(name);
         let make = || Name { values: 0, present: Vec::new(), lengths: Vec::new() };
         self.names.get_or_insert_with(name, make)
     }
 }
 
-/// Finds the keys of all lists of several indexes that match a label set, and perhaps of some that
-/// do not. What can be worked out once is: a further index costs little where it has no answer.
+/// Finds the keys of all lists in several indexes that match a label set, possibly with false
+/// positives. Name hashes are computed once, so an additional index without hits costs little.
 ///
-/// Empties `out` first; leaves it sorted, each key once.
+/// Clears `out` first, and leaves it sorted and deduplicated.
 pub fn candidates_of<'a, K: Copy + Ord + 'a>(
     indexes: impl Iterator<Item = &'a Index<K>> + Clone,
     labels: &Labels,
     out: &mut Vec<K>,
 ) {
     out.clear();
-    let mut asked = 0;
+    let mut name_filter = 0;
     for index in indexes.clone() {
         out.extend_from_slice(&index.always);
-        asked |= index.asked;
+        name_filter |= index.name_filter;
     }
-    // Nothing is filed under a label where there are no silences at all.
-    if asked != 0 {
+    // Skip the labels if no name is indexed, as when there are no silences.
+    if name_filter != 0 {
         for (name, value) in labels.iter_bytes() {
             let name = hash(name);
-            if asked & bit(name) != 0 {
-                indexes.clone().for_each(|index| index.look(name, value, out));
+            if name_filter & bit(name) != 0 {
+                indexes.clone().for_each(|index| index.look_up(name, value, out));
             }
         }
     }
@@ -279,7 +280,7 @@ pub fn candidates_of<'a, K: Copy + Ord + 'a>(
     out.dedup();
 }
 
-/// Returns the bit of a name, by the upper bits of its hash, which hash tables rely on too.
+/// Returns a name's filter bit, selected by the top bits of its hash, which hash tables also use.
 const fn bit(name: u64) -> u64 {
     1 << (name >> 58)
 }
@@ -306,19 +307,19 @@ impl<K> Name<K> {
     }
 }
 
-/// Tells what a matcher asks for; there is `None` where it holds without its label.
-fn place(matcher: &Matcher) -> Option<Place<'_>> {
+/// Returns the requirement of a matcher, or `None` if it also matches when its label is missing.
+fn requirement(matcher: &Matcher) -> Option<Requirement<'_>> {
     if matcher.matches_empty() {
         return None;
     }
     Some(match matcher.op() {
-        Op::Equal => Place::Value(matcher.value()),
+        Op::Equal => Requirement::Value(matcher.value()),
         Op::Regex => match matcher.regex().map(|regex| (regex.literals(), regex.prefix())) {
-            Some((Some(literals), _)) if !literals.is_empty() => Place::Literals(literals),
-            Some((_, Some(prefix))) if !prefix.is_empty() => Place::Prefix(prefix),
-            _ => Place::Present,
+            Some((Some(literals), _)) if !literals.is_empty() => Requirement::Literals(literals),
+            Some((_, Some(prefix))) if !prefix.is_empty() => Requirement::Prefix(prefix),
+            _ => Requirement::Present,
         },
-        Op::NotEqual | Op::NotRegex => Place::Present,
+        Op::NotEqual | Op::NotRegex => Requirement::Present,
     })
 }
 

@@ -1,10 +1,10 @@
-//! Characters that look like those of the grammar of matchers and are others. Chats, word
-//! processors and some keyboards write them; a silence with one of them would quietly mute nothing.
+//! Detects Unicode lookalikes of matcher syntax. Chat clients, word processors and some keyboards
+//! produce them, and a silence that contains one would mute nothing without any error.
 
 use alloc::{format, string::String};
 
-/// Returns what a character outside of quotes looks like, where it has no meaning of its own.
-const fn meant(c: char) -> Option<&'static str> {
+/// Returns the syntax that an unquoted character resembles, if it has no meaning of its own.
+const fn intended(c: char) -> Option<&'static str> {
     Some(match c {
         '“' | '”' | '„' | '‟' | '«' | '»' | '＂' | '‘' | '‚' => "\"",
         '＝' => "=",
@@ -15,13 +15,13 @@ const fn meant(c: char) -> Option<&'static str> {
     })
 }
 
-/// Tells whether a character cannot be seen, and means nothing in any script.
+/// Returns whether a character is invisible and has no meaning in any script.
 const fn is_invisible(c: char) -> bool {
     matches!(c, '\u{ad}' | '\u{200b}' | '\u{2060}' | '\u{feff}')
 }
 
-/// Says what is odd about a text of matchers, if anything is. What stands in straight quotes is
-/// meant, as long as it can be seen.
+/// Describes the first suspicious character in a matcher string, if any. Visible characters inside
+/// straight quotes are taken as intended.
 pub fn lookalike(text: &str) -> Option<String> {
     let mut is_quoted = false;
     let mut is_escaped = false;
@@ -32,10 +32,10 @@ pub fn lookalike(text: &str) -> Option<String> {
                 "the input contains an invisible character (U+{code:04X}); remove it"
             ));
         }
-        if !is_quoted && let Some(meant) = meant(c) {
+        if !is_quoted && let Some(intended) = intended(c) {
             return Some(format!(
-                "{c} (U+{code:04X}) is not valid here; write {meant}, or put the value in straight \
-                 quotes (\") if the character is part of the value"
+                "{c} (U+{code:04X}) is not valid here; write {intended}, or put the value in \
+                 straight quotes (\") if the character is part of the value"
             ));
         }
         if c == '"' && !is_escaped {
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_looks_like_grammar_is_told() {
+    fn lookalikes_of_matcher_syntax_are_reported() {
         for (text, part) in [
             ("severity=“critical”", "“ (U+201C) is not valid here; write \""),
             ("severity＝critical", "write ="),
@@ -60,8 +60,8 @@ mod tests {
             ("a=~\"b\",c=„d“", "U+201E"),
             ("a\u{a0}=b", "write a regular space"),
         ] {
-            let odd = lookalike(text).expect(text);
-            assert!(odd.contains(part), "{text}: {odd}");
+            let message = lookalike(text).expect(text);
+            assert!(message.contains(part), "{text}: {message}");
         }
         for text in [
             "severity=critical",

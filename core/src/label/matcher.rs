@@ -11,7 +11,7 @@ use super::{
     regex::RegexError,
 };
 
-/// How a matcher compares. The order is the one matcher lists are sorted by.
+/// The operator of a matcher. Matcher lists are sorted in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum Op {
     /// `=`
@@ -35,12 +35,12 @@ impl Op {
         }
     }
 
-    /// Tells whether the operator is `=~` or `!~`.
+    /// Returns whether the operator is `=~` or `!~`.
     pub const fn is_regex(self) -> bool {
         matches!(self, Self::Regex | Self::NotRegex)
     }
 
-    /// Tells whether the operator is `=` or `=~`.
+    /// Returns whether the operator is `=` or `=~`.
     pub const fn is_positive(self) -> bool {
         matches!(self, Self::Equal | Self::Regex)
     }
@@ -56,7 +56,7 @@ pub struct Matcher {
 }
 
 impl Matcher {
-    /// Makes a matcher, compiling the value of `=~` and `!~`.
+    /// Creates a matcher, compiling the value of `=~` and `!~`.
     ///
     /// # Errors
     /// The value is not a valid RE2 expression.
@@ -85,7 +85,7 @@ impl Matcher {
         self.regex.as_ref()
     }
 
-    /// Tells whether a label value satisfies the condition.
+    /// Returns whether a label value satisfies the condition.
     pub fn matches_value(&self, value: &[u8]) -> bool {
         match (self.op, &self.regex) {
             (Op::Equal, _) => value == self.value.as_bytes(),
@@ -96,12 +96,12 @@ impl Matcher {
         }
     }
 
-    /// Tells whether the condition holds where the label is missing.
+    /// Returns whether the matcher matches when the label is missing.
     pub fn matches_empty(&self) -> bool {
         self.matches_value(b"")
     }
 
-    /// Tells whether a label set satisfies the condition.
+    /// Returns whether a label set satisfies the condition.
     pub fn matches(&self, labels: &Labels) -> bool {
         self.matches_value(labels.get_bytes(self.name.as_bytes()).unwrap_or_default())
     }
@@ -128,8 +128,8 @@ impl Ord for Matcher {
     }
 }
 
-/// The canonical text, which is part of route and group keys: `name="value"`; a name with reserved
-/// characters has both sides quoted as Go quotes them, otherwise only `\`, newline and `"` of the
+/// The canonical form, which is part of route and group keys: `name="value"`. If the name has
+/// reserved characters, both sides are quoted as in Go; otherwise only `\`, newline and `"` in the
 /// value are escaped.
 impl fmt::Display for Matcher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -169,43 +169,43 @@ impl<'de> Deserialize<'de> for Matcher {
     }
 }
 
-/// Conditions that must all hold. An empty list holds for everything.
+/// A list of matchers that must all match. An empty list matches everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Matchers(Vec<Matcher>);
 
 impl Matchers {
-    /// Makes a list in the given order.
+    /// Creates a list in the given order.
     pub const fn new(matchers: Vec<Matcher>) -> Self {
         Self(matchers)
     }
 
-    /// Makes a list in canonical order.
+    /// Creates a list in canonical order.
     pub fn sorted(mut matchers: Vec<Matcher>) -> Self {
         matchers.sort();
         Self(matchers)
     }
 
-    /// Tells whether every condition holds.
+    /// Returns whether every matcher matches.
     pub fn matches(&self, labels: &Labels) -> bool {
         self.0.iter().all(|matcher| matcher.matches(labels))
     }
 
-    /// Returns the conditions.
+    /// Returns the matchers.
     pub fn as_slice(&self) -> &[Matcher] {
         &self.0
     }
 
-    /// Returns the conditions one by one.
+    /// Iterates over the matchers.
     pub fn iter(&self) -> core::slice::Iter<'_, Matcher> {
         self.0.iter()
     }
 
-    /// Returns the number of conditions.
+    /// Returns the number of matchers.
     pub fn len(&self) -> usize {
         self.0.len()
     }
 
-    /// Tells whether there is no condition.
+    /// Returns whether the list is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -220,7 +220,7 @@ impl<'a> IntoIterator for &'a Matchers {
     }
 }
 
-/// `{m1,m2}` without blanks.
+/// `{m1,m2}` without spaces.
 impl fmt::Display for Matchers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("{")?;

@@ -1,7 +1,7 @@
 //! The matcher parsers: classic, UTF-8 and the fallback between them.
 //!
-//! Texts, errors and warnings equal Alertmanager's, because configurations are migrated and
-//! clients show them.
+//! The accepted syntax, errors and warnings equal Alertmanager's, because configurations are
+//! migrated and clients show the messages.
 
 mod classic;
 #[cfg(test)]
@@ -19,50 +19,50 @@ use thiserror::Error;
 use super::{Matcher, Mode, Op, regex::RegexError};
 use crate::limits::MATCHERS_BYTES;
 
-/// What a text of matchers says.
+/// The result of parsing a matcher list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Parsed {
-    /// The matchers in the order of the text.
+    /// The matchers in input order.
     pub matchers: Vec<Matcher>,
-    /// What to log about the text, in fallback mode.
+    /// The warning to log about the input, in fallback mode.
     pub warning: Option<Warning>,
 }
 
-/// Why a text is not read as matchers; prints as Alertmanager words it.
+/// A matcher parse error; displays as Alertmanager's message.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ParseError {
-    /// The text does not follow the grammar.
+    /// The input does not follow the grammar.
     #[error("{0}")]
     Syntax(String),
-    /// The classic parser met an expression that does not compile.
+    /// The classic parser found a regular expression that does not compile.
     #[error("{0}")]
     Expression(RegexError),
-    /// The UTF-8 parser met an expression that does not compile.
+    /// The UTF-8 parser found a regular expression that does not compile.
     #[error("failed to create matcher: {0}")]
     Utf8Expression(RegexError),
-    /// The text is longer than campana reads.
+    /// The input exceeds the length limit.
     #[error("matchers of {bytes} bytes are too long: the limit is {MATCHERS_BYTES} bytes")]
     TooLong {
-        /// The text's length.
+        /// The input length.
         bytes: usize,
     },
 }
 
-/// What fallback mode noticed about a text it did read; prints as Alertmanager's log message.
+/// A warning about input that fallback mode accepted; displays as Alertmanager's log message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Warning {
-    /// Only the classic parser reads the text.
+    /// Only the classic parser accepts the input.
     Suggestion {
-        /// The text.
+        /// The original input.
         input: String,
-        /// What the UTF-8 parser says about it.
+        /// The UTF-8 parser's error.
         error: ParseError,
-        /// A text that both parsers read alike.
+        /// An equivalent input on which both parsers agree.
         suggestion: String,
     },
-    /// Both parsers read the text, differently; the classic reading is taken.
+    /// Both parsers accept the input with different results; the classic result is used.
     Disagreement {
-        /// The text.
+        /// The original input.
         input: String,
     },
 }
@@ -83,16 +83,16 @@ impl fmt::Display for Warning {
     }
 }
 
-/// Reads a list of matchers, as configurations and the command line have them.
+/// Parses a list of matchers, as used in configurations and on the command line.
 ///
 /// # Errors
-/// The text follows no grammar that the mode allows, an expression does not compile, or the text
-/// is too long. Where both parsers fail, the error is the classic one.
+/// The input follows no grammar that the mode allows, is too long, or has a regular expression that
+/// does not compile. If both parsers fail, the classic parser's error is returned.
 pub fn matchers(mode: Mode, input: &str) -> Result<Parsed, ParseError> {
     check_length(input)?;
     match mode {
-        Mode::Classic => Ok(unwarned(classic::matchers(input, &[])?)),
-        Mode::Utf8 => Ok(unwarned(utf8::matchers(input)?)),
+        Mode::Classic => Ok(without_warning(classic::matchers(input, &[])?)),
+        Mode::Utf8 => Ok(without_warning(utf8::matchers(input)?)),
         Mode::Fallback => match utf8::matchers(input) {
             Ok(new) => Ok(match classic::matchers(input, &new) {
                 // Alertmanager compares a nil list with an empty one here and finds a difference.
@@ -100,7 +100,7 @@ pub fn matchers(mode: Mode, input: &str) -> Result<Parsed, ParseError> {
                     let warning = Some(Warning::Disagreement { input: input.to_string() });
                     Parsed { matchers: old, warning }
                 }
-                _ => unwarned(new),
+                _ => without_warning(new),
             }),
             Err(error) => {
                 let matchers = classic::matchers(input, &[])?;
@@ -111,10 +111,10 @@ pub fn matchers(mode: Mode, input: &str) -> Result<Parsed, ParseError> {
     }
 }
 
-/// Reads exactly one matcher, as the filters of the API have them.
+/// Parses exactly one matcher, as used in API filters.
 ///
 /// # Errors
-/// As [`matchers`]; also where the text has braces around it, or none or several matchers.
+/// As [`matchers`]; also if the input is enclosed in braces or does not have exactly one matcher.
 pub fn matcher(mode: Mode, input: &str) -> Result<(Matcher, Option<Warning>), ParseError> {
     check_length(input)?;
     if mode != Mode::Classic && (input.starts_with('{') || input.ends_with('}')) {
@@ -139,7 +139,7 @@ pub fn matcher(mode: Mode, input: &str) -> Result<(Matcher, Option<Warning>), Pa
     }
 }
 
-const fn unwarned(matchers: Vec<Matcher>) -> Parsed {
+const fn without_warning(matchers: Vec<Matcher>) -> Parsed {
     Parsed { matchers, warning: None }
 }
 
@@ -165,8 +165,8 @@ fn syntax(text: fmt::Arguments<'_>) -> ParseError {
     ParseError::Syntax(text.to_string())
 }
 
-/// Makes a matcher, or clones the one the other parser made of the same words, since compiling an
-/// expression costs far more than reading the text.
+/// Creates a matcher, or clones the other parser's if it is equal, since compiling a regular
+/// expression costs far more than parsing.
 fn make(known: Option<&Matcher>, name: &str, op: Op, value: &str) -> Result<Matcher, RegexError> {
     match known {
         Some(m) if m.name() == name && m.op() == op && m.value() == value => Ok(m.clone()),

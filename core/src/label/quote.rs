@@ -1,4 +1,4 @@
-//! Quoting as Go's `strconv.Quote` does it, and the way back.
+//! Quoting and unquoting as in Go's `strconv.Quote` and `strconv.Unquote`.
 
 mod printable;
 
@@ -46,8 +46,8 @@ fn push_quoted(out: &mut String, c: char) {
     }
 }
 
-/// Returns how many bytes at the start are printable ASCII that stands for itself, as most texts
-/// are to their end.
+/// Returns the number of leading bytes that are printable ASCII and need no escape. For most
+/// strings that is all of them.
 fn plain_run(bytes: &[u8]) -> usize {
     word::run(bytes, |word| {
         word::below(word, b' ')
@@ -67,8 +67,7 @@ pub fn quote(text: &str) -> String {
 
 /// Reads a double-quoted Go string literal with all of Go's escapes.
 ///
-/// Returns `None` for what is no such literal, and where the escapes spell bytes that are not
-/// UTF-8.
+/// Returns `None` if the literal is malformed, or if its escapes produce invalid UTF-8.
 pub fn unquote(literal: &str) -> Option<String> {
     let mut rest = literal.strip_prefix('"')?.strip_suffix('"')?;
     let mut out = Vec::with_capacity(rest.len());
@@ -81,7 +80,7 @@ pub fn unquote(literal: &str) -> Option<String> {
     String::from_utf8(out).ok()
 }
 
-/// Appends what the escape after a backslash stands for and returns the text behind it.
+/// Appends the value of the escape that follows a backslash, and returns the remaining input.
 fn unescape<'a>(out: &mut Vec<u8>, text: &'a str) -> Option<&'a str> {
     let kind = text.chars().next()?;
     let rest = &text[kind.len_utf8()..];
@@ -123,7 +122,7 @@ fn digits(text: &str, count: usize, radix: u32) -> Option<(u32, &str)> {
     Some((number, rest))
 }
 
-/// Tells whether Go's `strconv.IsPrint` holds: letters, marks, numbers, punctuation, symbols and
+/// Returns whether Go's `strconv.IsPrint` holds: letters, marks, numbers, punctuation, symbols and
 /// the ASCII space.
 pub fn is_printable(c: char) -> bool {
     match c {
@@ -133,12 +132,12 @@ pub fn is_printable(c: char) -> bool {
     }
 }
 
-/// Tells whether a label name must be quoted in a matcher's canonical text.
+/// Returns whether a label name must be quoted in a matcher's canonical form.
 pub fn needs_quotes(name: &str) -> bool {
     name.chars().any(is_reserved)
 }
 
-/// Tells whether a character ends an unquoted run in the UTF-8 matcher grammar.
+/// Returns whether a character ends an unquoted run in the UTF-8 matcher grammar.
 pub fn is_reserved(c: char) -> bool {
     c.is_whitespace() || matches!(c, '{' | '}' | '!' | '=' | '~' | ',' | '\\' | '"' | '\'' | '`')
 }
@@ -169,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_special_character_is_found_wherever_it_stands() {
+    fn a_special_character_is_found_at_any_offset() {
         for (special, quoted) in [
             ("\"", "\\\""),
             ("\\", "\\\\"),
@@ -223,8 +222,8 @@ mod tests {
         }
     }
 
-    /// The table is what this computes: the bounds of the classes' ranges above ASCII, in turn the
-    /// first character inside and the first one outside.
+    /// Recomputes the table: the bounds of the classes' ranges above ASCII, alternating between the
+    /// first character inside a range and the first one after it.
     #[test]
     fn printable_table_is_the_unicode_class() {
         let hir = regex_syntax::parse(r"[\p{L}\p{M}\p{N}\p{P}\p{S}]").unwrap();

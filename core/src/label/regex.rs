@@ -1,4 +1,5 @@
-//! RE2 expressions as Go reads them, with shortcuts for the simple ones that most matchers hold.
+//! RE2 regular expressions in Go's syntax, with fast paths for the simple ones that most matchers
+//! use.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::{fmt, ops::Range};
@@ -33,17 +34,17 @@ struct Inner {
     /// The names of the groups, the whole match first.
     groups: Box<[Option<Box<str>>]>,
     prefix: Option<Box<str>>,
-    /// Least bytes of a match.
-    least: usize,
+    /// Minimum length of a match in bytes.
+    min_len: usize,
     matching: Matching,
 }
 
 enum Matching {
     /// The whole value is one of these; sorted.
     Words(Box<[Arc<str>]>),
-    /// The whole value is the prefix and then anything.
+    /// The value is the prefix followed by anything.
     Open {
-        least: usize,
+        min_len: usize,
         newline: bool,
     },
     /// The whole value is one of many names.
@@ -51,32 +52,32 @@ enum Matching {
     Engine(Lazy),
 }
 
-/// An engine that is built when the first text is looked at.
+/// A regex engine that is built on first use.
 ///
-/// An engine takes some 10 kB and 50 µs, and most patterns of silences never get to see a text,
-/// since another matcher of theirs decides before.
+/// An engine takes about 10 kB and 50 µs to build, and most patterns of silences are never
+/// evaluated, since another matcher of the silence decides first.
 type Lazy = lazy::Lazy<Engine, Box<dyn Fn() -> Engine + Send + Sync>>;
 
-/// Where one group matched, in bytes; `None` when it took no part in the match.
+/// The byte range of a capture group; `None` if the group did not participate in the match.
 pub type Group = Option<Range<usize>>;
 
-/// Why an expression does not compile, in Go's words.
+/// A regular expression compile error, with Go's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegexError {
     kind: RegexErrorKind,
     expr: Box<str>,
 }
 
-/// What is wrong with an expression.
+/// The kind of a compile error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RegexErrorKind {
-    /// A class or a range in it does not exist or is reversed.
+    /// A character class is unknown, or a range in it is reversed.
     ClassRange,
-    /// An escape is not known.
+    /// An escape sequence is unknown.
     Escape,
     /// The name of a group is missing, ill-formed or not closed.
     NamedCapture,
-    /// Something after `(?` is not known.
+    /// The syntax after `(?` is unknown.
     PerlSyntax,
     /// A repetition follows a repetition.
     NestedRepeat,
@@ -90,11 +91,11 @@ pub enum RegexErrorKind {
     MissingRepeatArgument,
     /// The expression ends in a backslash.
     TrailingBackslash,
-    /// A `)` closes nothing.
+    /// A `)` has no matching `(`.
     UnexpectedParen,
-    /// The expression nests over a limit.
+    /// The expression exceeds a nesting limit.
     NestingDepth,
-    /// The expression is over a size limit.
+    /// The expression exceeds a size limit.
     TooLarge,
 }
 
@@ -123,12 +124,12 @@ impl RegexError {
         Self { kind, expr: expr.into() }
     }
 
-    /// Returns what is wrong.
+    /// Returns the kind of the error.
     pub const fn kind(&self) -> RegexErrorKind {
         self.kind
     }
 
-    /// Returns the part of the expression that is wrong.
+    /// Returns the invalid part of the expression.
     pub fn expr(&self) -> &str {
         &self.expr
     }
@@ -154,7 +155,7 @@ impl Regex {
     /// Compiles `^(?:pattern)$`, so that the expression must match a whole value.
     ///
     /// # Errors
-    /// The pattern is not valid RE2 in Go's syntax, or over a limit.
+    /// The pattern is not valid RE2 in Go's syntax, or exceeds a limit.
     pub fn anchored(pattern: &str) -> Result<Self, RegexError> {
         if pattern.len() > REGEX_BYTES_MAX
             && pattern.len() <= REGEX_NAMES_BYTES_MAX
@@ -164,16 +165,16 @@ impl Regex {
                 pattern: pattern.into(),
                 groups: [None].into(),
                 prefix: None,
-                least: 0,
+                min_len: 0,
                 matching: Matching::Names(names),
             })));
         }
         let whole = format!("^(?:{pattern})$");
         let parsed = parse::parse(&whole, false)?;
-        let facts = literal::facts(&parsed.hir);
-        let matching = match facts.plan {
+        let analysis = literal::analyze(&parsed.hir);
+        let matching = match analysis.plan {
             Plan::Words(words) => Matching::Words(words.into_iter().map(Arc::from).collect()),
-            Plan::Open { least, newline } => Matching::Open { least, newline },
+            Plan::Open { min_len, newline } => Matching::Open { min_len, newline },
             Plan::Engine => match Names::read(pattern) {
                 Some(names) => Matching::Names(names),
                 None => Matching::Engine(engine(whole, &parsed, false)?),
@@ -182,16 +183,16 @@ impl Regex {
         Ok(Self(Arc::new(Inner {
             pattern: pattern.into(),
             groups: parsed.groups.into(),
-            prefix: facts.prefix.map(Box::from),
-            least: parsed.hir.properties().minimum_len().unwrap_or(0),
+            prefix: analysis.prefix.map(Box::from),
+            min_len: parsed.hir.properties().minimum_len().unwrap_or(0),
             matching,
         })))
     }
 
-    /// Compiles `pattern` to be searched for anywhere in a text, with its groups.
+    /// Compiles `pattern` for searching anywhere in a string, with capture groups.
     ///
     /// # Errors
-    /// The pattern is not valid RE2 in Go's syntax, or over a limit.
+    /// The pattern is not valid RE2 in Go's syntax, or exceeds a limit.
     pub fn unanchored(pattern: &str) -> Result<Self, RegexError> {
         let parsed = parse::parse(pattern, true)?;
         let matching = Matching::Engine(engine(pattern.into(), &parsed, true)?);
@@ -199,7 +200,7 @@ impl Regex {
             pattern: pattern.into(),
             groups: parsed.groups.into(),
             prefix: None,
-            least: parsed.hir.properties().minimum_len().unwrap_or(0),
+            min_len: parsed.hir.properties().minimum_len().unwrap_or(0),
             matching,
         })))
     }
@@ -209,27 +210,28 @@ impl Regex {
         &self.0.pattern
     }
 
-    /// Tells whether an anchored expression matches the whole of `value`, or whether an unanchored
-    /// one matches somewhere in it. `value` is UTF-8.
+    /// Returns whether an anchored expression matches the whole of `value`, or whether an
+    /// unanchored one matches somewhere in it. `value` is UTF-8.
     pub fn is_match(&self, value: &[u8]) -> bool {
         match &self.0.matching {
             Matching::Words(words) => {
                 words.binary_search_by(|word| word.as_bytes().cmp(value)).is_ok()
             }
-            Matching::Open { least, newline } => {
+            Matching::Open { min_len, newline } => {
                 let prefix = self.0.prefix.as_deref().unwrap_or("");
                 value.strip_prefix(prefix.as_bytes()).is_some_and(|rest| {
-                    rest.len() >= *least && (*newline || memchr::memchr(b'\n', rest).is_none())
+                    rest.len() >= *min_len && (*newline || memchr::memchr(b'\n', rest).is_none())
                 })
             }
             Matching::Names(names) => {
                 core::str::from_utf8(value).is_ok_and(|value| names.contains(value))
             }
-            Matching::Engine(engine) => value.len() >= self.0.least && engine.is_match(value),
+            Matching::Engine(engine) => value.len() >= self.0.min_len && engine.is_match(value),
         }
     }
 
-    /// Tells whether the expression matches the empty value, which a missing label counts as.
+    /// Returns whether the expression matches the empty string, which is the value of a missing
+    /// label.
     pub fn matches_empty(&self) -> bool {
         self.is_match(b"")
     }
@@ -243,19 +245,19 @@ impl Regex {
         }
     }
 
-    /// Returns a text that every value an anchored expression matches starts with, if there is
-    /// one that is not empty.
+    /// Returns the non-empty literal prefix of all values that an anchored expression matches, if
+    /// there is one.
     pub fn prefix(&self) -> Option<&str> {
         self.0.prefix.as_deref()
     }
 
-    /// Returns the names of the groups in order; the first stands for the whole match.
+    /// Returns the group names in order; the first entry is the whole match.
     pub fn group_names(&self) -> impl ExactSizeIterator<Item = Option<&str>> {
         self.0.groups.iter().map(Option::as_deref)
     }
 
-    /// Returns the leftmost matches in `text` that do not overlap, each with where its groups
-    /// matched, the whole match first. Only an unanchored expression has matches to list.
+    /// Returns the leftmost non-overlapping matches in `text`, each as the ranges of its groups,
+    /// the whole match first. Only an unanchored expression yields matches.
     pub fn find_captures<'a>(&'a self, text: &'a str) -> impl Iterator<Item = Vec<Group>> + 'a {
         let engine = match &self.0.matching {
             Matching::Engine(engine) => Some(engine),
@@ -275,21 +277,21 @@ impl Regex {
     }
 }
 
-/// Prepares the engine for what `whole` was parsed to.
+/// Prepares the engine for `parsed`, the parse result of `whole`.
 fn engine(whole: String, parsed: &Parsed, is_search: bool) -> Result<Lazy, RegexError> {
     if parsed.height > REGEX_ENGINE_DEPTH_MAX {
         return Err(RegexError::new(RegexErrorKind::NestingDepth, &whole));
     }
     if size::bound(&parsed.hir) > REGEX_NFA_BYTES_MAX {
-        // It may be too large, which only its construction tells.
+        // The automaton may be too large, and only building it shows whether it is.
         let Some(engine) = build(parsed, is_search) else {
             return Err(RegexError::new(RegexErrorKind::TooLarge, &whole));
         };
         return Ok(Lazy::new(Box::new(move || engine.clone())));
     }
     Ok(Lazy::new(Box::new(move || {
-        let parsed = parse::parse(&whole, is_search).expect("it was parsed before");
-        build(&parsed, is_search).expect("its size has a bound below the limit")
+        let parsed = parse::parse(&whole, is_search).expect("the pattern was parsed before");
+        build(&parsed, is_search).expect("the size bound is below the limit")
     })))
 }
 

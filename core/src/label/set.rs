@@ -1,8 +1,8 @@
 //! Label sets as one packed, shared block of bytes.
 //!
-//! The block holds each pair as `name 0xFF value 0xFF`, sorted by name. `0xFF` occurs in no UTF-8
-//! text, so the form is unambiguous, two sets are equal exactly when their bytes are, and the bytes
-//! are the very input of the fingerprint and of the notification log's hash.
+//! The block holds each pair as `name 0xFF value 0xFF`, sorted by name. `0xFF` never occurs in
+//! UTF-8, so the encoding is unambiguous, two sets are equal exactly when their bytes are, and the
+//! bytes are directly the input of the fingerprint and of the notification log's hash.
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 use core::{borrow::Borrow, cmp::Ordering, fmt};
@@ -22,13 +22,13 @@ const END: u8 = 0xFF;
 pub struct Labels(Arc<[u8]>);
 
 impl Labels {
-    /// Makes the empty set.
+    /// Creates the empty set.
     pub fn empty() -> Self {
         // Unlike `Arc::from([])`, this one is shared and takes no memory.
         Self(Arc::default())
     }
 
-    /// Makes a set of pairs in any order; of a repeated name the last value stays.
+    /// Creates a set from pairs in any order; for a repeated name the last value wins.
     pub fn from_pairs<N: AsRef<str>, V: AsRef<str>>(
         pairs: impl IntoIterator<Item = (N, V)>,
     ) -> Self {
@@ -39,10 +39,10 @@ impl Labels {
         builder.finish()
     }
 
-    /// Takes over a packed form that a [`LabelsBuilder`] made.
+    /// Creates a set from the packed form that a [`LabelsBuilder`] produced.
     ///
     /// # Panics
-    /// On bytes that are not such a form, when a text is read.
+    /// Reading a name or value panics later if the bytes are not a valid packed form.
     pub(crate) fn from_packed(bytes: &[u8]) -> Self {
         if bytes.is_empty() { Self::empty() } else { Self(Arc::from(bytes)) }
     }
@@ -72,7 +72,7 @@ impl Labels {
         memchr::memchr_iter(END, &self.0).count() / 2
     }
 
-    /// Tells whether there are no pairs.
+    /// Returns whether there are no pairs.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -92,7 +92,7 @@ impl Labels {
         xxh64(&self.0)
     }
 
-    /// Packs the pairs of some names, which must be sorted. Empties `out` first.
+    /// Packs the pairs with the given names, which must be sorted. Clears `out` first.
     pub(crate) fn pick_into(&self, names: &[Arc<str>], out: &mut Vec<u8>) {
         out.clear();
         let mut wanted = names.iter().map(|name| name.as_bytes()).peekable();
@@ -146,7 +146,7 @@ impl PartialOrd for Labels {
     }
 }
 
-/// By packed bytes: some total order, for keys of maps. What users see is sorted by
+/// An arbitrary total order by packed bytes, for map keys. User-visible output is sorted by
 /// [`Labels::cmp_by_set`].
 impl Ord for Labels {
     fn cmp(&self, other: &Self) -> Ordering {
@@ -154,7 +154,7 @@ impl Ord for Labels {
     }
 }
 
-/// Sets are looked up by their packed form without making a set first.
+/// Allows map lookups by packed form without allocating a set.
 impl Borrow<[u8]> for Labels {
     fn borrow(&self) -> &[u8] {
         &self.0
@@ -215,14 +215,14 @@ impl<'de> Deserialize<'de> for Labels {
     }
 }
 
-/// Walks the pairs of a set.
+/// An iterator over the pairs of a set.
 #[derive(Clone, Debug)]
 pub struct PairsIter<'a> {
     rest: &'a [u8],
 }
 
 impl PairsIter<'_> {
-    /// Passes over the next pair if these are its packed bytes; tells whether it did.
+    /// Skips the next pair if its packed bytes equal `pair`, and returns whether it did.
     pub(crate) fn pass(&mut self, pair: &[u8]) -> bool {
         let rest = self.rest.strip_prefix(pair);
         self.rest = rest.unwrap_or(self.rest);
@@ -248,19 +248,19 @@ impl<'a> Iterator for PairsIter<'a> {
 pub struct LabelsBuilder {
     /// The pairs in packed form, in the order they were pushed.
     text: Vec<u8>,
-    /// Where each pair begins, where its name ends, and where the pair ends.
+    /// Offsets of each pair: its start, the end of its name, and its end.
     spans: Vec<(u32, u32, u32)>,
-    /// Whether a name did not come after the one before it.
+    /// Whether a name was pushed out of order or repeated.
     is_unsorted: bool,
 }
 
 impl LabelsBuilder {
-    /// Makes an empty builder.
+    /// Creates an empty builder.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Adds a pair. Of a repeated name the last value stays.
+    /// Adds a pair. For a repeated name the last value wins.
     pub fn push(&mut self, name: &str, value: &str) {
         let at = |n: usize| u32::try_from(n).expect("limits keep label sets far below 4 GiB");
         if let Some(&(start, middle, _)) = self.spans.last() {
@@ -274,12 +274,12 @@ impl LabelsBuilder {
         self.spans.push((at(start), at(start + name.len()), at(self.text.len())));
     }
 
-    /// Tells whether nothing was added.
+    /// Returns whether nothing was added.
     pub fn is_empty(&self) -> bool {
         self.spans.is_empty()
     }
 
-    /// Sorts and packs what was added, and empties the builder.
+    /// Sorts and packs the added pairs, and clears the builder.
     pub fn finish(&mut self) -> Labels {
         let mut bytes = Vec::with_capacity(self.text.len());
         self.finish_into(&mut bytes);
@@ -319,8 +319,8 @@ fn push_pair(bytes: &mut Vec<u8>, name: &[u8], value: &[u8]) {
     bytes.push(END);
 }
 
-/// Finds the first `0xFF`. Most texts are so short that a call of `memchr` would cost more than the
-/// search: the first bytes are looked through here, eight at a time.
+/// Finds the first `0xFF`. Most strings are so short that calling `memchr` would cost more than the
+/// search, so the first bytes are scanned inline, eight at a time.
 #[inline]
 fn find_end(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;
@@ -337,14 +337,14 @@ fn find_end(bytes: &[u8]) -> Option<usize> {
 }
 
 fn text(bytes: &[u8]) -> &str {
-    core::str::from_utf8(bytes).expect("sets are packed from UTF-8 texts only")
+    core::str::from_utf8(bytes).expect("sets are packed from UTF-8 strings only")
 }
 
-/// Checks foreign bytes: whole pairs of UTF-8, names ascending.
+/// Validates untrusted bytes: complete UTF-8 pairs with ascending names.
 fn unpack(bytes: &[u8]) -> Option<Labels> {
     let mut pairs = PairsIter { rest: bytes };
     let mut last: Option<&[u8]> = None;
-    // Most sets are ASCII, which one look at the whole tells.
+    // Most sets are ASCII, which one pass over all bytes detects.
     let is_ascii = bytes.iter().fold(true, |all, &b| all & (b < 0x80 || b == END));
     for (name, value) in pairs.by_ref() {
         if !is_ascii {
@@ -405,7 +405,7 @@ mod tests {
         }
 
         #[test]
-        fn foreign_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..40)) {
+        fn untrusted_bytes_never_panic(bytes in proptest::collection::vec(any::<u8>(), 0..40)) {
             if let Some(set) = unpack(&bytes) {
                 prop_assert!(set.iter().count() == set.len());
             }

@@ -1,22 +1,22 @@
-//! How much an alert matters, as its label `severity` says it.
+//! The severity of an alert, from its `severity` label.
 
 use super::Labels;
 
-/// How much an alert matters. The order is that in which alerts are told and shown.
+/// The severity of an alert. Alerts are notified and displayed in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
-    /// Somebody is to get up.
+    /// Someone must be paged.
     Critical,
     /// Something is broken.
     Error,
-    /// Something needs a look soon, or nobody said how much it matters.
+    /// Something needs attention soon, or the severity is missing or unknown.
     Warning,
-    /// Good to know.
+    /// Informational.
     Info,
 }
 
 impl Severity {
-    /// Reads the word of a label. One that is not known counts as a warning.
+    /// Parses a label value. An unknown value counts as a warning.
     pub fn parse(word: &str) -> Self {
         const WORDS: [(Severity, &[&str]); 3] = [
             (
@@ -33,7 +33,7 @@ impl Severity {
         WORDS.iter().find(|(_, words)| is_one(words)).map_or(Self::Warning, |(found, _)| *found)
     }
 
-    /// Returns the severity that labels speak of.
+    /// Returns the severity of a label set.
     pub fn of(labels: &Labels) -> Self {
         labels.get("severity").map_or(Self::Warning, Self::parse)
     }
@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_have_their_rank() {
+    fn label_values_map_to_ordered_severities() {
         let of = |word: &str| Severity::of(&Labels::from_pairs([("severity", word)]));
         assert_eq!(of("Critical"), Severity::Critical);
         assert_eq!(of("none"), Severity::Info);

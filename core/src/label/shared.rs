@@ -1,14 +1,14 @@
-//! Reading of texts that are shared. What serde does by itself makes each of them twice.
+//! Deserialization of shared strings. serde's own implementation allocates each of them twice.
 
 use alloc::sync::Arc;
 use core::fmt;
 
 use serde::{Deserializer, de};
 
-/// Reads a text; the empty one takes no memory.
+/// Deserializes a string; the empty string does not allocate.
 ///
 /// # Errors
-/// What is there is no text.
+/// The value is not a string.
 pub fn read_shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<str>, D::Error> {
     struct Visitor;
     impl de::Visitor<'_> for Visitor {
@@ -25,7 +25,8 @@ pub fn read_shared<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Arc<str
     deserializer.deserialize_str(Visitor)
 }
 
-/// Replaces a text by the last one, where they are equal: what comes in a row shares it.
+/// Replaces a value with a clone of the previous one if they are equal, so that consecutive equal
+/// values share one allocation.
 pub(crate) fn share<T: Clone + PartialEq>(text: &mut T, last: &mut T) {
     if text == last { *text = last.clone() } else { *last = text.clone() }
 }

@@ -1,4 +1,4 @@
-//! Values without a fixed shape: payloads, details and fields that users write as they like.
+//! Free-form values, such as user-defined payloads, details and fields.
 
 use alloc::{
     boxed::Box,
@@ -16,19 +16,19 @@ use crate::{
     yaml::{Abort, At, Node, Out, Value, emit::Key, load, scalar::Resolved},
 };
 
-/// A value without a fixed shape, as YAML 1.1 reads it.
+/// A free-form value with YAML 1.1 types.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub enum Any {
-    /// Nothing.
+    /// Null.
     #[default]
     Null,
-    /// A truth value.
+    /// A boolean.
     Bool(bool),
-    /// A whole number.
+    /// An integer.
     Int(i128),
-    /// Another number.
+    /// A floating-point number.
     Float(f64),
-    /// A text; times are texts too.
+    /// A string; timestamps are strings too.
     Text(Box<str>),
     /// A list.
     List(Vec<Self>),
@@ -37,12 +37,12 @@ pub enum Any {
 }
 
 impl Any {
-    /// Makes a text.
+    /// Creates a string.
     pub fn text(text: &str) -> Self {
         Self::Text(text.into())
     }
 
-    /// Takes over a node of a document.
+    /// Converts a document node.
     pub fn of(node: &Node) -> Self {
         match &node.value {
             Value::Scalar(scalar) => match scalar.resolve() {
@@ -70,11 +70,10 @@ impl Any {
         }
     }
 
-    /// Returns the value as JSON. Keys that are no texts are dropped with their values, as the
-    /// original does; infinities become texts that JSON has no number for.
+    /// Converts the value to JSON. Entries with non-string keys are dropped, as in Alertmanager.
     ///
     /// # Errors
-    /// Go's words for a number that JSON has no form for.
+    /// Go's error message for a number that JSON cannot represent.
     pub fn to_json(&self) -> Result<Json, String> {
         Ok(match self {
             Self::Null => Json::Null,
@@ -103,7 +102,7 @@ impl Any {
         })
     }
 
-    /// Returns what sorts keys that are no texts: numbers and truth values by size, then null.
+    /// Returns the sort key of a non-string key: numbers and booleans by value, then null.
     fn key_size(&self) -> f64 {
         match self {
             Self::Bool(value) => f64::from(u8::from(*value)),
@@ -129,18 +128,18 @@ fn number(value: i128) -> Json {
     match (i64::try_from(value), u64::try_from(value)) {
         (Ok(value), _) => Json::Number(value.into()),
         (_, Ok(value)) => Json::Number(value.into()),
-        // The reader of YAML makes no whole numbers beyond these.
+        // The YAML parser produces no integers outside these ranges.
         _ => Number::from_f64(value as f64).map_or(Json::Null, Json::Number),
     }
 }
 
-/// Returns what a rendered text means where a structure may stand: a number, a list and so on, or
-/// what stands in quotes. `None` keeps the text.
+/// Reinterprets a rendered string as YAML, for fields that accept structured values: a number, a
+/// list, a quoted string and so on. `None` means that the string is kept.
 ///
 /// # Errors
-/// Go's words for a number that JSON has no form for.
+/// Go's error message for a number that JSON cannot represent.
 pub fn retype(text: &str) -> Result<Option<Json>, String> {
-    // A text over the limits of documents, or none that is YAML, stays a text; so does a blank one.
+    // A string that is blank, invalid YAML or over the document limits stays a string.
     let Ok(Some(node)) = load(text) else { return Ok(None) };
     match Any::of(&node) {
         Any::Text(inner) if text.trim_start().starts_with(['"', '\'']) => {
@@ -151,7 +150,7 @@ pub fn retype(text: &str) -> Result<Option<Json>, String> {
     }
 }
 
-/// Writes keys that are no texts first.
+/// Prints a map, with non-string keys first.
 fn print_map(entries: &[(Any, Any)]) -> Out {
     let (texts, mut others): (Vec<_>, Vec<_>) =
         entries.iter().partition(|(key, _)| matches!(key, Any::Text(_)));
@@ -165,11 +164,11 @@ fn print_map(entries: &[(Any, Any)]) -> Out {
     Out::Map(all)
 }
 
-/// Collects keys that stand twice in a map.
-fn complain_of_repeated(node: &Node, at: &At<'_>) {
+/// Reports duplicate map keys, recursively.
+fn report_duplicate_keys(node: &Node, at: &At<'_>) {
     match &node.value {
         Value::Scalar(_) => {}
-        Value::List(items) => items.iter().for_each(|item| complain_of_repeated(item, at)),
+        Value::List(items) => items.iter().for_each(|item| report_duplicate_keys(item, at)),
         Value::Map(entries) => {
             let mut seen = BTreeSet::new();
             for (key, value) in entries {
@@ -177,7 +176,7 @@ fn complain_of_repeated(node: &Node, at: &At<'_>) {
                 if !seen.insert((shown.clone(), key.text().is_some())) {
                     at.note(format!("key {shown:?} already set in map; keep one of them"));
                 }
-                complain_of_repeated(value, at);
+                report_duplicate_keys(value, at);
             }
         }
     }
@@ -185,7 +184,7 @@ fn complain_of_repeated(node: &Node, at: &At<'_>) {
 
 impl Field for Any {
     fn read(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
-        complain_of_repeated(at.node, at);
+        report_duplicate_keys(at.node, at);
         *self = Self::of(at.node);
         Ok(())
     }
@@ -217,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rendered_texts_become_what_yaml_reads() {
+    fn rendered_strings_are_retyped_as_yaml() {
         for (text, want) in [
             ("~", "null"),
             ("'q'", "\"q\""),

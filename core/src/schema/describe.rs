@@ -21,7 +21,7 @@ pub struct DeclaredKey {
 }
 
 impl DeclaredKey {
-    /// Describes a key by its default value, and declares the structs inside of it.
+    /// Describes a key by its default value, and declares the structs nested in it.
     pub(crate) fn new<T: Describe + Field>(
         name: &'static str,
         default: &T,

@@ -1,4 +1,4 @@
-//! What can stand in a struct of settings, and the plain kinds of it.
+//! The `Field` trait for settings, and its implementations for basic types.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -15,17 +15,17 @@ use crate::yaml::{Abort, At, Out, scalar::Resolved};
 
 /// A value of the configuration.
 pub trait Field {
-    /// Reads the value in place of what is there, which is the default. Null leaves it, or unsets
-    /// what can be unset. Mistyped values are collected and leave it too.
+    /// Decodes the value in place, over the default. Null keeps the default, or unsets an optional
+    /// value. A type error is collected and also keeps the default.
     ///
     /// # Errors
-    /// The first rule that the value breaks; what was read by then stays.
+    /// The first validation rule that the value violates; fields decoded so far are kept.
     fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort>;
 
     /// Returns the value as it is printed, secrets masked.
     fn print(&self) -> Out;
 
-    /// Tells whether the value is the one that most keys leave out when they are printed.
+    /// Returns whether this is the zero value, which most keys omit when printed.
     fn is_zero(&self) -> bool;
 }
 
@@ -144,7 +144,7 @@ impl Field for f64 {
     }
 }
 
-/// What may be left unset: null unsets it.
+/// An optional value: null unsets it.
 impl<T: Field + Default> Field for Option<T> {
     fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
         if at.node.is_unset() {
@@ -201,7 +201,7 @@ impl<T: Field + Default> Field for Vec<T> {
     }
 }
 
-/// Entries of the document are added to those that are there.
+/// The document's entries are added to the existing ones.
 impl<T: Field + Default> Field for BTreeMap<String, T> {
     fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
         at.entries(|key, value| {

@@ -1,4 +1,4 @@
-//! The three spellings of durations.
+//! The three duration formats of the configuration.
 
 use alloc::format;
 use core::{ops::ControlFlow, time::Duration};
@@ -13,10 +13,10 @@ use crate::{
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Span(pub Duration);
 
-/// Reads a duration in Prometheus' form; `None` for null and for a collected mistake.
+/// Reads a duration in Prometheus' form; `None` for null and after a collected type error.
 ///
 /// # Errors
-/// The text is no duration.
+/// The string is not a valid duration.
 pub fn read_span(at: &At<'_>) -> Result<Option<Duration>, Abort> {
     let Some(text) = at.text() else { return Ok(None) };
     duration::parse_prometheus(text).map(Some).map_err(|error| {
@@ -46,7 +46,7 @@ impl Field for Span {
 pub struct GoSpan(pub i64);
 
 impl GoSpan {
-    /// Returns the duration if it is a limit at all: zero and less mean none.
+    /// Returns the duration as a limit; zero and negative values mean no limit.
     pub fn limit(self) -> Option<Duration> {
         u64::try_from(self.0).ok().filter(|ns| *ns > 0).map(Duration::from_nanos)
     }
@@ -68,8 +68,8 @@ impl Field for GoSpan {
         match ns {
             Some(ns) => self.0 = ns,
             None => {
-                let advice = "write a number with a unit from ns to h, such as 1.5s";
-                at.wrong_type("time.Duration", advice);
+                let hint = "write a number with a unit from ns to h, such as 1.5s";
+                at.wrong_type("time.Duration", hint);
             }
         }
         Ok(())
@@ -84,7 +84,7 @@ impl Field for GoSpan {
     }
 }
 
-/// A duration in Go's form that has to have a unit, in nanoseconds.
+/// A duration in Go's form that requires a unit, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TextSpan(pub i64);
 

@@ -1,18 +1,18 @@
-//! Structs of fields.
+//! The `schema!` macro, which declares structs of settings.
 
-/// Makes a struct of settings: its fields in the order of Alertmanager, which is the order in which
-/// they are printed; the key of each is its name unless `as` gives another; `always` prints it even
-/// if it has no value; `hidden` never prints it. What follows `=` is the default.
+/// Declares a struct of settings. Fields are listed, and printed, in Alertmanager's order. A
+/// field's key is its name unless `as` gives another; `always` prints it even if it has no value;
+/// `hidden` never prints it. The expression after `=` is the default.
 ///
 /// ```text
 /// schema! {
-///     /// What it is.
+///     /// The struct's documentation.
 ///     pub struct Name check Self::check {
-///         /// What the field means.
+///         /// The field's documentation.
 ///         pub field: Type,
 ///         /// One with a default, always printed.
 ///         pub other: bool = true; always,
-///         /// A word that Rust keeps.
+///         /// A key that is a Rust keyword.
 ///         pub kind: String as "type",
 ///     }
 /// }
@@ -64,7 +64,7 @@ macro_rules! schema {
                 at.fields(KEYS, |key, at| {
                     $( if key == $crate::schema::schema!(@key $field $($key)?) {
                         if at.node.is_null() {
-                            // Not the default of the field, but nothing.
+                            // Null resets the field to its type's zero value, not to its default.
                             self.$field = Default::default();
                         }
                         return $crate::schema::Field::read(&mut self.$field, &at, context);

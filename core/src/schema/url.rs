@@ -13,21 +13,20 @@ use crate::{
     yaml::{Abort, At, Out},
 };
 
-/// An `http` or `https` URL that is no secret; empty when it is not set. A password in it is shown
-/// as `xxxxx`.
+/// A non-secret `http` or `https` URL; empty if unset. A password in it is shown as `xxxxx`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Url(pub String);
 
 impl Url {
-    /// Makes a URL of a text that is one.
+    /// Wraps a string that is known to be a valid URL.
     pub fn new(text: &str) -> Self {
         Self(text.to_owned())
     }
 
-    /// Takes over the URL of `global` if none is set here.
+    /// Falls back to `global` if this URL is unset.
     ///
     /// # Errors
-    /// Neither is set, as when the one of `global` is null; `name` is whose URL it is.
+    /// Neither is set, as when the global one is null. `name` identifies the URL in the message.
     pub fn or_global(&mut self, global: &Self, name: &str) -> Result<(), String> {
         if self.0.is_empty() {
             *self = global.clone();
@@ -50,8 +49,8 @@ impl Url {
         }
     }
 
-    /// Returns the URL with `tail` behind its path, as it is, and with pairs added to its query,
-    /// escaped.
+    /// Returns the URL with `tail` appended verbatim to its path, and with the escaped `query`
+    /// pairs added.
     pub fn extended(&self, tail: &str, query: &[(&str, &str)]) -> String {
         let url = self.0.split('#').next().unwrap_or_default();
         let (path, known) = url.split_once('?').unwrap_or((url, ""));
@@ -85,7 +84,7 @@ impl Field for Url {
     }
 }
 
-/// Returns a URL with the password in it, if there is one, replaced.
+/// Returns a URL with its password, if any, masked.
 pub fn redact(url: &str) -> String {
     let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
     let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
@@ -96,7 +95,7 @@ pub fn redact(url: &str) -> String {
     }
 }
 
-/// Where mail is handed in: `host:port`. Both are empty when it is not set.
+/// The SMTP server as `host:port`. Both are empty if unset.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Smarthost {
     /// A name or an address, without brackets; may be empty.
@@ -170,11 +169,11 @@ impl core::fmt::Display for Smarthost {
     }
 }
 
-/// Checks an `http` or `https` URL and returns it as it is sent: blanks and letters outside of
-/// ASCII percent-encoded.
+/// Validates an `http` or `https` URL and returns it as it is sent, with spaces and non-ASCII
+/// characters percent-encoded.
 ///
 /// # Errors
-/// Says what is wrong without repeating the URL, which may carry a key.
+/// Describes the error without repeating the URL, which may contain a secret.
 pub fn parse(text: &str) -> Result<String, String> {
     if text.bytes().any(|b| b < b' ' || b == 0x7f) {
         return Err("net/url: invalid control character in URL".into());
@@ -204,14 +203,14 @@ pub fn parse(text: &str) -> Result<String, String> {
     let mut out = format!("{}://{user}{host}", scheme.to_ascii_lowercase());
     encode_path(&mut out, path);
     encode(&mut out, &tail[path.len()..]);
-    // A mark without anything behind it says nothing.
+    // Drop an empty fragment.
     if out.ends_with('#') {
         out.pop();
     }
     Ok(out)
 }
 
-/// Checks a name and a password before a host, with the `@` behind them.
+/// Validates the userinfo before a host, including its trailing `@`.
 fn check_user(user: &str) -> Result<(), String> {
     let is_valid = |c: char| c.is_ascii_alphanumeric() || "-._:~!$&'()*+,;=%@".contains(c);
     if !user.chars().all(is_valid) {
@@ -220,8 +219,7 @@ fn check_user(user: &str) -> Result<(), String> {
     check_escapes(user)
 }
 
-/// Appends a path, as it is if it is valid; else everything in it that may be is percent-encoded,
-/// as Go does it.
+/// Appends a path, unchanged if it is valid; otherwise fully percent-encoded, as in Go.
 fn encode_path(out: &mut String, path: &str) {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.~$&+,/:;=@%".contains(c);
     if path.chars().all(|c| is_plain(c) || "!'()*[]".contains(c)) {
@@ -240,7 +238,7 @@ fn encode_path(out: &mut String, path: &str) {
     }
 }
 
-/// Appends a path and query; what a URL cannot hold, percent-encoded.
+/// Appends a path and query, percent-encoding characters that are invalid in a URL.
 fn encode(out: &mut String, tail: &str) {
     for c in tail.chars() {
         let mut buffer = [0; 4];
@@ -255,11 +253,10 @@ fn encode(out: &mut String, tail: &str) {
     }
 }
 
-/// Checks a text that may be any URL, as a proxy's, and returns it percent-encoded where it must
-/// be.
+/// Validates a URL of any scheme, such as a proxy's, and percent-encodes it as necessary.
 ///
 /// # Errors
-/// Says what is wrong without repeating the URL, which may hold a password.
+/// Describes the error without repeating the URL, which may contain a password.
 pub fn parse_any(text: &str) -> Result<String, String> {
     if text.bytes().any(|b| b < b' ' || b == 0x7f) {
         return Err("net/url: invalid control character in URL".into());
@@ -335,7 +332,7 @@ fn check_host(host: &str) -> Result<(), String> {
         return Err("invalid IP-literal".into());
     }
     check_escapes(name)?;
-    // Only letters outside of ASCII, and the mark of a zone, may be escaped in a host.
+    // Only non-ASCII bytes and the `%` of an IPv6 zone may be escaped in a host.
     let escaped = name.match_indices('%').filter_map(|(at, _)| name.get(at + 1..at + 3));
     match escaped.into_iter().find(|hex| *hex != "25" && hex.starts_with(|c| c < '8')) {
         Some(hex) => Err(format!("invalid URL escape \"%{hex}\"")),

@@ -1,4 +1,4 @@
-//! The tree of a parsed template, and how its nodes print in error texts.
+//! The syntax tree of a template, and the formatting of its nodes in error messages.
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use core::fmt::{self, Display, Write as _};
@@ -8,14 +8,14 @@ use super::quote::quote;
 /// Byte offset of a node in its source.
 pub(super) type Pos = usize;
 
-/// A source text, for the places in error messages.
+/// A template source, kept for the locations in error messages.
 #[derive(Debug)]
 pub(super) struct Source {
     pub(super) name: Arc<str>,
     pub(super) text: Arc<str>,
 }
 
-/// A template by name.
+/// A named template.
 #[derive(Clone, Debug)]
 pub(super) struct Tree {
     pub(super) name: Arc<str>,
@@ -25,7 +25,7 @@ pub(super) struct Tree {
 
 pub(super) type List = Vec<Node>;
 
-/// What stands in a template.
+/// A node of a template.
 #[derive(Clone, Debug)]
 pub(super) enum Node {
     Text(Pos, Arc<str>),
@@ -38,7 +38,7 @@ pub(super) enum Node {
     Template(Call),
 }
 
-/// `{{pipeline}}`, and what the html engine adds to escape its result.
+/// `{{pipeline}}`, with the escapers that HTML rendering adds for its result.
 #[derive(Clone, Debug)]
 pub(super) struct Action {
     pub(super) pos: Pos,
@@ -51,7 +51,7 @@ pub(super) struct Action {
 pub(super) struct Call {
     pub(super) pos: Pos,
     pub(super) name: Arc<str>,
-    /// The template that runs: the named one, or its copy escaped for this place.
+    /// The template that runs: the named one, or its copy escaped for this context.
     pub(super) target: Arc<str>,
     pub(super) pipe: Option<Pipe>,
 }
@@ -66,7 +66,7 @@ pub(super) struct Branch {
     pub(super) other: Option<List>,
 }
 
-/// Commands, each fed to the next, and the variables that take the result.
+/// A pipeline of commands, and the variables that receive its result.
 #[derive(Clone, Debug)]
 pub(super) struct Pipe {
     pub(super) pos: Pos,
@@ -82,20 +82,20 @@ pub(super) struct Command {
     pub(super) args: Vec<Operand>,
 }
 
-/// One word of a command.
+/// One operand of a command.
 #[derive(Clone, Debug)]
 pub(super) struct Operand {
     pub(super) pos: Pos,
-    pub(super) kind: Word,
+    pub(super) kind: OperandKind,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Word {
+pub(super) enum OperandKind {
     Dot,
     Nil,
     Bool(bool),
     Number(Number),
-    /// The literal and its text.
+    /// The literal as written, and its value.
     Str(Box<str>, Arc<str>),
     Field(Vec<Arc<str>>),
     /// The variable and its fields.
@@ -105,7 +105,7 @@ pub(super) enum Word {
     Pipe(Box<Pipe>),
 }
 
-/// A constant, in every kind that can hold it.
+/// A numeric constant, in every type that can represent it.
 #[derive(Clone, Debug)]
 pub(super) struct Number {
     pub(super) text: Box<str>,
@@ -143,7 +143,7 @@ impl Display for Command {
                 f.write_char(' ')?;
             }
             match &arg.kind {
-                Word::Pipe(pipe) => write!(f, "({pipe})")?,
+                OperandKind::Pipe(pipe) => write!(f, "({pipe})")?,
                 _ => arg.fmt(f)?,
             }
         }
@@ -154,25 +154,25 @@ impl Display for Command {
 impl Display for Operand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.kind {
-            Word::Dot => f.write_char('.'),
-            Word::Nil => f.write_str("nil"),
-            Word::Bool(value) => value.fmt(f),
-            Word::Number(number) => f.write_str(&number.text),
-            Word::Str(literal, _) => f.write_str(literal),
-            Word::Field(names) => write_fields(f, names),
-            Word::Variable(names) => {
+            OperandKind::Dot => f.write_char('.'),
+            OperandKind::Nil => f.write_str("nil"),
+            OperandKind::Bool(value) => value.fmt(f),
+            OperandKind::Number(number) => f.write_str(&number.text),
+            OperandKind::Str(literal, _) => f.write_str(literal),
+            OperandKind::Field(names) => write_fields(f, names),
+            OperandKind::Variable(names) => {
                 f.write_str(&names[0])?;
                 write_fields(f, &names[1..])
             }
-            Word::Identifier(name) => f.write_str(name),
-            Word::Chain(head, names) => {
+            OperandKind::Identifier(name) => f.write_str(name),
+            OperandKind::Chain(head, names) => {
                 match &head.kind {
-                    Word::Pipe(pipe) => write!(f, "({pipe})")?,
+                    OperandKind::Pipe(pipe) => write!(f, "({pipe})")?,
                     _ => head.fmt(f)?,
                 }
                 write_fields(f, names)
             }
-            Word::Pipe(pipe) => pipe.fmt(f),
+            OperandKind::Pipe(pipe) => pipe.fmt(f),
         }
     }
 }
@@ -236,8 +236,8 @@ impl Display for At<'_> {
 }
 
 impl Source {
-    /// Returns `name:line:column` of a place; the column counts bytes from 0.
-    pub(super) fn place(&self, pos: Pos) -> String {
+    /// Returns `name:line:column` of an offset; the column counts bytes from 0.
+    pub(super) fn location(&self, pos: Pos) -> String {
         let before = &self.text.as_bytes()[..pos.min(self.text.len())];
         let line = 1 + memchr::memchr_iter(b'\n', before).count();
         let column = before.len() - memchr::memrchr(b'\n', before).map_or(0, |i| i + 1);
@@ -245,7 +245,7 @@ impl Source {
     }
 }
 
-/// Tells whether a template would print nothing but white space.
+/// Returns whether a template would print nothing but white space.
 pub(super) fn is_empty(list: &[Node]) -> bool {
     list.iter().all(|node| matches!(node, Node::Text(_, text) if text.trim().is_empty()))
 }

@@ -1,4 +1,4 @@
-//! Go's own template functions, the comparing ones excepted.
+//! Go's built-in template functions, except for comparisons.
 
 use alloc::{
     format,
@@ -19,8 +19,8 @@ fn values(args: &[Val]) -> Vec<Value> {
     args.iter().map(|arg| arg.value.clone()).collect()
 }
 
-/// `and` and `or` are evaluated where their arguments are.
-pub(super) fn nothing(_: &mut Exec<'_>, _: &[Val]) -> Result {
+/// Placeholder for `and` and `or`, which the evaluator handles itself to short-circuit them.
+pub(super) fn short_circuit_stub(_: &mut Exec<'_>, _: &[Val]) -> Result {
     Ok(Val::default())
 }
 
@@ -151,7 +151,7 @@ pub(super) fn printf(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::text(sprintf(&format, &values(&args[1..]), exec.env.limits.output)).into())
 }
 
-/// What the escaping functions escape: the text of all arguments.
+/// Returns the input of the escaping functions: all arguments, printed as one string.
 fn text_of(exec: &Exec<'_>, args: &[Val]) -> String {
     if let [Val { value: Value::Str(text), .. }] = args {
         return text.to_string();
@@ -170,7 +170,7 @@ pub(super) fn html(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::text(escape_html(&text_of(exec, args))).into())
 }
 
-/// Escapes what has a meaning in HTML.
+/// Escapes HTML special characters.
 pub(super) fn escape_html(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
@@ -210,7 +210,7 @@ pub(super) fn url_query(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::text(escape_query(&text_of(exec, args))).into())
 }
 
-/// Escapes a text for a URL's query: Go's `url.QueryEscape`.
+/// Escapes a string for a URL query, as Go's `url.QueryEscape`.
 pub fn escape_query(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for byte in text.bytes() {

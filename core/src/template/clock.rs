@@ -27,10 +27,11 @@ pub enum Zone {
 }
 
 impl Zone {
-    /// Finds a zone by its IANA name. `Local` is UTC here; a [`Set`](super::Set) knows the host's.
+    /// Finds a zone by its IANA name. `Local` is UTC here; a [`Set`](super::Set) has the host's
+    /// zone.
     ///
     /// # Errors
-    /// Go's words when no zone has the name.
+    /// Go's error message if the name is invalid or unknown.
     pub fn load(name: &str) -> Result<Self, String> {
         match name {
             "" | "UTC" => return Ok(Self::Utc),
@@ -89,7 +90,8 @@ impl Zone {
     }
 }
 
-/// Zones named by their rules have had these always, not since their city's clocks were set.
+/// Returns the standard offset and abbreviation of a zone that is named after its rules, such as
+/// `CET`, in place of the local mean time of the city that it links to.
 fn of_rules<'a>(name: &'a str, short: &str) -> Option<(i64, &'a str)> {
     let hours = match name {
         _ if short != "LMT" => return None,
@@ -105,7 +107,7 @@ fn of_rules<'a>(name: &'a str, short: &str) -> Option<(i64, &'a str)> {
     Some((hours, &name[..3]))
 }
 
-/// Moves a time by whole cycles of the calendar, 400 years each, to where zones are known.
+/// Shifts a time by whole 400-year calendar cycles into the range that the zone database covers.
 const fn within_calendar(secs: i64) -> i64 {
     const CYCLE: i64 = 146_097 * 86_400;
     const YEAR_9000: i64 = 221_845_392_000;
@@ -158,12 +160,12 @@ pub(super) struct Fields {
 }
 
 impl Time {
-    /// Makes the time `secs` seconds and `nanos` nanoseconds after 1970, in UTC.
+    /// Creates the time `secs` seconds and `nanos` nanoseconds after 1970, in UTC.
     pub const fn from_parts(secs: i64, nanos: u32) -> Self {
         Self { secs, nanos, zone: Zone::Utc }
     }
 
-    /// Makes a time of fields that may be out of range, in a zone, as Go's `time.Date`.
+    /// Creates a time in a zone from fields that may be out of range, as Go's `time.Date`.
     pub(super) fn from_civil(year: i64, month: i64, day: i64, in_day: i64, zone: Zone) -> Self {
         let months = year.saturating_mul(12).saturating_add(month - 1);
         let year = months.div_euclid(12);
@@ -171,7 +173,7 @@ impl Time {
         let year = year.clamp(-1_000_000, 1_000_000);
         let days = civil::day_number(year, month as u8, 1).saturating_add(day - 1);
         let local = days.saturating_mul(86_400).saturating_add(in_day);
-        // The offset at the local time read as UTC, then at the instant that gives.
+        // Take the offset at the local time read as UTC, then the offset at the resulting instant.
         let guess = zone.at(local.saturating_sub(zone.at(local).0)).0;
         let mut secs = local.saturating_sub(guess);
         let offset = zone.at(secs).0;
@@ -246,7 +248,7 @@ impl Time {
         }
     }
 
-    /// The span since `other` in nanoseconds, at most what 64 bits hold.
+    /// Returns the nanoseconds since `other`, saturated to 64 bits.
     pub(super) fn minus(&self, other: &Self) -> i64 {
         let ns = self.total() - other.total();
         i64::try_from(ns).unwrap_or(if ns < 0 { i64::MIN } else { i64::MAX })
@@ -282,7 +284,7 @@ impl Time {
         time
     }
 
-    /// How Go prints a time.
+    /// Formats the time as Go's `Time.String`.
     pub(super) fn to_text(&self) -> String {
         self.format("2006-01-02 15:04:05.999999999 -0700 MST")
     }
@@ -292,7 +294,7 @@ impl Time {
         layout::format(self, layout)
     }
 
-    /// How JSON shows a time, or why it cannot.
+    /// Formats the time for JSON; fails if the year is out of range.
     pub(super) fn to_json(&self) -> Result<String, String> {
         let year = self.fields().civil.year;
         if !(0..=9999).contains(&year) {
@@ -301,7 +303,7 @@ impl Time {
         Ok(self.format("2006-01-02T15:04:05.999999999Z07:00"))
     }
 
-    /// How `%#v` shows a time.
+    /// Formats the time for `%#v`.
     pub(super) fn to_go(&self) -> String {
         let Civil { year, month, day, hour, minute, second, nanos } = self.fields().civil;
         let month = layout::month_name(i64::from(month));
@@ -315,10 +317,10 @@ impl Time {
         )
     }
 
-    /// Reads a time as JSON has it.
+    /// Parses a time in its JSON form.
     ///
     /// # Errors
-    /// The text is no RFC 3339 time.
+    /// The string is not a valid RFC 3339 time.
     pub fn parse_rfc3339(text: &str) -> Result<Self, String> {
         layout::parse("2006-01-02T15:04:05Z07:00", text)
     }

@@ -1,4 +1,4 @@
-//! `eq` and its family, with Go's rules about types.
+//! The comparison functions (`eq`, `lt` and so on), with Go's type rules.
 
 use alloc::{format, string::String};
 use core::cmp::Ordering;
@@ -11,7 +11,7 @@ use super::{
 
 type Result = core::result::Result<Val, String>;
 
-/// The kinds that can be compared with themselves.
+/// The basic kinds, each of which is comparable with itself.
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
     Bool,
@@ -89,7 +89,7 @@ fn equal_composite(a: &Value, b: &Value) -> core::result::Result<bool, String> {
     }
 }
 
-/// Which kind of Go's reflection a composite is of.
+/// Returns a number that identifies the `reflect.Kind` of a composite value.
 const fn group(value: &Value) -> u8 {
     match value {
         Value::Nil => 0,

@@ -1,4 +1,4 @@
-//! Template data of JSON, in the form of a webhook's body.
+//! Template data from JSON in the format of a webhook body.
 
 use alloc::{
     string::{String, ToString as _},
@@ -80,7 +80,7 @@ impl Data {
     /// Reads the data from JSON; unknown fields are ignored, missing and `null` ones are empty.
     ///
     /// # Errors
-    /// The text is no JSON object of the right shape, or a time is none.
+    /// The input is not a JSON object of the expected shape, or has an invalid time.
     pub fn from_json(text: &str) -> Result<Self, String> {
         let raw = decode(text)?;
         let alerts = match raw.alerts {

@@ -1,5 +1,5 @@
-//! The default templates: what every integration sends unless its receiver says otherwise. Users
-//! override them by name, so the names are Alertmanager's and the results are equal to its.
+//! The default templates, which integrations use unless the receiver sets its own. Users override
+//! them by name, so their names and output equal Alertmanager's.
 
 use alloc::{
     format,
@@ -8,14 +8,14 @@ use alloc::{
     vec::Vec,
 };
 
-/// What the others are built from.
+/// The shared templates that the others call.
 const SHARED: &str = include_str!("notifications.tmpl");
 
-/// The mail. Its look derives from Mailgun's transactional templates, whose licence it carries.
-/// What repeats is short here; see [`EMAIL_PARTS`].
+/// The email template. Its design derives from Mailgun's transactional templates, whose licence it
+/// carries. Repeated markup is abbreviated; see [`EMAIL_PARTS`].
 const EMAIL: &str = include_str!("email.tmpl");
 
-/// What stands for what in the mail, in order of replacement.
+/// The abbreviations in the email template and their expansions, in order of replacement.
 const EMAIL_PARTS: [(&str, &str); 6] = [
     (
         "%BLOCK%",
@@ -32,7 +32,7 @@ const EMAIL_PARTS: [(&str, &str); 6] = [
     ),
 ];
 
-/// Templates that are another one under a second name.
+/// Templates that are aliases of others.
 const ALIASES: [(&str, &str); 40] = [
     ("slack.default.title", "__subject"),
     ("slack.default.username", "__alertmanager"),
@@ -108,7 +108,7 @@ fn define(name: &str, body: &str) -> String {
     format!("{{{{ define \"{name}\" }}}}{body}{{{{ end }}}}\n")
 }
 
-/// The section about firing or resolved alerts: its heading, the list and what ends it.
+/// Returns the section for firing or resolved alerts: heading, list and trailer.
 fn section(which: &str, heading: &str, list: &str, end: &str) -> String {
     let title = format!("{heading}Alerts {which}:\n");
     format!(
@@ -157,7 +157,8 @@ fn bodies() -> String {
     out
 }
 
-/// The worst severity of the firing alerts, else of the resolved ones.
+/// Returns the template for the highest severity of the firing alerts, or else of the resolved
+/// ones.
 fn priority() -> String {
     let worst = |alerts: &str| {
         format!(

@@ -15,7 +15,7 @@ mod eval;
 
 pub(super) type Result<T> = core::result::Result<T, ExecError>;
 
-/// A run of a template.
+/// The state of one template execution.
 pub(super) struct Exec<'a> {
     templates: &'a Templates,
     root: &'a Tree,
@@ -33,7 +33,7 @@ pub(super) struct Exec<'a> {
     pub(super) route_labels: Kv,
 }
 
-/// What goes on after a node.
+/// The control flow after a node.
 #[derive(Clone, Copy, PartialEq)]
 enum Flow {
     Next,
@@ -73,11 +73,11 @@ pub(super) fn run<'a>(
     Ok(exec.out)
 }
 
-/// Says what fails in a template, and where.
+/// Formats an execution error with its location.
 pub(super) fn failure(tree: &Tree, at: At<'_>, message: &str) -> String {
-    let place = tree.source.place(at.pos());
+    let location = tree.source.location(at.pos());
     let name = quote(&tree.name);
-    format!("template: {place}: executing {name} at <{at}>: {message}")
+    format!("template: {location}: executing {name} at <{at}>: {message}")
 }
 
 /// Returns the entries of a map or set by key.
@@ -99,7 +99,7 @@ impl<'a> Exec<'a> {
         Err(ExecError(failure(self.tree, self.at, message.as_ref())))
     }
 
-    /// Counts work, and stops at the limits.
+    /// Charges steps, and fails if a limit is exceeded.
     pub(super) fn charge(&mut self, steps: usize) -> Result<()> {
         self.steps = self.steps.saturating_add(steps as u64);
         if self.steps > self.env.limits.steps {
@@ -241,7 +241,7 @@ impl<'a> Exec<'a> {
         Ok(())
     }
 
-    /// Gives an element and its index to the variables of a range.
+    /// Binds an element and its index to the variables of a range.
     fn bind(&mut self, pipe: &Pipe, index: Val, item: &Val) -> Result<()> {
         let top = self.vars.len();
         match (&*pipe.decl, pipe.assign) {
@@ -263,7 +263,7 @@ impl<'a> Exec<'a> {
 
     fn call_template(&mut self, dot: &Val, call: &'a Call) -> Result<()> {
         self.at = At::Call(call);
-        // The nameless template is the one that runs, whether it is in the set or not.
+        // The unnamed template is the root of this execution, whether or not it is in the set.
         let known = match &*call.target {
             "" => Some(self.root),
             name => self.templates.get(name),
@@ -312,7 +312,7 @@ impl<'a> Exec<'a> {
         for cmd in &pipe.cmds {
             self.charge(1)?;
             let mut value = self.command(dot, cmd, last)?;
-            // What an interface holds comes out of it here.
+            // Unwrap an `interface {}` value.
             value.dynamic = false;
             last = Some(value);
         }

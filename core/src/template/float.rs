@@ -5,8 +5,8 @@ use alloc::{
     string::{String, ToString as _},
 };
 
-/// Formats a number by a verb of `eEfFgGbxX`; no precision means the shortest text that reads back
-/// the same.
+/// Formats a number with a verb of `eEfFgGbxX`. Without a precision, returns the shortest form that
+/// parses back to the same value.
 pub fn format_float(value: f64, verb: char, precision: Option<usize>) -> String {
     if value.is_nan() {
         return "NaN".into();
@@ -30,7 +30,7 @@ pub fn format_float(value: f64, verb: char, precision: Option<usize>) -> String 
     sign.to_string() + &text
 }
 
-/// Splits a number into its digits, without zeros at the end, and its decimal exponent.
+/// Splits a number into its digits, without trailing zeros, and its decimal exponent.
 fn digits(abs: f64, precision: Option<usize>) -> (String, i32) {
     let text = match precision {
         Some(count) => format!("{abs:.*e}", count.max(1) - 1),
@@ -90,7 +90,7 @@ fn general(abs: f64, precision: Option<usize>) -> String {
     }
 }
 
-/// Where the shortest form goes over to an exponent.
+/// The exponent from which the shortest form uses scientific notation.
 const SHORTEST_BOUND: i32 = 6;
 
 /// Splits into mantissa and binary exponent.

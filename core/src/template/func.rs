@@ -9,14 +9,14 @@ use super::{
     value::{IntType, StringsType, Val, Value},
 };
 
-/// Implements a function; the error is what follows `error calling name:`.
+/// A function's implementation. Its error is appended to `error calling name:`.
 pub(super) type Call = fn(&mut Exec<'_>, &[Val]) -> Result<Val, String>;
 
 /// A function's signature and body.
 pub(super) struct Function {
     pub(super) name: &'static str,
     pub(super) params: &'static [Param],
-    /// The type of any further parameters.
+    /// The type of the variadic parameters, if any.
     pub(super) rest: Option<Param>,
     pub(super) call: Call,
 }
@@ -26,7 +26,7 @@ pub(super) struct Function {
 pub(super) enum Param {
     /// `interface {}`
     Any,
-    /// `reflect.Value`: anything, and nothing too
+    /// `reflect.Value`: any value, including a missing one
     Reflect,
     Str,
     Strings,
@@ -62,13 +62,13 @@ impl Param {
             Self::Strings => Some(Value::Strings([].into(), StringsType::Plain)),
             Self::Bytes => Some(Value::Bytes([].into())),
             Self::List => Some(Value::list([].into())),
-            // What takes a zone says itself that it is missing.
+            // Methods that take a zone report a nil one themselves.
             Self::Zone => Some(Value::Nil),
             _ => None,
         }
     }
 
-    /// Tells whether a value can be assigned to the type.
+    /// Returns whether a value can be assigned to the type.
     pub(super) fn accepts(self, value: &Value) -> bool {
         match (self, value) {
             (Self::Any | Self::Reflect, _)
@@ -99,7 +99,7 @@ const fn open(name: &'static str, params: &'static [Param], rest: Param, call: C
 /// All functions, by name.
 static FUNCTIONS: [Function; 46] = [
     fixed("addDuration", &[A, A], funcs::add_duration),
-    open("and", &[R], R, builtin::nothing),
+    open("and", &[R], R, builtin::short_circuit_stub),
     open("append", &[Param::List], A, funcs::append),
     fixed("base64decode", &[S], funcs::base64_decode),
     fixed("base64encode", &[S], funcs::base64_encode),
@@ -123,7 +123,7 @@ static FUNCTIONS: [Function; 46] = [
     fixed("ne", &[R, R], compare::ne),
     fixed("not", &[R], builtin::not),
     fixed("now", &[], funcs::now),
-    open("or", &[R], R, builtin::nothing),
+    open("or", &[R], R, builtin::short_circuit_stub),
     open("print", &[], A, builtin::print),
     open("printf", &[S], A, builtin::printf),
     open("println", &[], A, builtin::println),
@@ -151,13 +151,13 @@ pub(super) fn lookup(name: &str) -> Option<&'static Function> {
     FUNCTIONS.binary_search_by(|function| function.name.cmp(name)).ok().map(|i| &FUNCTIONS[i])
 }
 
-/// The functions that Go itself brings.
+/// Go's built-in functions.
 const GO: [&str; 18] = [
     "and", "call", "eq", "ge", "gt", "html", "index", "js", "le", "len", "lt", "ne", "not", "or",
     "print", "printf", "println", "slice",
 ];
 
-/// Finds a function that Go itself brings.
+/// Finds one of Go's built-in functions.
 pub(super) fn lookup_go(name: &str) -> Option<&'static Function> {
     lookup(name).filter(|_| name == "urlquery" || GO.contains(&name))
 }

@@ -28,7 +28,7 @@ fn done(value: impl Into<Text>) -> Result {
     Ok(Value::Str(value.into()).into())
 }
 
-/// Maps each character to its counterpart of one character, as Go does; `ß` stays.
+/// Applies only one-to-one case mappings, as Go does; `ß` is unchanged.
 fn map_case<I: Iterator<Item = char> + ExactSizeIterator>(
     text: &str,
     map: impl Fn(char) -> I,
@@ -47,7 +47,8 @@ pub(super) fn to_upper(_: &mut Exec<'_>, args: &[Val]) -> Result {
     done(map_case(&text, char::to_uppercase))
 }
 
-/// The one capital of a Greek letter with an iota below; a capital is its own.
+/// Returns the single-character capital of a Greek letter with iota subscript; a capital maps to
+/// itself.
 fn with_iota(c: char) -> Option<char> {
     Some(match c {
         '\u{1f80}'..='\u{1faf}' => char::from_u32(u32::from(c) | 8)?,
@@ -78,7 +79,7 @@ pub(super) fn title(_: &mut Exec<'_>, args: &[Val]) -> Result {
             out.push(c);
             in_word = false;
         } else if c.is_alphabetic() && !(c.is_lowercase() || c.is_uppercase() || is_digraph(c)) {
-            // Letters without capitals leave the title to the first one that has one.
+            // Skip caseless letters: the first cased letter of the word is capitalized.
             out.push(c);
         } else if c.is_alphabetic() {
             if in_word && c == 'Σ' && !next.is_alphabetic() {
@@ -98,18 +99,18 @@ pub(super) fn title(_: &mut Exec<'_>, args: &[Val]) -> Result {
     done(out)
 }
 
-/// Tells whether one character stands for two letters of which only the first is a capital.
+/// Returns whether a character is a digraph whose title case capitalizes only the first letter.
 const fn is_digraph(c: char) -> bool {
     matches!(c, 'ǅ' | 'ǈ' | 'ǋ' | 'ǲ' | '\u{1f80}'..='\u{1fff}')
 }
 
-/// Tells whether a letter is a word of its own, as Chinese and Japanese ones are.
+/// Returns whether a letter is a word of its own, as Chinese and Japanese ones are.
 const fn is_word_alone(c: char) -> bool {
     matches!(c, '\u{3040}'..='\u{30ff}' | '\u{31f0}'..='\u{31ff}' | '\u{3400}'..='\u{9fff}'
         | '\u{f900}'..='\u{faff}' | '\u{ff66}'..='\u{ff9d}' | '\u{20000}'..='\u{323af}')
 }
 
-/// Tells whether a word goes on over a character that is no letter.
+/// Returns whether a word continues across a non-letter character.
 fn stays_in_word(before: char, c: char, next: char) -> bool {
     match c {
         // Digits, connectors and marks are parts of words.
@@ -129,7 +130,7 @@ fn stays_in_word(before: char, c: char, next: char) -> bool {
         | '\u{20d0}'..='\u{20f0}'
         | '\u{fe00}'..='\u{fe0f}'
         | '\u{fe20}'..='\u{fe2f}' => true,
-        // So are characters that only direct how others are shown.
+        // So are format control characters.
         '\u{ad}'
         | '\u{61c}'
         | '\u{200c}'..='\u{200f}'
@@ -149,11 +150,11 @@ fn push_title(out: &mut String, c: char) {
         'Ǉ'..='ǉ' => out.push('ǈ'),
         'Ǌ'..='ǌ' => out.push('ǋ'),
         'Ǳ'..='ǳ' => out.push('ǲ'),
-        // Georgian has capitals, but no titles.
+        // Georgian has capitals, but no title case.
         '\u{10d0}'..='\u{10ff}' => out.push(c),
         'ŉ' => out.push_str("ʼN"),
         c if with_iota(c).is_some() => out.extend(with_iota(c)),
-        // The iota below stays below.
+        // The iota stays a subscript.
         '\u{1fb0}'..='\u{1fff}' if c.to_uppercase().last() == Some('Ι') => {
             let capitals = c.to_uppercase().count();
             out.extend(c.to_uppercase().take(capitals - 1));
@@ -167,7 +168,7 @@ fn push_title(out: &mut String, c: char) {
     }
 }
 
-/// Joins texts, unless the result would be too large.
+/// Joins strings, unless the result would be too large.
 pub(super) fn join_texts(items: &[Text], separator: &str) -> core::result::Result<String, String> {
     let size: usize = items.iter().map(|item| item.len() + separator.len()).sum();
     if size > TEMPLATE_OUTPUT_MAX + separator.len() {
@@ -223,7 +224,7 @@ pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
         expand(&mut out, &replacement, |name| {
             let at = match name.parse::<usize>() {
                 Ok(at) if name.bytes().all(|b| b.is_ascii_digit()) => at,
-                // Of groups with the same name the last one that matched counts.
+                // Among groups with the same name, the first one that matched is used.
                 _ => names.iter().enumerate().position(|(i, known)| {
                     *known == Some(name) && groups.get(i).is_some_and(Option::is_some)
                 })?,
@@ -238,7 +239,7 @@ pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     done(out)
 }
 
-/// Writes a replacement, groups put in for `$1`, `${1}` and `$name`.
+/// Appends a replacement, substituting groups for `$1`, `${1}` and `$name`.
 fn expand<'a>(out: &mut String, template: &str, group: impl Fn(&str) -> Option<&'a str>) {
     let mut rest = template;
     while let Some((before, after)) = rest.split_once('$') {
@@ -283,7 +284,7 @@ pub(super) fn safe_url(_: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::Safe(Safe::Url, text(args, 0)).into())
 }
 
-/// Writes a text so that Slack shows it as it is. Campana's own.
+/// Escapes a string so that Slack shows it verbatim. A campana extension.
 pub(super) fn slack_escape(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let escaped = text(args, 0).replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     done(escaped)
@@ -360,8 +361,8 @@ pub(super) fn since(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::Int(now.minus(&time(args, 0)), IntType::Duration).into())
 }
 
-/// Shifts a time by a span as Go writes them. Both orders are understood, so that it works behind a
-/// pipe, too.
+/// Shifts a time by a Go duration. Accepts both argument orders, so that it also works in a
+/// pipeline.
 pub(super) fn add_duration(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let ((Value::Time(time), span) | (span, Value::Time(time))) = (&args[0].value, &args[1].value)
     else {
@@ -398,7 +399,7 @@ pub(super) fn base64_encode(_: &mut Exec<'_>, args: &[Val]) -> Result {
 
 pub(super) fn base64_decode(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let text = text(args, 0);
-    // Line breaks may stand anywhere.
+    // Line breaks are allowed anywhere.
     let packed: String = text.chars().filter(|c| !matches!(c, '\r' | '\n')).collect();
     match URL_SAFE.decode(packed.as_bytes()) {
         Ok(bytes) => done(lossy(&bytes)),
@@ -477,7 +478,7 @@ fn humanize(mut seconds: f64) -> String {
     }
     let sign = if seconds < 0.0 { "-" } else { "" };
     let seconds = seconds.abs();
-    // What is too long for a whole number becomes the smallest one, as in Go.
+    // A value that overflows an integer becomes the minimum integer, as in Go.
     let whole = if seconds < 9_223_372_036_854_775_808.0 { seconds as i64 } else { i64::MIN };
     let s = whole % 60;
     let m = whole / 60 % 60;

@@ -9,7 +9,7 @@ use super::{exec::entries, float::format_float, value::Value};
 /// Writes compact JSON.
 ///
 /// # Errors
-/// Go's words for a value JSON has no form for.
+/// Go's error message for a value that JSON cannot represent.
 pub(super) fn to_json(value: &Value, max: usize) -> Result<String, String> {
     let mut out = String::new();
     write(&mut out, value, max)?;
@@ -74,7 +74,7 @@ fn write(out: &mut String, value: &Value, max: usize) -> Result<(), String> {
     Ok(())
 }
 
-/// The name of a field in JSON: that of the webhook's body.
+/// Returns the JSON name of a field, as in the webhook body.
 fn json_name(value: &Value, field: &str) -> String {
     match (value, field) {
         (Value::Pair(_), _) => field.into(),
@@ -88,7 +88,7 @@ fn json_name(value: &Value, field: &str) -> String {
     }
 }
 
-/// Writes a float as JSON has it.
+/// Formats a float as Go's `encoding/json` does; fails if it is not finite.
 pub fn number(value: f64) -> Result<String, String> {
     if !value.is_finite() {
         let text = format_float(value, 'g', None);
@@ -102,7 +102,7 @@ pub fn number(value: f64) -> Result<String, String> {
     Ok(format_float(value, 'e', None).replace("e-0", "e-"))
 }
 
-/// Writes a text in quotes; what HTML gives a meaning is escaped too.
+/// Writes a JSON string; HTML special characters are escaped too.
 pub(super) fn write_text(out: &mut String, text: &str) {
     out.push('"');
     for c in text.chars() {

@@ -1,4 +1,4 @@
-//! Go's layouts of times: formatting and parsing by the example time `Mon Jan 2 15:04:05 2006`.
+//! Go's time layouts: formatting and parsing by the reference time `Mon Jan 2 15:04:05 2006`.
 
 use alloc::{format, string::String};
 use core::fmt::Write as _;
@@ -41,7 +41,7 @@ pub(super) fn weekday_name(day: i64) -> String {
 
 /// An element of a layout.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Part {
+enum Element {
     LongMonth,
     Month,
     NumMonth,
@@ -65,65 +65,65 @@ enum Part {
     Pm,
     LowerPm,
     Zone,
-    /// A numeric zone: `Z` for zero, colons, digits (2, 4 or 6).
+    /// A numeric offset: whether zero is `Z`, whether it has colons, and its digits (2, 4 or 6).
     Offset(bool, bool, u8),
-    /// A fraction: its digits, and whether trailing zeros go.
+    /// Fractional seconds: the number of digits, and whether trailing zeros are trimmed.
     Fraction(u8, bool),
 }
 
-/// Fixed elements; a longer one stands before its prefixes.
-const ELEMENTS: [(&str, Part); 33] = [
-    ("January", Part::LongMonth),
-    ("Jan", Part::Month),
-    ("Monday", Part::LongWeekDay),
-    ("Mon", Part::WeekDay),
-    ("MST", Part::Zone),
-    ("01", Part::ZeroMonth),
-    ("002", Part::ZeroYearDay),
-    ("02", Part::ZeroDay),
-    ("03", Part::ZeroHour12),
-    ("04", Part::ZeroMinute),
-    ("05", Part::ZeroSecond),
-    ("06", Part::Year),
-    ("15", Part::Hour),
-    ("1", Part::NumMonth),
-    ("2006", Part::LongYear),
-    ("2", Part::Day),
-    ("__2", Part::UnderYearDay),
-    ("_2", Part::UnderDay),
-    ("3", Part::Hour12),
-    ("4", Part::Minute),
-    ("5", Part::Second),
-    ("PM", Part::Pm),
-    ("pm", Part::LowerPm),
-    ("-07:00:00", Part::Offset(false, true, 6)),
-    ("-070000", Part::Offset(false, false, 6)),
-    ("-07:00", Part::Offset(false, true, 4)),
-    ("-0700", Part::Offset(false, false, 4)),
-    ("-07", Part::Offset(false, false, 2)),
-    ("Z07:00:00", Part::Offset(true, true, 6)),
-    ("Z070000", Part::Offset(true, false, 6)),
-    ("Z07:00", Part::Offset(true, true, 4)),
-    ("Z0700", Part::Offset(true, false, 4)),
-    ("Z07", Part::Offset(true, false, 2)),
+/// Fixed elements; each is listed before its prefixes.
+const ELEMENTS: [(&str, Element); 33] = [
+    ("January", Element::LongMonth),
+    ("Jan", Element::Month),
+    ("Monday", Element::LongWeekDay),
+    ("Mon", Element::WeekDay),
+    ("MST", Element::Zone),
+    ("01", Element::ZeroMonth),
+    ("002", Element::ZeroYearDay),
+    ("02", Element::ZeroDay),
+    ("03", Element::ZeroHour12),
+    ("04", Element::ZeroMinute),
+    ("05", Element::ZeroSecond),
+    ("06", Element::Year),
+    ("15", Element::Hour),
+    ("1", Element::NumMonth),
+    ("2006", Element::LongYear),
+    ("2", Element::Day),
+    ("__2", Element::UnderYearDay),
+    ("_2", Element::UnderDay),
+    ("3", Element::Hour12),
+    ("4", Element::Minute),
+    ("5", Element::Second),
+    ("PM", Element::Pm),
+    ("pm", Element::LowerPm),
+    ("-07:00:00", Element::Offset(false, true, 6)),
+    ("-070000", Element::Offset(false, false, 6)),
+    ("-07:00", Element::Offset(false, true, 4)),
+    ("-0700", Element::Offset(false, false, 4)),
+    ("-07", Element::Offset(false, false, 2)),
+    ("Z07:00:00", Element::Offset(true, true, 6)),
+    ("Z070000", Element::Offset(true, false, 6)),
+    ("Z07:00", Element::Offset(true, true, 4)),
+    ("Z0700", Element::Offset(true, false, 4)),
+    ("Z07", Element::Offset(true, false, 2)),
 ];
 
-/// Finds the first element: what stands before it, the element's text, what follows.
-fn next_element(layout: &str) -> Option<(&str, &str, Part, &str)> {
+/// Finds the first element. Returns the preceding text, the element's text and kind, and the rest.
+fn next_element(layout: &str) -> Option<(&str, &str, Element, &str)> {
     for (i, c) in layout.char_indices() {
         let rest = &layout[i..];
         let found = match c {
             '.' | ',' => fraction(&layout[i..]),
             // "_2006" is an underscore and a year.
             '_' if rest.starts_with("_2006") => {
-                return Some((&layout[..=i], "2006", Part::LongYear, &rest[5..]));
+                return Some((&layout[..=i], "2006", Element::LongYear, &rest[5..]));
             }
             _ => ELEMENTS
                 .iter()
                 .find(|(text, part)| {
                     rest.starts_with(text)
-                        && !(*part == Part::Month && lower_follows(&rest[3..]))
-                        && !(*part == Part::WeekDay && lower_follows(&rest[3..]))
+                        && !(*part == Element::Month && lower_follows(&rest[3..]))
+                        && !(*part == Element::WeekDay && lower_follows(&rest[3..]))
                 })
                 .map(|(text, part)| (text.len(), *part)),
         };
@@ -139,13 +139,13 @@ fn lower_follows(text: &str) -> bool {
 }
 
 /// Recognises `.000` or `,999`, not followed by a digit.
-fn fraction(text: &str) -> Option<(usize, Part)> {
+fn fraction(text: &str) -> Option<(usize, Element)> {
     let digit = text.as_bytes().get(1).copied().filter(|d| matches!(d, b'0' | b'9'))?;
     let count = text.bytes().skip(1).take_while(|&b| b == digit).count();
     if text.as_bytes().get(1 + count).is_some_and(u8::is_ascii_digit) {
         return None;
     }
-    Some((1 + count, Part::Fraction(count.min(255) as u8, digit == b'9')))
+    Some((1 + count, Element::Fraction(count.min(255) as u8, digit == b'9')))
 }
 
 /// Formats a time by a layout.
@@ -164,38 +164,38 @@ pub(super) fn format(time: &Time, layout: &str) -> String {
         let month = MONTHS[usize::from(civil.month) - 1];
         let weekday = WEEKDAYS[usize::from(fields.weekday)];
         let result = match part {
-            Part::LongMonth => write!(out, "{month}"),
-            Part::Month => write!(out, "{}", &month[..3]),
-            Part::NumMonth => write!(out, "{}", civil.month),
-            Part::ZeroMonth => write!(out, "{:02}", civil.month),
-            Part::LongWeekDay => write!(out, "{weekday}"),
-            Part::WeekDay => write!(out, "{}", &weekday[..3]),
-            Part::Day => write!(out, "{}", civil.day),
-            Part::UnderDay => write!(out, "{:2}", civil.day),
-            Part::ZeroDay => write!(out, "{:02}", civil.day),
-            Part::UnderYearDay => write!(out, "{:3}", fields.year_day),
-            Part::ZeroYearDay => write!(out, "{:03}", fields.year_day),
-            Part::Hour => write!(out, "{:02}", civil.hour),
-            Part::Hour12 => write!(out, "{hour12}"),
-            Part::ZeroHour12 => write!(out, "{hour12:02}"),
-            Part::Minute => write!(out, "{}", civil.minute),
-            Part::ZeroMinute => write!(out, "{:02}", civil.minute),
-            Part::Second => write!(out, "{}", civil.second),
-            Part::ZeroSecond => write!(out, "{:02}", civil.second),
-            Part::LongYear if civil.year < 0 => write!(out, "-{:04}", -civil.year),
-            Part::LongYear => write!(out, "{:04}", civil.year),
-            Part::Year => write!(out, "{:02}", civil.year.abs() % 100),
-            Part::Pm => write!(out, "{}", if civil.hour >= 12 { "PM" } else { "AM" }),
-            Part::LowerPm => write!(out, "{}", if civil.hour >= 12 { "pm" } else { "am" }),
-            Part::Zone => {
+            Element::LongMonth => write!(out, "{month}"),
+            Element::Month => write!(out, "{}", &month[..3]),
+            Element::NumMonth => write!(out, "{}", civil.month),
+            Element::ZeroMonth => write!(out, "{:02}", civil.month),
+            Element::LongWeekDay => write!(out, "{weekday}"),
+            Element::WeekDay => write!(out, "{}", &weekday[..3]),
+            Element::Day => write!(out, "{}", civil.day),
+            Element::UnderDay => write!(out, "{:2}", civil.day),
+            Element::ZeroDay => write!(out, "{:02}", civil.day),
+            Element::UnderYearDay => write!(out, "{:3}", fields.year_day),
+            Element::ZeroYearDay => write!(out, "{:03}", fields.year_day),
+            Element::Hour => write!(out, "{:02}", civil.hour),
+            Element::Hour12 => write!(out, "{hour12}"),
+            Element::ZeroHour12 => write!(out, "{hour12:02}"),
+            Element::Minute => write!(out, "{}", civil.minute),
+            Element::ZeroMinute => write!(out, "{:02}", civil.minute),
+            Element::Second => write!(out, "{}", civil.second),
+            Element::ZeroSecond => write!(out, "{:02}", civil.second),
+            Element::LongYear if civil.year < 0 => write!(out, "-{:04}", -civil.year),
+            Element::LongYear => write!(out, "{:04}", civil.year),
+            Element::Year => write!(out, "{:02}", civil.year.abs() % 100),
+            Element::Pm => write!(out, "{}", if civil.hour >= 12 { "PM" } else { "AM" }),
+            Element::LowerPm => write!(out, "{}", if civil.hour >= 12 { "pm" } else { "am" }),
+            Element::Zone => {
                 write_zone(&mut out, &fields.abbreviation, fields.offset);
                 Ok(())
             }
-            Part::Offset(z, colon, digits) => {
+            Element::Offset(z, colon, digits) => {
                 write_offset(&mut out, fields.offset, z, colon, digits);
                 Ok(())
             }
-            Part::Fraction(digits, trim) => {
+            Element::Fraction(digits, trim) => {
                 write_fraction(&mut out, civil.nanos, usize::from(digits), trim, &text[..1]);
                 Ok(())
             }
@@ -242,7 +242,7 @@ fn write_fraction(out: &mut String, nanos: u32, digits: usize, trim: bool, point
     }
 }
 
-/// What a parse has found so far.
+/// The fields parsed so far.
 #[derive(Default)]
 struct Parsed {
     year: Option<i64>,
@@ -258,16 +258,16 @@ struct Parsed {
     zone: Option<Zone>,
 }
 
-/// Why an element does not fit: the wrong text, or a number out of its range.
-enum Fault {
+/// Why an element does not parse: unexpected text, or a number out of range.
+enum ElementError {
     Text,
     Range(&'static str),
 }
 
-/// Parses a time by a layout, in UTC where it names no zone.
+/// Parses a time by a layout, in UTC unless it has a zone.
 ///
 /// # Errors
-/// Go's words when the text does not fit the layout.
+/// Go's error message if the string does not match the layout.
 pub(super) fn parse(layout: &str, text: &str) -> Result<Time, String> {
     let whole_layout = layout;
     let whole = text;
@@ -295,15 +295,15 @@ pub(super) fn parse(layout: &str, text: &str) -> Result<Time, String> {
             break;
         };
         layout = after;
-        text = element_value(&mut parsed, part, rest, layout).map_err(|fault| match fault {
-            Fault::Text => cannot(rest, name),
-            Fault::Range(what) => range(what),
+        text = element_value(&mut parsed, part, rest, layout).map_err(|error| match error {
+            ElementError::Text => cannot(rest, name),
+            ElementError::Range(what) => range(what),
         })?;
     }
     finish(parsed).map_err(range)
 }
 
-/// Skips what a layout has outside of elements; blanks match any number of blanks.
+/// Skips the literal text of a layout; spaces match any number of spaces.
 fn skip<'a>(text: &'a str, prefix: &str) -> Result<&'a str, &'a str> {
     let mut text = text;
     let mut prefix = prefix;
@@ -324,62 +324,65 @@ fn skip<'a>(text: &'a str, prefix: &str) -> Result<&'a str, &'a str> {
 
 fn element_value<'a>(
     parsed: &mut Parsed,
-    part: Part,
+    part: Element,
     text: &'a str,
     layout: &str,
-) -> Result<&'a str, Fault> {
+) -> Result<&'a str, ElementError> {
     let (value, rest) = match part {
-        Part::LongMonth | Part::Month => {
-            let (i, rest) = name(&MONTHS, part == Part::Month, text)?;
+        Element::LongMonth | Element::Month => {
+            let (i, rest) = name(&MONTHS, part == Element::Month, text)?;
             parsed.month = Some(i + 1);
             return Ok(rest);
         }
-        Part::LongWeekDay | Part::WeekDay => {
-            return name(&WEEKDAYS, part == Part::WeekDay, text).map(|(_, rest)| rest);
+        Element::LongWeekDay | Element::WeekDay => {
+            return name(&WEEKDAYS, part == Element::WeekDay, text).map(|(_, rest)| rest);
         }
-        Part::Pm | Part::LowerPm => {
-            let (pm, am) = if part == Part::Pm { ("PM", "AM") } else { ("pm", "am") };
+        Element::Pm | Element::LowerPm => {
+            let (pm, am) = if part == Element::Pm { ("PM", "AM") } else { ("pm", "am") };
             parsed.pm = text.starts_with(pm);
             parsed.am = text.starts_with(am);
-            return if parsed.pm || parsed.am { Ok(&text[2..]) } else { Err(Fault::Text) };
+            return if parsed.pm || parsed.am { Ok(&text[2..]) } else { Err(ElementError::Text) };
         }
-        Part::Zone => return zone_name(parsed, text),
-        Part::Offset(z, colon, digits) => return offset(parsed, text, z, colon, digits),
-        Part::Fraction(digits, trim) => return fraction_value(parsed, text, digits, trim),
-        Part::LongYear => number(text, 4, 4)?,
-        Part::Year
-        | Part::ZeroMonth
-        | Part::ZeroHour12
-        | Part::ZeroMinute
-        | Part::ZeroSecond
-        | Part::ZeroDay => number(text, 2, 2)?,
-        Part::UnderDay => number(text.strip_prefix(' ').unwrap_or(text), 1, 2)?,
-        Part::ZeroYearDay => number(text, 3, 3)?,
-        Part::UnderYearDay => {
+        Element::Zone => return zone_name(parsed, text),
+        Element::Offset(z, colon, digits) => return offset(parsed, text, z, colon, digits),
+        Element::Fraction(digits, trim) => return fraction_value(parsed, text, digits, trim),
+        Element::LongYear => number(text, 4, 4)?,
+        Element::Year
+        | Element::ZeroMonth
+        | Element::ZeroHour12
+        | Element::ZeroMinute
+        | Element::ZeroSecond
+        | Element::ZeroDay => number(text, 2, 2)?,
+        Element::UnderDay => number(text.strip_prefix(' ').unwrap_or(text), 1, 2)?,
+        Element::ZeroYearDay => number(text, 3, 3)?,
+        Element::UnderYearDay => {
             let trimmed = text.trim_start_matches(' ');
             number(trimmed, 1, 3)?
         }
-        Part::NumMonth | Part::Day | Part::Hour | Part::Hour12 | Part::Minute | Part::Second => {
-            number(text, 1, 2)?
-        }
+        Element::NumMonth
+        | Element::Day
+        | Element::Hour
+        | Element::Hour12
+        | Element::Minute
+        | Element::Second => number(text, 1, 2)?,
     };
     let within = |low: i64, high: i64, what: &'static str| {
-        if (low..=high).contains(&value) { Ok(value) } else { Err(Fault::Range(what)) }
+        if (low..=high).contains(&value) { Ok(value) } else { Err(ElementError::Range(what)) }
     };
     match part {
-        Part::LongYear => parsed.year = Some(value),
-        Part::Year => parsed.year = Some(if value >= 69 { 1900 + value } else { 2000 + value }),
-        Part::NumMonth | Part::ZeroMonth => parsed.month = Some(within(1, 12, "month")?),
-        Part::Day | Part::ZeroDay | Part::UnderDay => parsed.day = Some(value),
-        Part::ZeroYearDay | Part::UnderYearDay => parsed.year_day = Some(value),
-        Part::Hour => parsed.hour = within(0, 23, "hour")?,
-        Part::Hour12 | Part::ZeroHour12 => parsed.hour = within(0, 12, "hour")?,
-        Part::Minute | Part::ZeroMinute => parsed.minute = within(0, 59, "minute")?,
+        Element::LongYear => parsed.year = Some(value),
+        Element::Year => parsed.year = Some(if value >= 69 { 1900 + value } else { 2000 + value }),
+        Element::NumMonth | Element::ZeroMonth => parsed.month = Some(within(1, 12, "month")?),
+        Element::Day | Element::ZeroDay | Element::UnderDay => parsed.day = Some(value),
+        Element::ZeroYearDay | Element::UnderYearDay => parsed.year_day = Some(value),
+        Element::Hour => parsed.hour = within(0, 23, "hour")?,
+        Element::Hour12 | Element::ZeroHour12 => parsed.hour = within(0, 12, "hour")?,
+        Element::Minute | Element::ZeroMinute => parsed.minute = within(0, 59, "minute")?,
         _ => {
             parsed.second = within(0, 59, "second")?;
             // A fraction may follow although the layout has none.
             let next = next_element(layout).map(|(before, _, part, _)| (before, part));
-            let expected = matches!(next, Some(("", Part::Fraction(..))));
+            let expected = matches!(next, Some(("", Element::Fraction(..))));
             let digits = rest.bytes().skip(1).take_while(u8::is_ascii_digit).count();
             if rest.starts_with(['.', ',']) && digits > 0 && !expected {
                 parsed.nanos = nanos(&rest[1..1 + digits]);
@@ -390,23 +393,23 @@ fn element_value<'a>(
     Ok(rest)
 }
 
-fn name<'a>(names: &[&str], short: bool, text: &'a str) -> Result<(i64, &'a str), Fault> {
+fn name<'a>(names: &[&str], short: bool, text: &'a str) -> Result<(i64, &'a str), ElementError> {
     for (i, name) in names.iter().enumerate() {
         let name = if short { &name[..3] } else { name };
         if text.get(..name.len()).is_some_and(|head| head.eq_ignore_ascii_case(name)) {
             return Ok((i as i64, &text[name.len()..]));
         }
     }
-    Err(Fault::Text)
+    Err(ElementError::Text)
 }
 
-/// Reads `low` to `high` digits; where only `low` come, they must not run on.
-fn number(text: &str, low: usize, high: usize) -> Result<(i64, &str), Fault> {
+/// Parses a number of `low` to `high` digits.
+fn number(text: &str, low: usize, high: usize) -> Result<(i64, &str), ElementError> {
     let count = text.bytes().take(high).take_while(u8::is_ascii_digit).count();
     if count < low {
-        return Err(Fault::Text);
+        return Err(ElementError::Text);
     }
-    let value = text[..count].parse().map_err(|_| Fault::Text)?;
+    let value = text[..count].parse().map_err(|_| ElementError::Text)?;
     Ok((value, &text[count..]))
 }
 
@@ -423,7 +426,7 @@ fn fraction_value<'a>(
     text: &'a str,
     digits: u8,
     optional: bool,
-) -> Result<&'a str, Fault> {
+) -> Result<&'a str, ElementError> {
     let found = text.bytes().skip(1).take_while(u8::is_ascii_digit).count();
     let starts = text.starts_with(['.', ',']);
     if optional {
@@ -434,13 +437,13 @@ fn fraction_value<'a>(
         return Ok(&text[1 + found..]);
     }
     if !starts || found < usize::from(digits) {
-        return Err(Fault::Text);
+        return Err(ElementError::Text);
     }
     parsed.nanos = nanos(&text[1..1 + usize::from(digits)]);
     Ok(&text[1 + usize::from(digits)..])
 }
 
-fn zone_name<'a>(parsed: &mut Parsed, text: &'a str) -> Result<&'a str, Fault> {
+fn zone_name<'a>(parsed: &mut Parsed, text: &'a str) -> Result<&'a str, ElementError> {
     if let Some(rest) = text.strip_prefix("UTC") {
         parsed.zone = Some(Zone::Utc);
         return Ok(rest);
@@ -459,9 +462,9 @@ fn zone_name<'a>(parsed: &mut Parsed, text: &'a str) -> Result<&'a str, Fault> {
         3 => 3,
         4 if text.as_bytes()[3] == b'T' || text.starts_with("WITA") => 4,
         5 if text.as_bytes()[4] == b'T' => 5,
-        _ => return Err(Fault::Text),
+        _ => return Err(ElementError::Text),
     };
-    // An abbreviation says nothing about the offset: Go takes it for zero.
+    // An abbreviation does not determine the offset, so Go uses zero.
     parsed.zone = Some(Zone::Fixed(0, text[..len].into()));
     Ok(&text[len..])
 }
@@ -472,25 +475,25 @@ fn offset<'a>(
     z: bool,
     colon: bool,
     digits: u8,
-) -> Result<&'a str, Fault> {
+) -> Result<&'a str, ElementError> {
     if z && let Some(rest) = text.strip_prefix('Z') {
         parsed.zone = Some(Zone::Utc);
         return Ok(rest);
     }
     let negative = text.starts_with('-');
-    let mut rest = text.strip_prefix(['+', '-']).ok_or(Fault::Text)?;
+    let mut rest = text.strip_prefix(['+', '-']).ok_or(ElementError::Text)?;
     let mut parts = [0; 3];
     for (i, part) in parts.iter_mut().enumerate().take(usize::from(digits) / 2) {
         if i > 0 && colon {
-            rest = rest.strip_prefix(':').ok_or(Fault::Text)?;
+            rest = rest.strip_prefix(':').ok_or(ElementError::Text)?;
         }
         (*part, rest) = number(rest, 2, 2)?;
     }
     if parts[0] > 24 {
-        return Err(Fault::Range("time zone offset hour"));
+        return Err(ElementError::Range("time zone offset hour"));
     }
     if parts[1] > 60 {
-        return Err(Fault::Range("time zone offset minute"));
+        return Err(ElementError::Range("time zone offset minute"));
     }
     let seconds = parts[0] * 3600 + parts[1] * 60 + parts[2];
     let seconds = if negative { -seconds } else { seconds };

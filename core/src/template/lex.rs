@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String};
 
-/// What a token is.
+/// The kind of a token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Error,
@@ -60,7 +60,7 @@ impl Kind {
     }
 }
 
-/// A token, its place and its text (for an error: the message).
+/// A token with its position and text (for an error, the message).
 #[derive(Clone, Debug)]
 pub(super) struct Token {
     pub(super) kind: Kind,
@@ -70,7 +70,7 @@ pub(super) struct Token {
 }
 
 impl Token {
-    /// How error messages show the token.
+    /// Formats the token for error messages.
     pub(super) fn shown(&self) -> String {
         match self.kind {
             Kind::Eof => "EOF".into(),
@@ -315,7 +315,7 @@ impl<'a> Lexer<'a> {
         while self.peek().is_some_and(is_space) {
             self.bump();
         }
-        // The last blank may belong to a closing delimiter with a trim mark.
+        // The last space may belong to a closing delimiter with a trim marker.
         let last = self.pos - 1;
         if self.input[last + 1..].starts_with("-}}") {
             if self.input.as_bytes()[last] == b'\n' {

@@ -8,10 +8,10 @@ use super::{
     value::{Alert, IntType, StringsType, Text, Val, Value},
 };
 
-/// Implements a method; the error is what follows `error calling name:`.
+/// A method's implementation. Its error is appended to `error calling name:`.
 pub(super) type Call = fn(&Value, &[Val]) -> Result<Value, String>;
 
-/// A method's parameters and body, or why templates cannot call it (`{}` standing for its name).
+/// A method's parameters and body, or why templates cannot call it (`{}` is replaced by its name).
 pub(super) struct Method {
     pub(super) params: &'static [Param],
     pub(super) call: Result<Call, &'static str>,
@@ -158,7 +158,7 @@ fn duration(name: &str) -> Option<Method> {
     }
 }
 
-/// As Go: whole units and the fraction apart, so that the last digit agrees.
+/// Converts whole units and the fraction separately, as Go does, so that the last digit agrees.
 fn in_units(ns: i64, unit: i64) -> f64 {
     (ns / unit) as f64 + (ns % unit) as f64 / unit as f64
 }
@@ -254,8 +254,8 @@ fn time_with(name: &str) -> Option<Method> {
     }
 }
 
-/// The methods of a time that give it as bytes. Those that read one would change the data of the
-/// notification, so there are none.
+/// Finds the methods that encode a time as bytes. The decoding methods are omitted, since they
+/// would modify the notification's data.
 fn time_as_bytes(name: &str) -> Option<Method> {
     const B: Param = Param::Bytes;
     match name {
@@ -289,8 +289,8 @@ fn text(value: &Value, head: &[u8], name: &str) -> Result<Value, String> {
     Ok(bytes(head, text.as_bytes()))
 }
 
-/// As Go: a version, the seconds since its zero time, nanoseconds, and the offset in minutes, which
-/// is -1 for UTC; further seconds of the offset make the second version.
+/// Encodes a time as Go's `MarshalBinary`: version, seconds since the zero time, nanoseconds, and
+/// the offset in minutes (-1 for UTC). An offset with seconds uses version 2.
 fn binary(value: &Value, head: &[u8]) -> Result<Value, String> {
     let Value::Time(time) = value else { return Ok(Value::Nil) };
     let offset = time.fields().offset;

@@ -11,7 +11,7 @@ use super::{ast::Number, lex::Kind, quote};
 /// Reads a constant.
 ///
 /// # Errors
-/// Go's words for what is wrong.
+/// Go's error message for an invalid constant.
 pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, String> {
     let mut number =
         Number { text: Box::from(text), int: None, uint: None, float: None, complex: None };
@@ -28,7 +28,7 @@ pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, String> {
         }
         Kind::Complex => {
             let cut = text.rfind(['+', '-']).unwrap_or(0);
-            // An exponent's sign is not the one between the parts.
+            // Do not mistake an exponent's sign for the one between the real and imaginary parts.
             let cut = match text[..cut].chars().last() {
                 Some('e' | 'E' | 'p' | 'P') => text[..cut].rfind(['+', '-']).unwrap_or(0),
                 _ => cut,
@@ -115,7 +115,7 @@ fn parse_uint(text: &str) -> Option<u64> {
     u64::from_str_radix(&digits, radix).ok()
 }
 
-/// Removes underscores, which must stand between digits (or after the prefix).
+/// Removes underscores, which are only valid between digits or after the prefix.
 fn without_underscores(digits: &str, prefixed: bool) -> Option<String> {
     let bad = digits.ends_with('_')
         || digits.contains("__")
@@ -141,11 +141,10 @@ pub(super) fn parse_float(text: &str) -> Option<f64> {
     value.is_finite().then_some(sign * value)
 }
 
-/// Reads a float as `strconv.ParseFloat` does outside of templates: names of the special values are
-/// known.
+/// Parses a float as `strconv.ParseFloat` does outside of templates, including `Inf` and `NaN`.
 ///
 /// # Errors
-/// Go's words.
+/// Go's error message for an invalid or out-of-range number.
 pub(super) fn parse_float_strict(text: &str) -> Result<f64, String> {
     let error = |why: &str| format!("strconv.ParseFloat: parsing {}: {why}", quote::quote(text));
     let bare = text.trim_start_matches(['+', '-']).to_ascii_lowercase();

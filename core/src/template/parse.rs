@@ -11,7 +11,10 @@ use alloc::{
 
 use super::{
     ParseError,
-    ast::{Action, Branch, Call, Command, List, Node, Operand, Pipe, Source, Tree, Word, is_empty},
+    ast::{
+        Action, Branch, Call, Command, List, Node, Operand, OperandKind, Pipe, Source, Tree,
+        is_empty,
+    },
     func,
     lex::{Kind, Lexer, Token},
     number, quote,
@@ -23,12 +26,12 @@ type Result<T> = core::result::Result<T, ParseError>;
 /// Parses a source; the trees are the definitions in it and, last, the text outside of them.
 ///
 /// # Errors
-/// The text is no template, or nests over a limit.
+/// The source has a syntax error or exceeds the nesting limit.
 pub(super) fn parse(name: &str, text: &str) -> Result<Vec<Tree>> {
     parse_with(name, text, func::lookup)
 }
 
-/// Parses a source that may call only what `lookup` finds.
+/// Parses a source that may call only the functions that `lookup` finds.
 pub(super) fn parse_with(name: &str, text: &str, lookup: Lookup) -> Result<Vec<Tree>> {
     let source = Arc::new(Source { name: name.into(), text: text.into() });
     let mut parser = Parser {
@@ -51,7 +54,7 @@ pub(super) fn parse_with(name: &str, text: &str, lookup: Lookup) -> Result<Vec<T
 struct Parser<'a> {
     lexer: Lexer<'a>,
     source: Arc<Source>,
-    /// Tokens read ahead, the next one highest.
+    /// Lookahead tokens; the next one has the highest index.
     tokens: [Option<Token>; 3],
     peeked: usize,
     vars: Vec<Arc<str>>,
@@ -65,7 +68,7 @@ struct Parser<'a> {
 /// Finds a function by its name.
 type Lookup = fn(&str) -> Option<&'static func::Function>;
 
-/// What ended a list.
+/// The action that ended a list.
 #[derive(Clone, Copy, PartialEq)]
 enum Stop {
     End,
@@ -221,7 +224,7 @@ impl Parser<'_> {
         self.body(name, CONTEXT)
     }
 
-    /// Reads the list of a definition, which sees no variables from outside.
+    /// Parses the body of a definition, in which outer variables are not in scope.
     fn body(&mut self, name: Arc<str>, context: &str) -> Result<()> {
         let vars = core::mem::replace(&mut self.vars, vec!["$".into()]);
         let range_depth = core::mem::take(&mut self.range_depth);
@@ -336,7 +339,7 @@ impl Parser<'_> {
         Ok(control.node(Branch { pos: pipe.pos, line, pipe, list, other }))
     }
 
-    /// Reads what follows `{{else`, where an `if` or `with` may go on without an end of its own.
+    /// Parses the rest after `{{else`, which may be a chained `if` or `with` without its own `end`.
     fn otherwise(&mut self, control: Control) -> Result<List> {
         let next = self.peek().kind;
         if control == Control::If && next == Kind::If
@@ -424,7 +427,11 @@ impl Parser<'_> {
         let constant = |cmd: &Command| {
             matches!(
                 cmd.args[0].kind,
-                Word::Bool(_) | Word::Dot | Word::Nil | Word::Number(_) | Word::Str(..)
+                OperandKind::Bool(_)
+                    | OperandKind::Dot
+                    | OperandKind::Nil
+                    | OperandKind::Number(_)
+                    | OperandKind::Str(..)
             )
         };
         if let Some(i) = pipe.cmds.iter().skip(1).position(constant) {
@@ -434,14 +441,14 @@ impl Parser<'_> {
         Ok(pipe)
     }
 
-    /// Reads one declared or assigned variable; tells whether another one may follow.
+    /// Parses one declared or assigned variable; returns whether another one may follow.
     fn declaration(&mut self, pipe: &mut Pipe, context: &str) -> Result<bool> {
         let variable = self.peek_non_space();
         if variable.kind != Kind::Variable {
             return Ok(false);
         }
         self.next();
-        // In "$x foo" the word after the blank decides, and both must be put back.
+        // In "$x foo" the token after the space decides, and both must be pushed back.
         let after = self.peek();
         let next = self.peek_non_space();
         let name: Arc<str> = variable.text.as_str().into();
@@ -504,19 +511,23 @@ impl Parser<'_> {
             fields.push(Arc::from(&self.next().text[1..]));
         }
         let kind = match node.kind {
-            Word::Field(mut names) => {
+            OperandKind::Field(mut names) => {
                 names.append(&mut fields);
-                Word::Field(names)
+                OperandKind::Field(names)
             }
-            Word::Variable(mut names) => {
+            OperandKind::Variable(mut names) => {
                 names.append(&mut fields);
-                Word::Variable(names)
+                OperandKind::Variable(names)
             }
-            Word::Bool(_) | Word::Str(..) | Word::Number(_) | Word::Nil | Word::Dot => {
+            OperandKind::Bool(_)
+            | OperandKind::Str(..)
+            | OperandKind::Number(_)
+            | OperandKind::Nil
+            | OperandKind::Dot => {
                 let term = quote::quote(&node.to_string());
                 return self.error(format!("unexpected . after term {term}"));
             }
-            _ => Word::Chain(Box::new(node), fields),
+            _ => OperandKind::Chain(Box::new(node), fields),
         };
         Ok(Some(Operand { pos, kind }))
     }
@@ -529,34 +540,34 @@ impl Parser<'_> {
                     let name = quote::quote(&token.text);
                     return self.error(format!("function {name} not defined"));
                 }
-                Word::Identifier(token.text.into())
+                OperandKind::Identifier(token.text.into())
             }
-            Kind::Dot => Word::Dot,
-            Kind::Nil => Word::Nil,
+            Kind::Dot => OperandKind::Dot,
+            Kind::Nil => OperandKind::Nil,
             Kind::Variable => {
                 let name: Arc<str> = token.text.into();
                 if !self.vars.contains(&name) {
                     let name = quote::quote(&name);
                     return self.error(format!("undefined variable {name}"));
                 }
-                Word::Variable(vec![name])
+                OperandKind::Variable(vec![name])
             }
-            Kind::Field => Word::Field(vec![token.text[1..].into()]),
-            Kind::Bool => Word::Bool(token.text == "true"),
+            Kind::Field => OperandKind::Field(vec![token.text[1..].into()]),
+            Kind::Bool => OperandKind::Bool(token.text == "true"),
             Kind::CharConstant | Kind::Complex | Kind::Number => {
                 match number::parse(&token.text, token.kind) {
-                    Ok(number) => Word::Number(number),
+                    Ok(number) => OperandKind::Number(number),
                     Err(message) => return self.error(message),
                 }
             }
             Kind::LeftParen => {
                 let pipe = self.pipeline("parenthesized pipeline", Kind::RightParen)?;
                 let pos = pipe.pos;
-                return Ok(Some(Operand { pos, kind: Word::Pipe(Box::new(pipe)) }));
+                return Ok(Some(Operand { pos, kind: OperandKind::Pipe(Box::new(pipe)) }));
             }
             Kind::Str | Kind::RawString => {
                 let text = self.unquote(&token.text)?;
-                Word::Str(token.text.into(), text.into())
+                OperandKind::Str(token.text.into(), text.into())
             }
             _ => {
                 self.backup();

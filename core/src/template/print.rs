@@ -1,4 +1,4 @@
-//! Go's print family: `%v` and all other verbs, flags, and what they say about mistakes.
+//! Go's print functions: `%v` and all other verbs, flags, and the output for format errors.
 
 use alloc::{
     format,
@@ -17,15 +17,15 @@ mod scan;
 
 use self::scan::{Scan, WIDTH_MAX};
 
-/// Prints values, up to about a number of bytes.
+/// Prints values, up to an approximate size limit.
 pub(super) struct Printer {
     pub(super) out: String,
     flags: Flags,
     max: usize,
-    /// Whether what is printed is the value of a mistake.
+    /// Whether the operand of a format error is being printed.
     erroring: bool,
-    /// Whether pointers are shown as what they lead to.
-    follows: bool,
+    /// Whether pointers are dereferenced.
+    dereferences: bool,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -46,9 +46,9 @@ pub(super) fn sprint(args: &[Value], max: usize) -> String {
     join(Printer::new(max), args)
 }
 
-/// `fmt.Sprint` of what templates put out: of a pointer, what it leads to.
+/// `fmt.Sprint` for template output, which dereferences pointers.
 pub(super) fn sprint_results(args: &[Value], max: usize) -> String {
-    join(Printer { follows: true, ..Printer::new(max) }, args)
+    join(Printer { dereferences: true, ..Printer::new(max) }, args)
 }
 
 fn join(mut printer: Printer, args: &[Value]) -> String {
@@ -80,7 +80,7 @@ pub(super) fn sprintln(args: &[Value], max: usize) -> String {
     printer.out
 }
 
-/// `fmt.Sprintf`. The text may be over `max` bytes by one operand's width; then it is cut short.
+/// `fmt.Sprintf`. The result may exceed `max` bytes by one operand's width; then formatting stops.
 pub(super) fn sprintf(format: &str, args: &[Value], max: usize) -> String {
     let mut printer = Printer::new(max);
     printer.printf(format, args);
@@ -89,7 +89,13 @@ pub(super) fn sprintf(format: &str, args: &[Value], max: usize) -> String {
 
 impl Printer {
     pub(super) fn new(max: usize) -> Self {
-        Self { out: String::new(), flags: Flags::default(), max, erroring: false, follows: false }
+        Self {
+            out: String::new(),
+            flags: Flags::default(),
+            max,
+            erroring: false,
+            dereferences: false,
+        }
     }
 
     fn full(&self) -> bool {
@@ -223,8 +229,8 @@ impl Printer {
             (_, 'T') => self.string(type_name(value), 's'),
             (_, 'p' | 'w') => self.bad_verb(verb, value),
             _ => {
-                // The data is a pointer in Go, which shows where it is an operand itself.
-                if matches!(value, Value::Data(_)) && !self.follows {
+                // The data is a pointer in Go, which prints with `&` as a top-level operand.
+                if matches!(value, Value::Data(_)) && !self.dereferences {
                     self.out.push('&');
                 }
                 self.value(value, verb, 0);
@@ -236,7 +242,7 @@ impl Printer {
         self.out.push_str("%!");
         self.out.push(verb);
         self.out.push('(');
-        // A value that does not fit its verb is shown as it is, not as its type would print it.
+        // A value that does not fit its verb is printed without calling its `String` method.
         let outer = core::mem::replace(&mut self.erroring, true);
         self.typed(value);
         self.erroring = outer;
@@ -292,7 +298,8 @@ impl Printer {
         }
     }
 
-    /// Lets the value's type say how it prints, where it does.
+    /// Prints the value with its `String` or `GoString` method, if one applies; returns whether it
+    /// did.
     fn by_method(&mut self, value: &Value, verb: char) -> bool {
         if self.erroring {
             return false;
@@ -381,7 +388,7 @@ impl Printer {
         self.out.push('}');
     }
 
-    /// Writes a text padded to the width.
+    /// Writes a string padded to the width.
     fn pad(&mut self, text: &str) {
         let width = self.flags.width.unwrap_or(0);
         let padding = width.saturating_sub(text.chars().count());
@@ -558,7 +565,7 @@ impl Printer {
     }
 }
 
-/// What `#` does to a float: there is a point, and `%g` and `%x` keep zeros up to their precision.
+/// Applies the `#` flag to a float: forces a decimal point, and `%g` and `%x` keep trailing zeros.
 fn with_point(text: &str, verb: char, precision: Option<usize>) -> String {
     let cut = if matches!(verb, 'x' | 'X') { text.find(['p', 'P']) } else { text.find(['e', 'E']) };
     let (head, tail) = text.split_at(cut.unwrap_or(text.len()));
@@ -578,7 +585,7 @@ fn with_point(text: &str, verb: char, precision: Option<usize>) -> String {
     head + tail
 }
 
-/// How messages show a value: as `%v`.
+/// Formats a value for error messages, as `%v`.
 pub(super) fn shown(value: &Value) -> String {
     const SHOWN_MAX: usize = 64 * 1024;
     match value {

@@ -2,10 +2,10 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-/// Tells whether Go counts the character as printable (`strconv.IsPrint`): letters, marks,
-/// numbers, punctuation, symbols and the blank.
+/// Returns whether Go counts the character as printable (`strconv.IsPrint`): letters, marks,
+/// numbers, punctuation, symbols and the space.
 pub(super) fn is_print(c: char) -> bool {
-    // Rust's own escape looks at the same property, but it escapes quotes and grapheme extenders.
+    // Rust's `escape_debug` uses the same property, but also escapes quotes and grapheme extenders.
     match c {
         ' '..='~' => true,
         '\u{0}'..='\u{a0}' | '\u{ad}' => false,
@@ -22,12 +22,12 @@ const fn is_extender(c: char) -> bool {
         | '\u{fe00}'..='\u{fe0f}' | '\u{fe20}'..='\u{fe2f}')
 }
 
-/// Quotes a text with double quotes.
+/// Quotes a string with double quotes.
 pub(super) fn quote(text: &str) -> String {
     quote_with(text, '"', false)
 }
 
-/// Quotes a text; `ascii` escapes everything that is not ASCII.
+/// Quotes a string; `ascii` escapes everything that is not ASCII.
 pub(super) fn quote_with(text: &str, quote: char, ascii: bool) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     out.push(quote);
@@ -61,8 +61,8 @@ fn escape(out: &mut String, c: char, quote: char, ascii: bool) {
     }
 }
 
-/// Reads a literal with its quotes; a raw one loses carriage returns. `None` when it is malformed.
-/// Bytes that are not UTF-8 become U+FFFD, one each.
+/// Parses a quoted literal; a raw one loses carriage returns. Returns `None` if it is malformed.
+/// Each invalid UTF-8 byte becomes U+FFFD.
 pub(super) fn unquote(literal: &str) -> Option<String> {
     if let Some(raw) = literal.strip_prefix('`') {
         return Some(raw.strip_suffix('`')?.replace('\r', ""));
@@ -142,7 +142,7 @@ fn digits(text: &str, count: usize, radix: u32) -> Option<(u32, &str)> {
     Some((u32::from_str_radix(digits, radix).ok()?, &text[count..]))
 }
 
-/// Makes text of bytes as Go's encoders do: each byte that is not part of UTF-8 is one U+FFFD.
+/// Converts bytes to a string as Go's encoders do: each invalid UTF-8 byte becomes one U+FFFD.
 pub(super) fn lossy(bytes: &[u8]) -> String {
     let mut out = String::with_capacity(bytes.len());
     for chunk in bytes.utf8_chunks() {

@@ -1,4 +1,4 @@
-//! Structures of templates: payloads, details and fields that users write as YAML.
+//! Structured templates: payloads, details and fields that users write as YAML.
 
 use alloc::vec::Vec;
 
@@ -6,13 +6,13 @@ use serde_json::{Map, Value as Json};
 
 use super::{Env, ExecError, Set, Value};
 
-/// Returns what a rendered text means where it is not a text: a number, a list and so on, as YAML
-/// reads it. `None` keeps the text.
+/// Reinterprets a rendered string as a YAML value, such as a number or a list. `None` keeps the
+/// string.
 pub type Retype<'a> = &'a dyn Fn(&str) -> Option<Json>;
 
 impl Set {
-    /// Renders a structure: every text in it, and every key, is a template. A rendered text that
-    /// `retype` reads as something else becomes that, and what it becomes is final.
+    /// Renders a structure in which every string and key is a template. A rendered string is
+    /// replaced by the result of `retype`, if any, which is not rendered again.
     ///
     /// # Errors
     /// As [`Set::render`], for the first template that fails.

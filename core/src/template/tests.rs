@@ -1,4 +1,4 @@
-//! Replays answers recorded from Alertmanager.
+//! Compares renderings with results recorded from Alertmanager.
 
 use alloc::{
     format,
@@ -51,18 +51,18 @@ fn replay(cases: &str, set: &Set, html: bool, least: usize) {
 }
 
 #[test]
-fn text_templates_answer_as_recorded() {
+fn text_templates_render_as_recorded() {
     replay(include_str!("../../testdata/template/text.jsonl"), &Set::new(), false, 300);
 }
 
 #[test]
-fn html_templates_answer_as_recorded() {
+fn html_templates_render_as_recorded() {
     replay(include_str!("../../testdata/template/html.jsonl"), &Set::new(), true, 60);
 }
 
-/// The shared sample: requests and answers, with templates of the user and the default ones.
+/// The shared sample: requests and responses, with user-defined and default templates.
 #[test]
-fn the_shared_sample_is_answered_as_recorded() {
+fn the_shared_sample_renders_as_recorded() {
     let mut differences = Vec::new();
     let mut count = 0;
     for line in include_str!("../../testdata/template/sample.jsonl").lines() {
@@ -80,7 +80,7 @@ fn the_shared_sample_is_answered_as_recorded() {
         let got = render(&set, request, &data, html);
         let same = match &got {
             Ok(output) => response["output"].as_str() == Some(output),
-            // The default templates are our own, and so are the places in them.
+            // campana's default templates have their own source, so error locations differ.
             Err(error) => {
                 response["ok"] == false
                     && (response["error"].as_str() == Some(error)
@@ -100,10 +100,10 @@ fn the_shared_sample_is_answered_as_recorded() {
     );
 }
 
-/// The default templates with firing alerts, resolved ones, both, and none. A line break at the end
-/// was lost when the answers were recorded.
+/// The default templates with firing alerts, resolved ones, both, and none. The recording lost
+/// trailing line breaks.
 #[test]
-fn default_templates_answer_as_recorded() {
+fn default_templates_render_as_recorded() {
     let set = Set::with_defaults();
     let all = Data::from_json(DATA).unwrap();
     let mut differences = Vec::new();
@@ -128,8 +128,8 @@ fn every_default_template_exists() {
     assert_eq!(set.names().filter(|name| name.contains("default.")).count() + 6, 64);
 }
 
-/// Pieces that templates are made of, well and badly.
-const WORDS: &[&str] = &[
+/// Fragments of valid and invalid templates.
+const FRAGMENTS: &[&str] = &[
     "{{",
     "}}",
     "{{- ",
@@ -201,11 +201,11 @@ const WORDS: &[&str] = &[
     "tz ",
 ];
 
-/// Such a piece, or any text.
-fn piece() -> impl proptest::strategy::Strategy<Value = String> {
+/// Generates a fragment or an arbitrary string.
+fn fragment() -> impl proptest::strategy::Strategy<Value = String> {
     use proptest::prelude::*;
     prop_oneof![
-        8 => proptest::sample::select(WORDS).prop_map(String::from),
+        8 => proptest::sample::select(FRAGMENTS).prop_map(String::from),
         1 => any::<String>(),
     ]
 }
@@ -213,10 +213,10 @@ fn piece() -> impl proptest::strategy::Strategy<Value = String> {
 proptest::proptest! {
     #![proptest_config(proptest::prelude::ProptestConfig::with_cases(2000))]
 
-    /// Whatever a template is, it ends with a text or an error, in bounded time.
+    /// Every template yields output or an error in bounded time.
     #[test]
-    fn nothing_panics(pieces in proptest::collection::vec(piece(), 0..24)) {
-        let text = pieces.concat();
+    fn nothing_panics(fragments in proptest::collection::vec(fragment(), 0..24)) {
+        let text = fragments.concat();
         let data = Value::Data(Arc::new(Data::from_json(DATA).unwrap()));
         let limits = Limits { steps: 20_000, output: 1 << 16, ..Limits::default() };
         let env = Env { limits, ..Env::default() };
@@ -226,7 +226,7 @@ proptest::proptest! {
 }
 
 #[test]
-fn limits_stop_what_does_not_end() {
+fn limits_stop_runaway_templates() {
     let data = Value::Nil;
     let error = |text: &str| Set::new().render(text, &data, &Env::default()).unwrap_err().0;
     assert!(error("{{ template \"\" . }}").contains("exceeded maximum template depth"));
@@ -243,7 +243,7 @@ fn limits_stop_what_does_not_end() {
 }
 
 #[test]
-fn texts_are_cut_as_recorded() {
+fn strings_are_truncated_as_recorded() {
     for line in include_str!("../../testdata/template/truncate.jsonl").lines() {
         let record: Json = serde_json::from_str(line).unwrap();
         let request = &record["request"];

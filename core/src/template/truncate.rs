@@ -1,12 +1,12 @@
-//! Cutting texts to what a service takes.
+//! Truncation of strings to the length limits of integrations.
 
 use alloc::{borrow::Cow, format};
 
-/// What stands for what was cut.
+/// The marker that replaces truncated text.
 const MARK: &str = "…";
 
-/// Cuts a text to `max` characters, a mark included where more than three fit; tells whether it
-/// did.
+/// Truncates a string to `max` characters, including an ellipsis if `max` is above three. Also
+/// returns whether it was truncated.
 pub fn truncate_chars(text: &str, max: usize) -> (Cow<'_, str>, bool) {
     if text.chars().nth(max).is_none() {
         return (Cow::Borrowed(text), false);
@@ -18,8 +18,8 @@ pub fn truncate_chars(text: &str, max: usize) -> (Cow<'_, str>, bool) {
     (Cow::Owned(format!("{}{MARK}", head(max - 1))), true)
 }
 
-/// Cuts a text to `max` bytes at the end of a character, a mark included; tells whether it did.
-/// Where the mark does not fit, as many dots stand for it.
+/// Truncates a string to `max` bytes at a character boundary, including an ellipsis, or to `max`
+/// dots if the ellipsis does not fit. Also returns whether it was truncated.
 pub fn truncate_bytes(text: &str, max: usize) -> (Cow<'_, str>, bool) {
     if text.len() <= max {
         return (Cow::Borrowed(text), false);

@@ -4,16 +4,16 @@ use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 
 use super::clock::{Time, Zone};
 
-/// A shared text.
+/// A shared string.
 pub type Text = Arc<str>;
 
 /// A value of a template.
 #[derive(Clone, Debug, Default)]
 pub enum Value {
-    /// No value: `nil`, or what is missing.
+    /// No value: `nil`, or a missing value.
     #[default]
     Nil,
-    /// A truth value.
+    /// A boolean.
     Bool(bool),
     /// An integer of one of Go's types.
     Int(i64, IntType),
@@ -23,7 +23,7 @@ pub enum Value {
     Complex(f64, f64),
     /// A string.
     Str(Text),
-    /// A string that the html engine trusts for a purpose.
+    /// A string that HTML rendering trusts as a certain content type.
     Safe(Safe, Text),
     /// `[]interface {}`; see [`Value::list`].
     List(Arc<[Self]>, Depth),
@@ -39,7 +39,7 @@ pub enum Value {
     Pairs(Arc<[Pair]>),
     /// A name and its value.
     Pair(Pair),
-    /// What a notification is about.
+    /// The data of a notification.
     Data(Arc<Data>),
     /// The alerts of a notification; the flag is set for the typed list, which has methods.
     Alerts(Option<Arc<[Arc<Alert>]>>, bool),
@@ -51,8 +51,8 @@ pub enum Value {
     Zone(Zone),
 }
 
-/// How deep values are nested in a value. It is bounded where templates build values, because
-/// printing and dropping them recurses.
+/// The nesting depth of a value. It is limited for values that templates build, because printing
+/// and dropping them recurses.
 pub type Depth = u16;
 
 /// The type of an integer.
@@ -64,7 +64,7 @@ pub enum IntType {
     Int64,
     /// `uint8`
     Uint8,
-    /// `uint64`, of which only values that an `int64` holds occur
+    /// `uint64`; only values that fit an `int64` occur
     Uint64,
     /// `time.Duration`, nanoseconds
     Duration,
@@ -83,12 +83,12 @@ pub enum StringsType {
     Named,
 }
 
-/// What a trusted string is trusted for.
+/// The content type that a string is trusted as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Safe {
-    /// It is HTML.
+    /// HTML.
     Html,
-    /// It is a URL or a part of one.
+    /// A URL or a part of one.
     Url,
 }
 
@@ -106,38 +106,38 @@ pub struct Pair {
 }
 
 impl Kv {
-    /// Makes a set; the last of equal names wins.
+    /// Creates a set; for a repeated name the last value wins.
     pub fn new<N: Into<Text>, V: Into<Text>>(pairs: impl IntoIterator<Item = (N, V)>) -> Self {
         let map: BTreeMap<Text, Text> =
             pairs.into_iter().map(|(name, value)| (name.into(), value.into())).collect();
         Self(Some(map.into_iter().map(|(name, value)| Pair { name, value }).collect()))
     }
 
-    /// Returns the pairs by name.
+    /// Returns the pairs, sorted by name.
     pub fn pairs(&self) -> &[Pair] {
         self.0.as_deref().unwrap_or_default()
     }
 
-    /// Tells whether this is the nil set.
+    /// Returns whether this is the nil set.
     pub const fn is_nil(&self) -> bool {
         self.0.is_none()
     }
 
-    /// Returns the value of a name, or nothing.
+    /// Returns the value of a name, if present.
     pub fn value_of(&self, name: &str) -> Option<&Text> {
         let pairs = self.pairs();
         let at = pairs.binary_search_by(|pair| (*pair.name).cmp(name)).ok()?;
         Some(&pairs[at].value)
     }
 
-    /// Returns the pairs with the alert's name first.
+    /// Returns the pairs sorted by name, with `alertname` first.
     pub fn sorted_pairs(&self) -> Vec<Pair> {
         let is_name = |pair: &&Pair| &*pair.name == "alertname";
         let first = self.pairs().iter().filter(is_name);
         first.chain(self.pairs().iter().filter(|pair| !is_name(pair))).cloned().collect()
     }
 
-    /// Returns the set without some names.
+    /// Returns the set without the given names.
     pub fn remove(&self, names: &[Text]) -> Self {
         Self(Some(
             self.pairs().iter().filter(|pair| !names.contains(&pair.name)).cloned().collect(),
@@ -145,10 +145,10 @@ impl Kv {
     }
 }
 
-/// What a notification is about: the root of its templates.
+/// The data of a notification: the root value of its templates.
 #[derive(Clone, Debug, Default)]
 pub struct Data {
-    /// The receiver's name with the characters of regular expressions escaped.
+    /// The receiver's name, with regular expression metacharacters escaped.
     pub receiver: Text,
     /// `firing` or `resolved`.
     pub status: Text,
@@ -156,7 +156,7 @@ pub struct Data {
     pub alerts: Option<Arc<[Arc<Alert>]>>,
     /// Why the notification is sent.
     pub notification_reason: Text,
-    /// The labels the group was made by.
+    /// The labels that the alerts are grouped by.
     pub group_labels: Kv,
     /// The labels that all alerts share.
     pub common_labels: Kv,
@@ -164,7 +164,7 @@ pub struct Data {
     pub common_annotations: Kv,
     /// The route's labels, rendered.
     pub route_labels: Kv,
-    /// Where users reach this server; no trailing slash.
+    /// The external URL of this server, without a trailing slash.
     pub external_url: Text,
 }
 
@@ -173,44 +173,44 @@ pub struct Data {
 pub struct Alert {
     /// `firing` or `resolved`.
     pub status: Text,
-    /// Its labels.
+    /// The alert's labels.
     pub labels: Kv,
-    /// Its annotations.
+    /// The alert's annotations.
     pub annotations: Kv,
-    /// Since when it fires.
+    /// When the alert started firing.
     pub starts_at: Time,
-    /// When it ended, or the zero time.
+    /// When the alert ended, or the zero time.
     pub ends_at: Time,
-    /// Where it comes from.
+    /// The URL of the alert's source.
     pub generator_url: Text,
-    /// Its fingerprint in hexadecimal.
+    /// The alert's fingerprint in hexadecimal.
     pub fingerprint: Text,
 }
 
 impl Value {
-    /// Makes an `int`.
+    /// Creates an `int`.
     pub const fn int(value: i64) -> Self {
         Self::Int(value, IntType::Int)
     }
 
-    /// Makes a string.
+    /// Creates a string.
     pub fn text(value: impl Into<Text>) -> Self {
         Self::Str(value.into())
     }
 
-    /// Makes a list of any values.
+    /// Creates a list of any values.
     pub fn list(items: Vec<Self>) -> Self {
         let depth = items.iter().map(Self::depth).max().unwrap_or(0).saturating_add(1);
         Self::List(items.into(), depth)
     }
 
-    /// Makes a map of any values.
+    /// Creates a map of any values.
     pub fn map(entries: BTreeMap<Text, Self>) -> Self {
         let depth = entries.values().map(Self::depth).max().unwrap_or(0).saturating_add(1);
         Self::Map(Arc::new(entries), depth)
     }
 
-    /// Returns how deep lists and maps are nested in it.
+    /// Returns the nesting depth of lists and maps in the value.
     pub(super) const fn depth(&self) -> Depth {
         match self {
             Self::List(_, depth) | Self::Map(_, depth) => *depth,
@@ -218,7 +218,7 @@ impl Value {
         }
     }
 
-    /// Makes a value of JSON; numbers without fraction and exponent are ints.
+    /// Converts JSON to a value; numbers without fraction and exponent become ints.
     pub fn from_json(json: &serde_json::Value) -> Self {
         match json {
             serde_json::Value::Null => Self::Nil,
@@ -265,7 +265,8 @@ impl Value {
         }
     }
 
-    /// Go's truth: whether the value is not the zero of its kind; structs always are.
+    /// Returns Go's truthiness: whether the value is not the zero of its kind. Structs are always
+    /// true.
     pub(super) fn is_true(&self) -> bool {
         match self {
             Self::Nil => false,
@@ -279,7 +280,7 @@ impl Value {
         }
     }
 
-    /// Returns the length of what has one.
+    /// Returns the length of a string, list or map.
     pub(super) fn len(&self) -> Option<usize> {
         Some(match self {
             Self::Str(text) | Self::Safe(_, text) => text.len(),
@@ -294,7 +295,8 @@ impl Value {
         })
     }
 
-    /// Returns an element of a list; `None` for what is no list, or beyond its end.
+    /// Returns an element of a list; `None` if the value is not a list or the index is out of
+    /// range.
     pub(super) fn item(&self, at: usize) -> Option<Val> {
         Some(match self {
             Self::List(items, _) => Val::dynamic(items.get(at)?.clone()),
@@ -306,7 +308,7 @@ impl Value {
         })
     }
 
-    /// Tells whether it is a list.
+    /// Returns whether the value is a list.
     pub(super) const fn is_list(&self) -> bool {
         matches!(
             self,
@@ -322,7 +324,7 @@ impl Value {
         }
     }
 
-    /// Returns the bytes of a list of bytes; nothing of anything else.
+    /// Returns the contents of a byte slice; empty for any other value.
     pub(super) fn bytes(&self) -> Arc<[u8]> {
         match self {
             Self::Bytes(bytes) => bytes.clone(),
@@ -361,7 +363,7 @@ impl Value {
         })
     }
 
-    /// Returns the text of a value whose type says how it prints (Go's Stringer).
+    /// Returns the result of the value's `String` method, if its type is a `fmt.Stringer`.
     pub(super) fn stringer(&self) -> Option<String> {
         match self {
             Self::Kv(kv) => Some(pairs_text(&kv.sorted_pairs())),
@@ -410,8 +412,8 @@ impl IntType {
     }
 }
 
-/// A value where an expression stands, with whether its static type is `interface {}`, which a few
-/// rules and messages depend on.
+/// The value of an expression, and whether its static type is `interface {}`, on which a few rules
+/// and messages depend.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Val {
     pub(super) value: Value,
@@ -427,7 +429,7 @@ impl Val {
         if self.dynamic { "interface {}" } else { self.value.type_name() }
     }
 
-    /// Whether there is nothing at all, not even a nil of some type.
+    /// Returns whether the value is missing, as opposed to a typed nil.
     pub(super) const fn is_missing(&self) -> bool {
         !self.dynamic && matches!(self.value, Value::Nil)
     }

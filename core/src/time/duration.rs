@@ -3,7 +3,7 @@
 use alloc::{format, string::String};
 use core::{fmt, time::Duration};
 
-/// Why a text is no duration, in the words of Prometheus or Go.
+/// A duration parse error, with the message of Prometheus or Go.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DurationError(String);
 
@@ -38,7 +38,8 @@ const PROMETHEUS_UNITS: [(&str, u64); 7] = [
 /// and in this order, or a bare `0`. A year has 365 days.
 ///
 /// # Errors
-/// The text is empty or malformed, a unit is unknown, or the duration exceeds 2^63 ns (292 years).
+/// The string is empty or malformed, a unit is unknown, or the duration exceeds 2^63 ns (292
+/// years).
 pub fn parse_prometheus(text: &str) -> Result<Duration, DurationError> {
     match text {
         "0" => return Ok(Duration::ZERO),
@@ -52,7 +53,7 @@ pub fn parse_prometheus(text: &str) -> Result<Duration, DurationError> {
     let mut rest = text;
     while !rest.is_empty() {
         let (digits, after) = split_where(rest, |b| !b.is_ascii_digit());
-        // No digits and more digits than any number has are both malformed.
+        // Both a missing number and one that overflows `u64` are malformed.
         let count: u64 = digits.parse().map_err(|_| malformed())?;
         let (unit, after) = split_where(after, |b| b.is_ascii_digit());
         rest = after;
@@ -73,8 +74,8 @@ pub fn parse_prometheus(text: &str) -> Result<Duration, DurationError> {
     Ok(Duration::from_nanos(total))
 }
 
-/// Returns the canonical Prometheus form, e.g. `1h30m`: years and weeks only where they are exact,
-/// then `d h m s ms`. What is below a millisecond is dropped.
+/// Returns the canonical Prometheus form, e.g. `1h30m`: years and weeks only if they are exact,
+/// then `d h m s ms`. Fractions of a millisecond are dropped.
 pub fn format_prometheus(span: Duration) -> String {
     let mut ms = span.as_millis();
     if ms == 0 {
@@ -107,14 +108,14 @@ const GO_UNITS: [(&str, u64); 8] = [
     ("h", HOUR),
 ];
 
-/// What the server's flags take besides Go's units.
+/// The units that the server's flags accept in addition to Go's.
 const FLAG_UNITS: [(&str, u64); 2] = [("d", DAY), ("w", WEEK)];
 
 /// Reads a Go duration (`1h30m`, `-1.5s`, `300ms`) as nanoseconds.
 ///
 /// # Errors
-/// The text is malformed, a number lacks its unit, a unit is unknown, or the duration does not fit
-/// 64 bits.
+/// The string is malformed, a number lacks its unit, a unit is unknown, or the duration does not
+/// fit 64 bits.
 pub fn parse_go(text: &str) -> Result<i64, DurationError> {
     parse_units(text, &[])
 }
@@ -176,7 +177,7 @@ fn parse_units(text: &str, more_units: &[(&str, u64)]) -> Result<i64, DurationEr
             .ok_or_else(invalid)?;
     }
     if negative {
-        // 2^63 negated is the one number of 64 bits without a positive twin.
+        // -2^63 is the only `i64` without a positive counterpart.
         return Ok(0_i64.wrapping_sub_unsigned(total));
     }
     i64::try_from(total).map_err(|_| invalid())
@@ -239,7 +240,7 @@ pub fn format_go(ns: i64) -> String {
     out
 }
 
-/// Returns Go's form of a span; one beyond 292 years is shown as that.
+/// Returns Go's form of a duration, saturating at 292 years.
 pub fn format_go_span(span: Duration) -> String {
     format_go(i64::try_from(span.as_nanos()).unwrap_or(i64::MAX))
 }
@@ -276,7 +277,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn durations_equal_the_recorded_answers() {
+    fn durations_match_the_recorded_results() {
         for line in include_str!("../../testdata/duration.jsonl").lines() {
             let case: serde_json::Value = serde_json::from_str(line).expect("a recorded case");
             let request = &case["request"];

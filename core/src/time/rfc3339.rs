@@ -1,7 +1,7 @@
 //! Strict RFC 3339 and the other layouts the API reads and writes.
 //!
-//! The writers push digits one by one: every alert of every answer passes through here, and the
-//! formatting machinery costs several times more than the arithmetic.
+//! The writers emit digits directly: they run for every alert of every response, and `core::fmt`
+//! costs several times more than the arithmetic.
 
 use alloc::{format, string::String};
 use core::fmt;
@@ -11,7 +11,7 @@ use super::{
     civil::{Civil, days_in_month},
 };
 
-/// Why a text is no time, in words close to Go's.
+/// A time parse error, with a message close to Go's.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TimeError(String);
 
@@ -27,16 +27,16 @@ impl core::error::Error for TimeError {}
 ///
 /// The layouts are RFC 3339 (any number of fractional digits, after a point or a comma; offset with
 /// or without a colon), `2006-01-02T15:04:05` (read as UTC, fraction allowed), `2006-01-02T15:04Z`,
-/// `2006-01-02T15:04`, `2006-01-02 15:04:05` and `2006-01-02`. No two of them accept the same text,
-/// so their order does not matter. The empty text is 1970-01-01T00:00:00Z. Digits beyond the
-/// nanosecond are cut, years outside the range of [`Timestamp`] are clamped, and
+/// `2006-01-02T15:04`, `2006-01-02 15:04:05` and `2006-01-02`. No two of them accept the same
+/// string, so their order does not matter. The empty string is 1970-01-01T00:00:00Z. Digits beyond
+/// the nanosecond are truncated, years outside the range of [`Timestamp`] are clamped, and
 /// `0001-01-01T00:00:00Z` is [`Timestamp::ZERO`].
 ///
 /// The layout with a space may end in a zone, as `date`, SQL, Python and Go print it: `Z`,
 /// `+02:00`, `+0200`, `+02`, ` +0200`, ` +0200 CEST` or ` UTC`.
 ///
 /// # Errors
-/// The text follows none of the layouts, or a field is out of range.
+/// The string follows none of the layouts, or a field is out of range.
 pub fn parse_api(text: &str) -> Result<Stamp, TimeError> {
     if text.is_empty() {
         return Ok(Stamp::utc(Timestamp::EPOCH));
@@ -49,7 +49,7 @@ pub fn parse_api(text: &str) -> Result<Stamp, TimeError> {
 /// that [`parse_api`] accepts.
 ///
 /// # Errors
-/// The text is not RFC 3339, or a field is out of range.
+/// The string is not RFC 3339, or a field is out of range.
 pub fn parse_rfc3339(text: &str) -> Result<Stamp, TimeError> {
     let read = || {
         let mut scan = Scan { rest: text.as_bytes() };
@@ -62,10 +62,10 @@ pub fn parse_rfc3339(text: &str) -> Result<Stamp, TimeError> {
         scan.end()?;
         Ok(stamp(&fields, offset))
     };
-    read().map_err(|fault: Fault<'_>| fault.explain(text, " as \"2006-01-02T15:04:05Z07:00\""))
+    read().map_err(|fault: ScanError<'_>| fault.explain(text, " as \"2006-01-02T15:04:05Z07:00\""))
 }
 
-fn read_api(text: &[u8]) -> Result<Stamp, Fault<'_>> {
+fn read_api(text: &[u8]) -> Result<Stamp, ScanError<'_>> {
     let mut scan = Scan { rest: text };
     let mut fields = scan.date()?;
     if scan.rest.is_empty() {
@@ -96,8 +96,8 @@ fn stamp(fields: &Civil, offset_minutes: i16) -> Stamp {
     Stamp { at: Timestamp::from_parts(secs, fields.nanos), offset_minutes }
 }
 
-/// What went wrong while reading, before it is put into words.
-enum Fault<'a> {
+/// A parse error before it is formatted as a message.
+enum ScanError<'a> {
     /// The rest does not start with this element of the layout.
     Unexpected(&'a [u8], &'static str),
     /// The layout is complete, but text is left.
@@ -106,9 +106,9 @@ enum Fault<'a> {
     Range(&'static str),
 }
 
-impl Fault<'_> {
+impl ScanError<'_> {
     fn explain(&self, text: &str, layout: &str) -> TimeError {
-        // All scanning steps over ASCII, so the rests are cut at characters and shown unharmed.
+        // The scanner consumes only ASCII, so the remainder is valid UTF-8 and is shown intact.
         let show = |rest: &[u8]| format!("{:?}", String::from_utf8_lossy(rest));
         TimeError(match self {
             Self::Unexpected(rest, element) => {
@@ -127,49 +127,49 @@ struct Scan<'a> {
 }
 
 impl<'a> Scan<'a> {
-    fn date(&mut self) -> Result<Civil, Fault<'a>> {
+    fn date(&mut self) -> Result<Civil, ScanError<'a>> {
         let year = self.digits(4, "2006")?;
         self.literal(b'-', "-")?;
         let month = self.digits(2, "01")? as u8;
         if !(1..=12).contains(&month) {
-            return Err(Fault::Range("month"));
+            return Err(ScanError::Range("month"));
         }
         self.literal(b'-', "-")?;
         let day = self.digits(2, "02")? as u8;
         let year = i64::from(year);
         if day == 0 || day > days_in_month(year, month) {
-            return Err(Fault::Range("day"));
+            return Err(ScanError::Range("day"));
         }
         Ok(Civil { year, month, day, hour: 0, minute: 0, second: 0, nanos: 0 })
     }
 
     /// `T` or a space. Returns whether it is a space.
-    fn separator(&mut self) -> Result<bool, Fault<'a>> {
+    fn separator(&mut self) -> Result<bool, ScanError<'a>> {
         let blank = self.rest.first() == Some(&b' ');
         self.literal(if blank { b' ' } else { b'T' }, "T")?;
         Ok(blank)
     }
 
     /// Hours and minutes. As in Go, the hour may have one digit.
-    fn clock(&mut self, fields: &mut Civil) -> Result<(), Fault<'a>> {
+    fn clock(&mut self, fields: &mut Civil) -> Result<(), ScanError<'a>> {
         let width = if self.rest.get(1) == Some(&b':') { 1 } else { 2 };
         fields.hour = self.digits(width, "15")? as u8;
         if fields.hour > 23 {
-            return Err(Fault::Range("hour"));
+            return Err(ScanError::Range("hour"));
         }
         self.literal(b':', ":")?;
         fields.minute = self.digits(2, "04")? as u8;
         if fields.minute > 59 {
-            return Err(Fault::Range("minute"));
+            return Err(ScanError::Range("minute"));
         }
         Ok(())
     }
 
     /// Seconds with an optional fraction, after a point or a comma, as ISO 8601 and Go have it.
-    fn seconds(&mut self, fields: &mut Civil) -> Result<(), Fault<'a>> {
+    fn seconds(&mut self, fields: &mut Civil) -> Result<(), ScanError<'a>> {
         fields.second = self.digits(2, "05")? as u8;
         if fields.second > 59 {
-            return Err(Fault::Range("second"));
+            return Err(ScanError::Range("second"));
         }
         if let [b'.' | b',', b'0'..=b'9', ..] = self.rest {
             let mut unit = 100_000_000;
@@ -184,10 +184,10 @@ impl<'a> Scan<'a> {
     }
 
     /// `Z`, `+02:00` and, unless `strict`, `+0200`; in minutes east.
-    fn offset(&mut self, strict: bool) -> Result<i16, Fault<'a>> {
+    fn offset(&mut self, strict: bool) -> Result<i16, ScanError<'a>> {
         const LAYOUT: &str = "Z07:00";
         let start = self.rest;
-        let unexpected = |_| Fault::Unexpected(start, LAYOUT);
+        let unexpected = |_| ScanError::Unexpected(start, LAYOUT);
         let sign = match start {
             [b'Z', rest @ ..] => {
                 self.rest = rest;
@@ -195,7 +195,7 @@ impl<'a> Scan<'a> {
             }
             [b'+', ..] => 1,
             [b'-', ..] => -1,
-            _ => return Err(Fault::Unexpected(start, LAYOUT)),
+            _ => return Err(ScanError::Unexpected(start, LAYOUT)),
         };
         self.rest = &start[1..];
         let hours = self.digits(2, LAYOUT).map_err(unexpected)?;
@@ -205,14 +205,14 @@ impl<'a> Scan<'a> {
         let minutes = self.digits(2, LAYOUT).map_err(unexpected)?;
         // As Go: offsets of 24 hours and of 60 minutes are seen in the wild.
         if hours > 24 || minutes > 60 {
-            return Err(Fault::Range("time zone offset"));
+            return Err(ScanError::Range("time zone offset"));
         }
         Ok(sign * (hours * 60 + minutes) as i16)
     }
 
     /// A zone as scripts print it; in minutes east. An abbreviation other than UTC or GMT is
     /// ambiguous, so it needs an offset before it.
-    fn printed_zone(&mut self) -> Result<i16, Fault<'a>> {
+    fn printed_zone(&mut self) -> Result<i16, ScanError<'a>> {
         self.rest = self.rest.strip_prefix(b" ").unwrap_or(self.rest);
         let offset = match self.rest {
             b"UTC" | b"GMT" => 0,
@@ -233,27 +233,27 @@ impl<'a> Scan<'a> {
         Ok(offset)
     }
 
-    fn end(&self) -> Result<(), Fault<'a>> {
-        if self.rest.is_empty() { Ok(()) } else { Err(Fault::Extra(self.rest)) }
+    fn end(&self) -> Result<(), ScanError<'a>> {
+        if self.rest.is_empty() { Ok(()) } else { Err(ScanError::Extra(self.rest)) }
     }
 
-    fn literal(&mut self, byte: u8, element: &'static str) -> Result<(), Fault<'a>> {
+    fn literal(&mut self, byte: u8, element: &'static str) -> Result<(), ScanError<'a>> {
         match self.rest {
             [first, rest @ ..] if *first == byte => {
                 self.rest = rest;
                 Ok(())
             }
-            _ => Err(Fault::Unexpected(self.rest, element)),
+            _ => Err(ScanError::Unexpected(self.rest, element)),
         }
     }
 
     /// Exactly `count` digits (at most four, so the number fits).
-    fn digits(&mut self, count: usize, element: &'static str) -> Result<u16, Fault<'a>> {
+    fn digits(&mut self, count: usize, element: &'static str) -> Result<u16, ScanError<'a>> {
         let Some((digits, rest)) = self.rest.split_at_checked(count) else {
-            return Err(Fault::Unexpected(self.rest, element));
+            return Err(ScanError::Unexpected(self.rest, element));
         };
         if !digits.iter().all(u8::is_ascii_digit) {
-            return Err(Fault::Unexpected(self.rest, element));
+            return Err(ScanError::Unexpected(self.rest, element));
         }
         self.rest = rest;
         Ok(digits.iter().fold(0, |n, digit| n * 10 + u16::from(digit - b'0')))
@@ -267,7 +267,7 @@ pub fn utc_millis(at: Timestamp) -> String {
     out
 }
 
-/// Appends the API's form: exactly three fractional digits, cut and not rounded, `Z` or `+02:00`.
+/// Appends the API's form: exactly three fractional digits (truncated), then `Z` or `+02:00`.
 ///
 /// [`Timestamp::ZERO`] gives `0001-01-01T00:00:00.000Z`.
 pub fn write_millis(out: &mut String, stamp: Stamp) {
@@ -289,7 +289,7 @@ pub fn write_nanos(out: &mut String, stamp: Stamp) {
     });
 }
 
-/// Appends RFC 3339 with whole seconds, the fraction cut.
+/// Appends RFC 3339, truncated to whole seconds.
 pub fn write_seconds(out: &mut String, stamp: Stamp) {
     write(out, stamp, |_, _| {});
 }
@@ -333,13 +333,13 @@ fn form(stamp: Stamp, fraction: impl FnOnce(&mut Text, u32)) -> Text {
     text
 }
 
-/// Writes times in the form of [`write_millis`], many in a row: most fall on the day of the one
-/// before, and many are the same.
+/// Formats a series of times as [`write_millis`] does, and caches the last result: most times fall
+/// on the same day as the previous one, and many are equal.
 #[derive(Clone, Debug)]
 pub struct Millis {
     stamp: Stamp,
     text: Text,
-    /// When the day of `stamp` began where it was written; `None` if that is out of range.
+    /// The start of the day of `stamp` in its offset; `None` if that is out of range.
     day: Option<Timestamp>,
 }
 
@@ -351,7 +351,7 @@ impl Default for Millis {
 }
 
 impl Millis {
-    /// Returns a time's text, which is ASCII.
+    /// Returns the formatted time as ASCII bytes.
     pub fn text(&mut self, stamp: Stamp) -> &[u8] {
         if stamp != self.stamp {
             let same_day = self.millis_of_same_day(stamp);
@@ -387,7 +387,8 @@ fn millis(text: &mut Text, nanos: u32) {
     text.push_digits(nanos / 1_000_000, 3);
 }
 
-/// A time on its way into a text, which takes it at once: the longest has 35 bytes.
+/// A stack buffer for a formatted time, so that it is appended in one copy. The longest has 35
+/// bytes.
 #[derive(Clone, Debug)]
 struct Text {
     bytes: [u8; 40],
@@ -399,7 +400,7 @@ impl Text {
         &self.bytes[..self.len]
     }
 
-    /// Replaces the time of day in a text that has milliseconds.
+    /// Replaces the time of day in a formatted time with milliseconds.
     fn set_time_of_day(&mut self, millis: u32) {
         let seconds = millis / 1000;
         let millis = millis % 1000;
@@ -418,7 +419,7 @@ impl Text {
         self.len += 1;
     }
 
-    /// Appends the last `count` digits of `value`, zeros in front.
+    /// Appends the last `count` digits of `value`, zero-padded.
     fn push_digits(&mut self, mut value: u32, count: usize) {
         for place in self.bytes[self.len..self.len + count].iter_mut().rev() {
             *place = b'0' + (value % 10) as u8;
@@ -494,7 +495,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_refused() {
+    fn other_strings_are_rejected() {
         for text in [
             "bad",
             "2026",
@@ -563,7 +564,7 @@ mod tests {
         }
 
         #[test]
-        fn many_in_a_row_are_written_as_each_alone(
+        fn cached_formatting_equals_uncached_formatting(
             stamps in proptest::collection::vec((prop_oneof![
                 any::<i64>(),
                 -200_000_000_000_000i64..200_000_000_000_000,

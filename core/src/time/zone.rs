@@ -1,4 +1,4 @@
-//! Time zones: those of the bundled database, and the one that `Local` stands for.
+//! Time zones: those of the bundled database, and the host's zone, `Local`.
 
 use alloc::sync::Arc;
 

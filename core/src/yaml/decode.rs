@@ -1,8 +1,8 @@
-//! Typed values out of a tree.
+//! Decoding of typed values from a YAML tree.
 //!
-//! Unknown keys, repeated keys and values of the wrong type are collected over the whole document
-//! and reported together. A rule that a value breaks ([`At::fail`]) ends the reading at once and is
-//! reported alone, as Alertmanager does it.
+//! Unknown keys, duplicate keys and type errors are collected over the whole document and reported
+//! together. A validation error ([`At::fail`]) stops decoding immediately and is reported alone, as
+//! in Alertmanager.
 
 use alloc::{
     boxed::Box,
@@ -16,16 +16,16 @@ use core::{cell::RefCell, fmt, ops::ControlFlow};
 
 use super::{Node, Value, scalar::Resolved};
 
-/// One thing that is wrong, and where.
+/// An error or warning with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Problem {
     /// The line, from 1.
     pub line: u32,
     /// The column, from 1.
     pub column: u32,
-    /// The path of the field, as `receivers[0].webhook_configs[1].url`; may be empty.
+    /// The path of the field, such as `receivers[0].webhook_configs[1].url`; may be empty.
     pub path: String,
-    /// What is wrong, and what would be right.
+    /// The message: the cause and how to fix it.
     pub text: String,
 }
 
@@ -40,14 +40,14 @@ impl fmt::Display for Problem {
     }
 }
 
-/// A broken rule: ends the reading and is reported alone.
+/// A validation error, which stops decoding and is reported alone.
 #[derive(Debug)]
 pub struct Abort(pub Box<Problem>);
 
-/// What is wrong so far.
+/// The errors collected so far.
 pub type Log = RefCell<Vec<Problem>>;
 
-/// A place in the document: a node, its path, and the log that complaints go to.
+/// A cursor in the document: a node, its path, and the log that collects errors.
 #[derive(Clone)]
 pub struct At<'a> {
     /// The value.
@@ -59,7 +59,7 @@ pub struct At<'a> {
     log: &'a Log,
 }
 
-/// A place that can be kept after reading, for checks across sections.
+/// An owned source location that outlives decoding, for checks across sections.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Spot {
     /// The line, from 1.
@@ -71,7 +71,8 @@ pub struct Spot {
 }
 
 impl Spot {
-    /// Makes a problem with a field of the map at this place; an empty name means the map itself.
+    /// Creates an error for a field of the map at this location; an empty name means the map
+    /// itself.
     pub fn problem(&self, field: &str, text: impl Into<String>) -> Problem {
         let path = join(&self.path, field);
         Problem { line: self.line, column: self.column, path, text: text.into() }
@@ -97,8 +98,9 @@ impl<'a> At<'a> {
         join(&self.path, self.field)
     }
 
-    /// Returns line and column to show: of a list or map its key's, since it may begin far below.
-    fn place(&self) -> (u32, u32) {
+    /// Returns the line and column to report. A list or map uses its key's, since it may begin far
+    /// below.
+    fn location(&self) -> (u32, u32) {
         let node = match (&self.node.value, self.key) {
             (Value::List(_) | Value::Map(_), Some(key)) => key,
             _ => self.node,
@@ -106,38 +108,38 @@ impl<'a> At<'a> {
         (node.line, node.column)
     }
 
-    /// Returns the place of the value, with its own path.
+    /// Returns the location of the value, with its own path.
     pub fn spot(&self) -> Spot {
-        let (line, column) = self.place();
+        let (line, column) = self.location();
         Spot { line, column, path: Arc::from(self.path()) }
     }
 
-    /// Makes a problem with this value.
+    /// Creates an error for this value.
     pub fn problem(&self, text: impl Into<String>) -> Problem {
-        let (line, column) = self.place();
+        let (line, column) = self.location();
         Problem { line, column, path: self.path(), text: text.into() }
     }
 
-    /// Makes the end of the reading: the value breaks a rule.
+    /// Creates a validation error for this value, which stops decoding.
     pub fn fail(&self, text: impl Into<String>) -> Abort {
         Abort(Box::new(self.problem(text)))
     }
 
-    /// Collects a problem with this value and goes on.
+    /// Collects an error for this value, and lets decoding continue.
     pub fn note(&self, text: impl Into<String>) {
         self.log.borrow_mut().push(self.problem(text));
     }
 
-    /// Returns how many problems are collected so far.
+    /// Returns the number of errors collected so far.
     pub fn complaints(&self) -> usize {
         self.log.borrow().len()
     }
 
-    fn mistyped(&self, wanted: &str, advice: &str) {
+    fn mistyped(&self, wanted: &str, hint: &str) {
         let found = match &self.node.value {
             Value::Map(_) => String::from("!!map"),
             Value::List(_) => String::from("!!seq"),
-            // What stands where a map belongs may well be the secret itself.
+            // Do not show the value: a scalar in place of a map may be the secret itself.
             Value::Scalar(scalar) if self.path().contains("http_config") && wanted == "a map" => {
                 scalar.resolve().tag().to_string()
             }
@@ -153,7 +155,7 @@ impl<'a> At<'a> {
                 format!("{} `{shown}`", scalar.resolve().tag())
             }
         };
-        self.note(format!("cannot unmarshal {found} into {wanted}; {advice}"));
+        self.note(format!("cannot unmarshal {found} into {wanted}; {hint}"));
     }
 
     fn value(&self, key: &'a Node, node: &'a Node, path: &Arc<str>) -> Self {
@@ -161,11 +163,11 @@ impl<'a> At<'a> {
         Self { node, path: path.clone(), field, key: Some(key), log: self.log }
     }
 
-    /// Visits the keys of a map with fixed keys. Null counts as an empty map; anything else is
-    /// collected as a wrong type, unknown and repeated keys likewise. Null values are visited too.
+    /// Visits the entries of a map with fixed keys, including null values. Null counts as an empty
+    /// map. Any other non-map value, unknown keys and duplicate keys are collected as errors.
     ///
     /// # Errors
-    /// What `visit` returns.
+    /// The first error that `visit` returns.
     pub fn fields(
         &self,
         keys: &[&str],
@@ -185,13 +187,14 @@ impl<'a> At<'a> {
             let of_key =
                 Self { node: key, path: path.clone(), field: "", key: None, log: self.log };
             let is_merged = is_replaced(key, &entries[i + 1..]);
-            // What alerts must look like adds up.
-            let adds_up = ["match", "match_re", "matchers"].iter().any(|end| name.ends_with(end));
-            if is_merged && !adds_up {
+            // Merged matchers accumulate instead of being replaced.
+            let accumulates =
+                ["match", "match_re", "matchers"].iter().any(|end| name.ends_with(end));
+            if is_merged && !accumulates {
                 continue;
             }
             if is_merged {
-                // It does not count as written.
+                // An overridden entry does not count as a duplicate.
             } else if let Some(first) = seen.insert(name, key.line) {
                 of_key.note(format!(
                     "field {name} already set; it is on line {first} as well, keep one of them"
@@ -199,7 +202,7 @@ impl<'a> At<'a> {
                 continue;
             }
             if !keys.contains(&name) {
-                of_key.note(format!("field {name} not found; {}", advice(name, keys)));
+                of_key.note(format!("field {name} not found; {}", hint(name, keys)));
                 continue;
             }
             visit(name, self.value(key, value, &path))?;
@@ -207,10 +210,10 @@ impl<'a> At<'a> {
         Ok(())
     }
 
-    /// Visits the entries of a map with free keys; repeated keys are collected.
+    /// Visits the entries of a map with arbitrary keys; duplicate keys are collected as errors.
     ///
     /// # Errors
-    /// What `visit` returns.
+    /// The first error that `visit` returns.
     pub fn entries(
         &self,
         mut visit: impl FnMut(&'a str, Self) -> Result<(), Abort>,
@@ -239,11 +242,11 @@ impl<'a> At<'a> {
         Ok(())
     }
 
-    /// Visits the elements of a list. Returns whether the value was a list: null is not one and is
-    /// passed over, anything else is collected as a wrong type.
+    /// Visits the elements of a list, and returns whether the value is a list. Null is skipped; any
+    /// other non-list value is collected as a type error.
     ///
     /// # Errors
-    /// What `visit` returns.
+    /// The first error that `visit` returns.
     pub fn items(
         &self,
         mut visit: impl FnMut(usize, Self) -> Result<(), Abort>,
@@ -263,8 +266,8 @@ impl<'a> At<'a> {
         Ok(true)
     }
 
-    /// Reads a text: any scalar in its own spelling. `None` for what is not set and for a collected
-    /// mistake; an unquoted `Null` is an empty text.
+    /// Reads any scalar as a string, as written. Returns `None` if it is unset and after a
+    /// collected type error; an unquoted `Null` is the empty string.
     pub fn text(&self) -> Option<&'a str> {
         if self.node.is_null() {
             return (!self.node.is_unset()).then_some("");
@@ -276,7 +279,7 @@ impl<'a> At<'a> {
         text
     }
 
-    /// Reads a list of texts, null elements as empty; `None` for null and for a collected mistake.
+    /// Reads a list of strings, null elements as empty; `None` for null and after a type error.
     pub fn texts(&self) -> Option<Vec<Self>> {
         let mut list = Vec::new();
         let done = self.items(|_, item| {
@@ -288,7 +291,7 @@ impl<'a> At<'a> {
         matches!(done, Ok(true)).then_some(list)
     }
 
-    /// Reads a truth value; `None` for null and for a collected mistake.
+    /// Reads a boolean; `None` for null and after a collected type error.
     pub fn boolean(&self) -> Option<bool> {
         match self.resolved() {
             ControlFlow::Continue(Resolved::Bool(value)) => Some(value),
@@ -300,7 +303,7 @@ impl<'a> At<'a> {
         }
     }
 
-    /// Reads a whole number from 0 on; `None` for null and for a collected mistake.
+    /// Reads a non-negative integer; `None` for null and after a collected type error.
     pub fn unsigned(&self) -> Option<u64> {
         let value = match self.resolved() {
             ControlFlow::Continue(Resolved::Null) => return None,
@@ -317,7 +320,7 @@ impl<'a> At<'a> {
         value
     }
 
-    /// Reads what a scalar means; breaks for lists and maps.
+    /// Returns the resolved value of a scalar, or `Break` for a list or map.
     pub fn resolved(&self) -> ControlFlow<(), Resolved> {
         match &self.node.value {
             Value::Scalar(scalar) => ControlFlow::Continue(scalar.resolve()),
@@ -325,23 +328,23 @@ impl<'a> At<'a> {
         }
     }
 
-    /// Collects that a value has the wrong type.
-    pub fn wrong_type(&self, wanted: &str, advice: &str) {
-        self.mistyped(wanted, advice);
+    /// Collects a type error for this value.
+    pub fn wrong_type(&self, wanted: &str, hint: &str) {
+        self.mistyped(wanted, hint);
     }
 }
 
-/// Tells whether a later entry takes the place of an earlier one because one of them was merged in.
-/// Only keys of fixed maps do that; in free maps any key that repeats is a mistake.
+/// Returns whether a later entry overrides `key` because one of the two was merged in. This applies
+/// only to maps with fixed keys; in other maps every duplicate key is an error.
 fn is_replaced(key: &Node, later: &[(Node, Node)]) -> bool {
     later.iter().any(|(next, _)| (key.is_merged || next.is_merged) && key.text() == next.text())
 }
 
-/// What to write instead of an unknown key.
-fn advice(name: &str, keys: &[&str]) -> String {
+/// Returns a hint for an unknown key: the closest valid key, or the list of all.
+fn hint(name: &str, keys: &[&str]) -> String {
     let near = keys.iter().map(|key| (distance(name, key), key)).min();
     match near {
-        // A slip of the finger, not another word: `teams` is no `tags`.
+        // Suggest only for a likely typo, not for a different word such as `teams` and `tags`.
         Some((steps, key)) if steps <= 2 && steps * 3 <= name.chars().count() => {
             format!("did you mean {key}?")
         }
@@ -349,7 +352,7 @@ fn advice(name: &str, keys: &[&str]) -> String {
     }
 }
 
-/// Returns how many single-character edits lead from one word to the other, at most 9.
+/// Returns the Levenshtein distance between two words, capped at 9.
 fn distance(a: &str, b: &str) -> usize {
     if a.len().abs_diff(b.len()) > 8 {
         return 9;

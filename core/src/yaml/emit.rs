@@ -1,5 +1,5 @@
-//! YAML text in the style of `gopkg.in/yaml.v2`, so that a printed configuration equals
-//! Alertmanager's to the byte.
+//! YAML output in the style of `gopkg.in/yaml.v2`, so that a printed configuration equals
+//! Alertmanager's byte for byte.
 
 use alloc::{borrow::ToOwned as _, boxed::Box, format, string::String, vec::Vec};
 use core::cmp::Ordering;
@@ -7,7 +7,7 @@ use core::fmt::Write as _;
 
 use super::scalar::{Resolved, is_base60, resolve};
 
-/// Columns after which a text with blanks goes on in the next line.
+/// The column after which a string with spaces is folded onto the next line.
 const WIDTH: usize = 80;
 /// The longest key that is written as `key: value`.
 const KEY_MAX: usize = 128;
@@ -15,23 +15,23 @@ const KEY_MAX: usize = 128;
 /// A value to write.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Out {
-    /// Written as it is: a number, a truth value, `null`.
+    /// Written verbatim: a number, a boolean or `null`.
     Bare(String),
-    /// A text, quoted if it would be read as something else.
+    /// A string, quoted if it would be read as another type.
     Text(String),
-    /// A text that makes what follows it in the same list, if it is a list or map, stand in one
-    /// line: a whim of the library of Alertmanager.
+    /// A string that forces flow style on a list or map that follows it in the same list: a quirk
+    /// of Alertmanager's YAML library.
     TextBeforeFlow(String),
-    /// A list, one element a line.
+    /// A block list, one element per line.
     List(Vec<Self>),
-    /// A list in one line: `[a, b]`.
+    /// A flow list: `[a, b]`.
     Flow(Vec<Self>),
-    /// A map, one entry a line, in the given order.
+    /// A block map, one entry per line, in the given order.
     Map(Vec<(Key, Self)>),
 }
 
 impl From<&super::Node> for Out {
-    /// Returns a value that was read as it can be written again.
+    /// Converts a parsed node back into a value to write.
     fn from(node: &super::Node) -> Self {
         use super::{Form, Value};
         match &node.value {
@@ -51,22 +51,22 @@ impl From<&super::Node> for Out {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Key {
     text: Box<str>,
-    /// Whether it is written as it is, since it is no text.
+    /// Whether the key is written verbatim because it is not a string.
     is_bare: bool,
 }
 
 impl Key {
-    /// Makes a key that is a text.
+    /// Creates a string key.
     pub fn text(text: &str) -> Self {
         Self { text: Box::from(text), is_bare: false }
     }
 
-    /// Returns its text.
+    /// Returns the key's text.
     pub const fn as_str(&self) -> &str {
         &self.text
     }
 
-    /// Makes a key that is a number, a truth value or `null`.
+    /// Creates a key that is a number, a boolean or `null`.
     pub fn bare(text: &str) -> Self {
         Self { text: Box::from(text), is_bare: true }
     }
@@ -79,22 +79,22 @@ impl From<&str> for Key {
 }
 
 impl Out {
-    /// Makes a text.
+    /// Creates a string.
     pub fn text(text: &str) -> Self {
         Self::Text(text.to_owned())
     }
 
-    /// Makes a truth value.
+    /// Creates a boolean.
     pub fn boolean(value: bool) -> Self {
         Self::Bare(format!("{value}"))
     }
 
-    /// Makes a list of texts.
+    /// Creates a list of strings.
     pub fn texts<T: AsRef<str>>(texts: impl IntoIterator<Item = T>) -> Self {
         Self::List(texts.into_iter().map(|text| Self::text(text.as_ref())).collect())
     }
 
-    /// Makes a map whose keys are sorted as the Go library sorts them.
+    /// Creates a map whose keys are sorted as the Go library sorts them.
     pub fn sorted<K: AsRef<str>>(entries: impl IntoIterator<Item = (K, Self)>) -> Self {
         let mut entries: Vec<(Key, Self)> =
             entries.into_iter().map(|(key, out)| (Key::text(key.as_ref()), out)).collect();
@@ -121,7 +121,7 @@ impl Fields {
         self
     }
 
-    /// Adds a text unless it is empty or missing.
+    /// Adds a string unless it is empty or missing.
     pub fn text(&mut self, key: &str, text: Option<&str>) -> &mut Self {
         if let Some(text) = text.filter(|text| !text.is_empty()) {
             self.put(key, Out::text(text));
@@ -129,7 +129,7 @@ impl Fields {
         self
     }
 
-    /// Adds a list of texts unless it is empty.
+    /// Adds a list of strings unless it is empty.
     pub fn texts<T: AsRef<str>>(&mut self, key: &str, texts: &[T]) -> &mut Self {
         if !texts.is_empty() {
             self.put(key, Out::texts(texts));
@@ -143,8 +143,8 @@ impl Fields {
     }
 }
 
-/// The order of keys in a map of the Go library: letters after everything else, digits by their
-/// number, the rest by code point.
+/// Compares map keys as the Go library does: letters after everything else, digit runs by numeric
+/// value, and the rest by code point.
 fn key_order(a: &str, b: &str) -> Ordering {
     let (a, b): (Vec<char>, Vec<char>) = (a.chars().collect(), b.chars().collect());
     let number = |text: &[char], from: usize, start: u64| {
@@ -165,7 +165,7 @@ fn key_order(a: &str, b: &str) -> Ordering {
         }
         let mut start = 0;
         if a[i] == '0' || b[i] == '0' {
-            // A zero inside of a number is a digit like any other, not its beginning.
+            // A zero inside a number is an ordinary digit, not a leading zero.
             let digits = a[..i].iter().rev().take_while(|c| c.is_ascii_digit());
             start = u64::from(digits.into_iter().any(|c| *c != '0'));
         }
@@ -183,8 +183,8 @@ enum Style {
     Literal,
 }
 
-/// Which styles a text can have.
-struct Look {
+/// The scalar styles that can represent a string.
+struct AllowedStyles {
     plain_in_flow: bool,
     plain_in_block: bool,
     single: bool,
@@ -194,7 +194,7 @@ struct Look {
 struct Writer {
     out: String,
     column: usize,
-    /// Whether the next list or map stands in one line.
+    /// Whether the next list or map uses flow style.
     flow_next: bool,
 }
 
@@ -226,7 +226,7 @@ impl Writer {
         }
     }
 
-    /// Writes entries; with `inline` the first one goes on in the current line.
+    /// Writes entries; with `inline`, the first one continues the current line.
     fn map(&mut self, entries: &[(Key, Out)], indent: usize, inline: bool) {
         for (i, (key, value)) in entries.iter().enumerate() {
             if i > 0 || !inline {
@@ -248,7 +248,7 @@ impl Writer {
             self.flow_next = false;
             match value {
                 Out::Map(entries) if !entries.is_empty() => self.map(entries, indent + 2, false),
-                // A list in a map stands in the column of its key.
+                // A list in a map is not indented relative to its key.
                 Out::List(items) if !items.is_empty() => self.list(items, indent, false),
                 value => {
                     self.put(" ");
@@ -305,20 +305,20 @@ impl Writer {
         }
     }
 
-    /// Parts an element of a flow from the one before; a full line ends.
-    fn next_in_flow(&mut self, parted: bool, indent: usize) {
-        if parted {
+    /// Writes the separator before a flow element, and wraps the line if it is full.
+    fn next_in_flow(&mut self, needs_separator: bool, indent: usize) {
+        if needs_separator {
             self.put(",");
         }
         if self.column > WIDTH {
             self.line(indent);
-        } else if parted {
+        } else if needs_separator {
             self.put(" ");
         }
     }
 
     fn scalar(&mut self, text: &str, indent: usize, flow: bool, key: bool) {
-        let look = look(text);
+        let allowed = allowed_styles(text);
         let mut style = if text.contains('\n') {
             Style::Literal
         } else if resolve(text) == Resolved::Text && !is_base60(text) && (text != "<<" || !key) {
@@ -326,11 +326,11 @@ impl Writer {
         } else {
             Style::Double
         };
-        let plain = if flow { look.plain_in_flow } else { look.plain_in_block };
+        let plain = if flow { allowed.plain_in_flow } else { allowed.plain_in_block };
         if style == Style::Plain && (!plain || (text.is_empty() && (flow || key))) {
-            style = if look.single { Style::Single } else { Style::Double };
+            style = if allowed.single { Style::Single } else { Style::Double };
         }
-        if style == Style::Literal && (!look.literal || flow || key) {
+        if style == Style::Literal && (!allowed.literal || flow || key) {
             style = Style::Double;
         }
         match style {
@@ -350,7 +350,7 @@ impl Writer {
         }
     }
 
-    /// Writes a text without line breaks; long ones go on in the next line at a single blank.
+    /// Writes a string without line feeds, folding a long one at single spaces.
     fn folded(&mut self, text: &str, indent: usize, key: bool, write: fn(char, &mut String)) {
         let chars: Vec<char> = text.chars().collect();
         let mut after_blank = false;
@@ -365,7 +365,7 @@ impl Writer {
             let mut escaped = String::new();
             write(c, &mut escaped);
             self.put(&escaped);
-            // Other breaks than a line's end are followed by the indentation all the same.
+            // Unicode line and paragraph separators are also followed by indentation.
             let is_break = |c: char| matches!(c, '\u{2028}' | '\u{2029}');
             if is_break(c) {
                 self.column = 0;
@@ -379,7 +379,7 @@ impl Writer {
     fn double(&mut self, text: &str, indent: usize, key: bool) {
         self.put("\"");
         let chars: Vec<char> = text.chars().collect();
-        // Alertmanager takes all of a text that begins with a mark of byte order for such marks.
+        // If a string begins with a byte order mark, Alertmanager escapes every character of it.
         if chars.first() == Some(&'\u{feff}') {
             let mut escaped = String::new();
             chars.iter().for_each(|&c| escape_always(c, &mut escaped));
@@ -425,10 +425,15 @@ impl Writer {
     }
 }
 
-/// Finds out which styles can carry a text without changing it.
-fn look(text: &str) -> Look {
+/// Determines which styles can represent a string without changing it.
+fn allowed_styles(text: &str) -> AllowedStyles {
     if text.is_empty() {
-        return Look { plain_in_flow: false, plain_in_block: true, single: true, literal: false };
+        return AllowedStyles {
+            plain_in_flow: false,
+            plain_in_block: true,
+            single: true,
+            literal: false,
+        };
     }
     let chars: Vec<char> = text.chars().collect();
     let marker = text.starts_with("---") || text.starts_with("...");
@@ -463,7 +468,7 @@ fn look(text: &str) -> Look {
     let edges = [first, last].iter().any(|&c| c == ' ' || is_break(c));
     let breaks = chars.iter().any(|&c| is_break(c));
     let never = blank_break || special;
-    Look {
+    AllowedStyles {
         plain_in_flow: !(edges || break_blank || never || breaks || flow_marks),
         plain_in_block: !(edges || break_blank || never || breaks || block_marks),
         single: !(break_blank || never),
@@ -471,7 +476,7 @@ fn look(text: &str) -> Look {
     }
 }
 
-/// What the Go library writes without an escape; planes above the first are not among it.
+/// Returns whether the Go library writes a character unescaped, which excludes those above U+FFFF.
 fn is_printable(c: char) -> bool {
     matches!(c, '\n' | ' '..='~' | '\u{a0}'..='\u{d7ff}' | '\u{e000}'..='\u{fffd}')
         && c != '\u{feff}'
@@ -499,7 +504,7 @@ fn escape(c: char, out: &mut String) {
     out.push(short);
 }
 
-/// Writes an escape even of a character that needs none.
+/// Escapes a character even if it is printable.
 fn escape_always(c: char, out: &mut String) {
     if is_printable(c) && !matches!(c, '"' | '\\' | '\n' | '\u{2028}' | '\u{2029}') {
         escape_by_number(c, out);

@@ -1,4 +1,4 @@
-//! From text to a tree: the first document, aliases and merge keys resolved.
+//! Parses the first YAML document into a tree, with aliases and merge keys resolved.
 
 use alloc::{
     borrow::Cow,
@@ -15,17 +15,18 @@ use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span, StrInput, Tag};
 use super::{Form, Node, Problem, Scalar, Value, scalar::resolve, scan};
 use crate::limits::{CONFIG_ALIAS_NODES_MAX, CONFIG_DEPTH_MAX, CONFIG_NODES_MAX};
 
-/// Reads the first document of a text; `None` when there is none.
+/// Parses the first document of the input; `None` if there is none.
 ///
 /// # Errors
-/// The text is not YAML, an alias has no target, a merge key has no map, or a limit is passed.
+/// The input is invalid YAML, an alias is undefined, a merge key has no map, or a limit is
+/// exceeded.
 pub fn load(text: &str) -> Result<Option<Node>, Problem> {
     let text = scan::prepare(text)?;
     let mut builder = Builder {
         parser: Parser::new_from_str(&text),
         anchors: BTreeMap::new(),
         open: BTreeSet::new(),
-        unended: (!text.ends_with('\n')).then_some(text.len()),
+        unterminated_len: (!text.ends_with('\n')).then_some(text.len()),
         nodes: 0,
         alias_nodes: 0,
         anchored_nodes: 0,
@@ -37,7 +38,7 @@ pub fn load(text: &str) -> Result<Option<Node>, Problem> {
             Event::StreamEnd | Event::DocumentEnd => return Ok(None),
             event => {
                 let (node, _) = builder.node(event, span, 0)?;
-                // The end of the document may be wrong too; what follows it is nobody's business.
+                // The end of the document may have an error too; later documents are ignored.
                 builder.next()?;
                 return Ok(Some(node));
             }
@@ -52,13 +53,13 @@ struct Builder<'a> {
     parser: Parser<'a, StrInput<'a>>,
     /// Finished anchored nodes, with their height and size.
     anchors: BTreeMap<usize, (Node, usize, usize)>,
-    /// Anchored nodes under construction: an alias to one of them would be endless.
+    /// Anchored nodes under construction: an alias to one of them would be a cycle.
     open: BTreeSet<usize>,
-    /// The length of a text whose last line has no end.
-    unended: Option<usize>,
+    /// The input length, if the last line has no line break.
+    unterminated_len: Option<usize>,
     nodes: usize,
     alias_nodes: usize,
-    /// The sizes of all anchored nodes, which are kept twice.
+    /// The total size of anchored nodes, which are stored twice.
     anchored_nodes: usize,
 }
 
@@ -83,9 +84,11 @@ impl<'a> Builder<'a> {
         let (anchor, (node, height)) = match event {
             Event::Alias(id) => return self.alias(id, span, depth),
             Event::Scalar(text, style, anchor, tag) => {
-                // A block that the document ends with has only the line's end that is there.
+                // A block scalar at the end of the input gets no final line break that the input
+                // lacks.
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
-                let is_last = self.unended.is_some() && span.end.byte_offset() == self.unended;
+                let is_last = self.unterminated_len.is_some()
+                    && span.end.byte_offset() == self.unterminated_len;
                 let text = match text.strip_suffix('\n') {
                     Some(rest) if is_block && is_last => Cow::Owned(rest.into()),
                     _ => text,
@@ -162,7 +165,7 @@ impl<'a> Builder<'a> {
             let (mut value, below) = self.node(event, span, depth + 1)?;
             height = height.max(below);
             if value.is_null() && value.text() == Some("") {
-                // The place of a value that is not there is meaningless; show its key instead.
+                // A missing value has no meaningful location; use that of its key.
                 (value.line, value.column) = (key.line, key.column);
             }
             if is_merge {
@@ -175,7 +178,7 @@ impl<'a> Builder<'a> {
     }
 }
 
-/// Adds what `<<` brings at its place: what comes later counts, so of several maps the first one.
+/// Inserts the entries of a `<<` key. Later entries win, so a list of maps is added in reverse.
 fn merge(entries: &mut Vec<(Node, Node)>, merged: Node, start: Span) -> Result<(), Problem> {
     let mut add = |value: Value| {
         let Value::Map(pairs) = value else {
@@ -211,7 +214,7 @@ fn scalar(
         (None, None, ScalarStyle::Plain) => Form::Plain,
         _ => Form::Text,
     };
-    // The parser shows a value that is not there as a `~` of no length.
+    // The parser reports a missing value as a `~` with an empty span.
     let absent = style == ScalarStyle::Plain && span.is_empty() && text == "~";
     let text = if absent { "" } else { &*text };
     if let Some(tag @ ("bool" | "int" | "float")) = tag.and_then(Tag::core_suffix) {
@@ -225,20 +228,20 @@ fn scalar(
 }
 
 fn node(value: Value, span: Span) -> Node {
-    let (line, column) = place(span.start.line(), span.start.col());
+    let (line, column) = location(span.start.line(), span.start.col());
     Node { value, line, column, is_merged: false }
 }
 
-fn place(line: usize, column_from_zero: usize) -> (u32, u32) {
+fn location(line: usize, column_from_zero: usize) -> (u32, u32) {
     (u32::try_from(line).unwrap_or(u32::MAX), u32::try_from(column_from_zero + 1).unwrap_or(1))
 }
 
 fn problem(span: Span, text: &str) -> Problem {
-    let (line, column) = place(span.start.line(), span.start.col());
+    let (line, column) = location(span.start.line(), span.start.col());
     Problem { line, column, path: String::new(), text: format!("yaml: {text}") }
 }
 
 fn scan_problem(error: &ScanError) -> Problem {
-    let (line, column) = place(error.marker().line(), error.marker().col());
+    let (line, column) = location(error.marker().line(), error.marker().col());
     Problem { line, column, path: String::new(), text: format!("yaml: {}", error.kind()) }
 }

@@ -1,19 +1,19 @@
-//! What an unquoted text means in YAML 1.1.
+//! Type resolution of unquoted scalars in YAML 1.1.
 
 use alloc::string::String;
 
 use super::{Form, Scalar};
 
-/// What a scalar is read as.
+/// The resolved type and value of a scalar.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Resolved {
     /// `~`, `null`, or nothing.
     Null,
     /// `yes`, `off`, ...
     Bool(bool),
-    /// A whole number; hexadecimal, octal and binary forms and `_` included.
+    /// An integer; hexadecimal, octal and binary forms and `_` included.
     Int(i128),
-    /// A number with a point or an exponent, an infinity, or not a number.
+    /// A number with a point or an exponent, an infinity, or NaN.
     Float(f64),
     /// A date or a date with a time, in the form of RFC 3339.
     Time,
@@ -36,7 +36,7 @@ impl Resolved {
 }
 
 impl Scalar {
-    /// Returns what the scalar is read as.
+    /// Returns the scalar's resolved type and value.
     pub fn resolve(&self) -> Resolved {
         match self.form {
             Form::Text => Resolved::Text,
@@ -45,7 +45,7 @@ impl Scalar {
     }
 }
 
-/// Returns what an unquoted text is read as.
+/// Resolves the type and value of an unquoted scalar.
 pub fn resolve(text: &str) -> Resolved {
     match text {
         "" | "~" | "null" | "Null" | "NULL" => Resolved::Null,
@@ -75,14 +75,14 @@ fn number(text: &str) -> Option<Resolved> {
         return Some(Resolved::Int(int));
     }
     if is_float(&plain) {
-        // A number that is too large for a float is a text, as in Go.
+        // A number that is too large for a float is a string, as in Go.
         let float: f64 = plain.parse().ok()?;
         return float.is_finite().then_some(Resolved::Float(float));
     }
     None
 }
 
-/// Reads what Go's `strconv.ParseInt(text, 0, 64)` or `ParseUint` accepts.
+/// Parses the syntax that Go's `strconv.ParseInt(text, 0, 64)` or `ParseUint` accepts.
 fn int(text: &str) -> Option<i128> {
     let (negative, digits) = match text.as_bytes().first()? {
         b'-' => (true, &text[1..]),
@@ -125,7 +125,7 @@ fn is_float(text: &str) -> bool {
     !exponent.is_empty() && digits(exponent) == exponent.len()
 }
 
-/// Tells whether a text looks like a date (`2001-1-2`) with or without a time behind it.
+/// Returns whether a scalar looks like a date (`2001-1-2`), optionally followed by a time.
 fn is_time(text: &str) -> bool {
     let year = text.bytes().take_while(u8::is_ascii_digit).count();
     if year != 4 {
@@ -157,8 +157,8 @@ fn is_time(text: &str) -> bool {
         && (zone.is_empty() || (zoned && zone.split(':').all(is_digits)))
 }
 
-/// Tells whether a text is a number to the base 60 of YAML 1.1 (`9:30`): never read as a number,
-/// but quoted when written, for readers that would.
+/// Returns whether a scalar is a YAML 1.1 base-60 number (`9:30`). These are never read as numbers,
+/// but are quoted on output for parsers that would.
 pub(super) fn is_base60(text: &str) -> bool {
     let body = text.strip_prefix(['-', '+']).unwrap_or(text);
     let (body, fraction) = body.split_once('.').unwrap_or((body, ""));

@@ -1,16 +1,17 @@
-//! What Alertmanager's scanner is strict about and ours is not, looked for before reading.
+//! A pre-pass that makes the YAML parser accept and reject the same input as Alertmanager's
+//! scanner.
 
 use alloc::{borrow::Cow, format, string::String};
 
 use super::Problem;
 
-/// Checks directives and tabs of the first document, and returns the text as our reader wants it:
-/// inside of brackets and quotes with blanks for the tabs that indent, and quoted texts that go on
-/// far to the left indented.
+/// Checks the directives and tabs of the first document, and normalizes the input for the parser:
+/// indenting tabs inside brackets and quotes become spaces, and under-indented continuation lines
+/// of quoted strings are indented.
 ///
 /// # Errors
-/// What Alertmanager refuses: other versions of YAML, unknown directives, tabs where a block could
-/// begin, and `\/` in quotes.
+/// Input that Alertmanager rejects: other YAML versions, unknown directives, tabs where a block
+/// could begin, and `\/` in quotes.
 pub(super) fn prepare(text: &str) -> Result<Cow<'_, str>, Problem> {
     check_directives(text)?;
     let may_differ = ['\t', '"', '\''].iter().any(|c| text.contains(*c));
@@ -62,16 +63,16 @@ fn check_directives(text: &str) -> Result<(), Problem> {
     Ok(())
 }
 
-/// What the beginning of a line is inside of.
+/// The construct in which a line begins.
 #[derive(Clone, Copy, Default, PartialEq)]
 enum Inside {
-    /// Nothing but blocks.
+    /// No quoted or block scalar.
     #[default]
     Block,
-    /// A text in quotes of this kind.
+    /// A scalar in quotes of this kind.
     Quotes(char),
-    /// A text of lines that stand further to the right than this column.
-    Lines(usize),
+    /// A block scalar whose lines are indented beyond this column.
+    BlockScalar(usize),
 }
 
 #[derive(Default)]
@@ -81,7 +82,7 @@ struct Scan {
     inside: Inside,
     /// How many brackets are open.
     depth: usize,
-    /// Whether the last thing was an unquoted text, which may go on in the next line.
+    /// Whether the last token was a plain scalar, which may continue on the next line.
     after_plain: bool,
     /// The column of the innermost block.
     indent: usize,
@@ -96,7 +97,7 @@ impl Scan {
         let spaces = line.len() - line.trim_start_matches(' ').len();
         let is_blank = body.trim_end_matches(['\r', '\n']).is_empty();
         match self.inside {
-            Inside::Lines(column) if is_blank || spaces > column => {
+            Inside::BlockScalar(column) if is_blank || spaces > column => {
                 if is_blank && spaces < lead && spaces <= column {
                     let text = "found a tab character where an indentation space is expected";
                     return Err(problem(self.line, spaces, text));
@@ -104,7 +105,7 @@ impl Scan {
                 self.out.push_str(line);
                 return Ok(());
             }
-            Inside::Lines(_) => self.inside = Inside::Block,
+            Inside::BlockScalar(_) => self.inside = Inside::Block,
             Inside::Block | Inside::Quotes(_) => {}
         }
         if self.inside == Inside::Block && self.depth == 0 && spaces < lead {
@@ -125,8 +126,8 @@ impl Scan {
         self.tokens(body, lead)
     }
 
-    /// Goes on by one character, or one that is written with several, in a text in quotes. Returns
-    /// how far, and whether the text ends there.
+    /// Advances by one character or escape sequence in a quoted scalar. Returns the number of
+    /// characters consumed, and whether the scalar ends there.
     fn quoted(&self, quote: char, chars: &[char], column: usize) -> Result<(usize, bool), Problem> {
         let next = chars.get(1).copied().unwrap_or(' ');
         match (quote, chars[0]) {
@@ -150,7 +151,7 @@ impl Scan {
         }
     }
 
-    /// Goes through what follows the indentation.
+    /// Scans the part of a line after its indentation.
     fn tokens(&mut self, body: &str, lead: usize) -> Result<(), Problem> {
         let chars: alloc::vec::Vec<char> = body.trim_end_matches(['\r', '\n']).chars().collect();
         let in_block = self.depth == 0 && self.inside == Inside::Block;
@@ -192,10 +193,10 @@ impl Scan {
                     (starts, self.after_plain) = (true, false);
                 }
                 '|' | '>' if starts && self.depth == 0 => {
-                    self.inside = Inside::Lines(if at == 0 { lead } else { block });
+                    self.inside = Inside::BlockScalar(if at == 0 { lead } else { block });
                     if in_block && block > lead && !chars[..at].contains(&':') {
-                        // An element of a list: its lines need only pass the dash.
-                        self.inside = Inside::Lines(lead);
+                        // The lines of a list element need only be indented beyond the dash.
+                        self.inside = Inside::BlockScalar(lead);
                     }
                     self.after_plain = false;
                     break;
@@ -224,7 +225,7 @@ mod tests {
     use super::*;
 
     fn error(text: &str) -> String {
-        prepare(text).expect_err("it is refused").text
+        prepare(text).expect_err("the input is rejected").text
     }
 
     #[test]
@@ -255,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn directives_are_known_or_refused() {
+    fn unknown_directives_are_rejected() {
         for text in ["%YAML 1.1\n---\na: b", "%TAG ! x:\n---\n", "# %\n\na: b\n%c", " %FOO\n", ""] {
             assert!(prepare(text).is_ok(), "{text:?}");
         }

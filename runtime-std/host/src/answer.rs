@@ -1,4 +1,4 @@
-//! Answers that do not depend on how a program waits.
+//! API responses that are the same in every runtime.
 
 use std::{borrow::Cow, path::Path, sync::Arc, thread};
 
@@ -12,8 +12,8 @@ use campana_core::{
 
 use crate::{clock, history, pack, process};
 
-/// Answers a query, of a long list the beginning, and packs the answer if that is wanted. Only a
-/// scrape asks for the `traffic`.
+/// Returns the response to a query (for a long list, its first chunk), gzipped if the client
+/// accepts that. `traffic` is only called for a metrics scrape.
 pub fn look_up(
     site: &Site,
     head: &Head<'_>,
@@ -38,7 +38,7 @@ pub fn look_up(
     let now = clock::wall();
     let query = match query.wants_history(site, now) {
         None => Cow::Borrowed(query),
-        Some((folder, since)) => match history::read(Path::new(folder), since) {
+        Some((directory, since)) => match history::read(Path::new(directory), since) {
             Ok(files) => Cow::Owned(query.clone().with_history(files)),
             Err(e) => {
                 return (Response::message(500, &format!("history cannot be read: {e}")), None);
@@ -53,7 +53,7 @@ pub fn look_up(
     (response, rest)
 }
 
-/// The answer when a computation panicked; the log has the reason.
+/// Returns the 500 response for a computation that panicked; the log has the reason.
 pub fn failed() -> Response {
     let headers = vec![("Content-Type", "text/plain; charset=utf-8".into())];
     let body = b"Internal Server Error\n".to_vec();
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn gzip_is_for_those_who_want_it() {
+    fn gzip_follows_accept_encoding() {
         let accepts = |value: &str| {
             let headers = [("accept-encoding", value)];
             accepts_gzip(&Head { method: "GET", target: "/", headers: &headers })

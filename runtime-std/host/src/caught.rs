@@ -1,4 +1,4 @@
-//! Computations whose panic is a result like any other.
+//! Runs computations and turns their panics into results.
 
 use std::{
     any::Any,
@@ -7,17 +7,17 @@ use std::{
 
 use campana_core::node::{Done, Work};
 
-/// Runs work to its end, whatever that is.
+/// Runs work to completion; a panic becomes `Done::Panicked`.
 pub fn finish(work: Work) -> Done {
     caught(|| work.run()).unwrap_or_else(Done::Panicked)
 }
 
-/// Runs a computation; the error says how it panicked.
+/// Runs a computation; the error is its panic message.
 pub fn caught<T>(work: impl FnOnce() -> T) -> Result<T, String> {
-    panic::catch_unwind(AssertUnwindSafe(work)).map_err(|panic| said(&*panic))
+    panic::catch_unwind(AssertUnwindSafe(work)).map_err(|panic| panic_message(&*panic))
 }
 
-fn said(panic: &(dyn Any + Send)) -> String {
+fn panic_message(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     text.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_default()
 }

@@ -1,9 +1,7 @@
-//! How others are reached by whoever can wait: HTTP requests over ureq, and conversations over
-//! connections of their own.
+//! Blocking clients: HTTP requests over ureq, and stream protocols over dedicated connections.
 //!
-//! Here is how ureq's connections are made: directly or through a proxy, plain or under TLS. ureq's
-//! own connectors know no headers for a proxy, no other name for a server and no bounds of the
-//! version.
+//! This module creates ureq's connections: direct or through a proxy, with or without TLS. ureq's
+//! own connectors do not support proxy headers, a server name override or TLS version bounds.
 
 use std::{
     fmt,
@@ -49,12 +47,12 @@ use crate::{
     trust,
 };
 
-/// What two requests must have in common to share connections, besides their host.
+/// The connection settings that two requests must share, besides their host, to reuse a connection.
 #[derive(Clone, Default)]
 pub struct Style {
-    /// The proxy in between.
+    /// The proxy, if any.
     pub proxy: Option<Arc<Proxy>>,
-    /// The settings of TLS, where it is spoken; without any, the system's roots are trusted.
+    /// The TLS settings, if TLS is used; by default the system's roots are trusted.
     pub tls: Option<Arc<ClientConfig>>,
     /// The name to expect in certificates instead of the host.
     pub server_name: Option<Arc<str>>,
@@ -72,18 +70,18 @@ impl PartialEq for Style {
 }
 
 impl Style {
-    /// Returns the way to a URL.
+    /// Returns the route to a URL: direct or through the proxy.
     pub fn way(&self, uri: &Uri) -> Result<Way, Error> {
         Way::new(&uri.to_string(), self.proxy.clone()).map_err(error)
     }
 }
 
-/// Returns an agent whose connections have one style and may go to any address.
+/// Returns an agent that uses these connection settings and has no egress restrictions.
 pub fn agent(config: Config, style: Style) -> Agent {
     Connections { style, egress: Arc::default(), leases: Arc::default() }.into_agent(config)
 }
 
-/// Makes connections of one style.
+/// Creates connections with one set of settings.
 struct Connections {
     style: Style,
     egress: Arc<Egress>,
@@ -119,21 +117,23 @@ impl Connector for Connections {
             None => e,
             Some(_) => error(way.broken(&words(e).message)),
         };
-        let due = socket::span(details.timeout).and_then(|span| Instant::now().checked_add(span));
+        let deadline =
+            socket::to_duration(details.timeout).and_then(|span| Instant::now().checked_add(span));
         let (host, port) = way.dial();
-        let stream = dialer::connect(host, port, due, &self.egress).map_err(|e| match e.kind {
-            SendErrorKind::Connection => error(way.broken(&e.message)),
-            _ => error(e),
-        })?;
+        let stream =
+            dialer::connect(host, port, deadline, &self.egress).map_err(|e| match e.kind {
+                SendErrorKind::Connection => error(way.broken(&e.message)),
+                _ => error(e),
+            })?;
         let mut stream = Socket::new(stream, self.leases.grant(way.peer()), details.config).boxed();
         if let Some(host) = way.proxy_tls() {
-            stream = self.encrypt(stream, host, details, due).map_err(to_proxy)?;
+            stream = self.encrypt(stream, host, details, deadline).map_err(to_proxy)?;
         }
         if let Some(tunnel) = way.tunnel() {
-            stream = pass(stream, tunnel, &way, details, due)?;
+            stream = open_tunnel(stream, tunnel, &way, details, deadline)?;
         }
         if way.https {
-            stream = self.encrypt(stream, &way.host, details, due)?;
+            stream = self.encrypt(stream, &way.host, details, deadline)?;
         }
         if way.is_relayed() {
             let prefix = format!("http://{}", way.authority);
@@ -149,7 +149,7 @@ impl Connections {
         stream: Box<dyn Transport>,
         host: &str,
         details: &ConnectionDetails<'_>,
-        due: Option<Instant>,
+        deadline: Option<Instant>,
     ) -> Result<Box<dyn Transport>, Error> {
         let other = |text: &str| Error::Other(text.into());
         let settings = match &self.style.tls {
@@ -160,7 +160,7 @@ impl Connections {
         let name = ServerName::try_from(name).map_err(|_| other("tls: invalid server name"))?;
         let mut conn = ClientConnection::new(settings, name)?;
         let mut sock = TransportAdapter::new(stream, details.current_time.clone());
-        sock.set_timeout(step_timeout(details.timeout, due));
+        sock.set_timeout(step_timeout(details.timeout, deadline));
         conn.complete_io(&mut sock).map_err(|e| match e.downcast::<Error>() {
             Ok(Error::Io(e)) | Err(e) => error(connection(format!("tls: {}", handshake(&e)))),
             Ok(Error::Timeout(Timeout::Connect)) => other("tls: handshake timeout"),
@@ -173,36 +173,36 @@ impl Connections {
 }
 
 /// Returns the timeout of one handshake: [`CONNECT_WAIT`], or less if the request is due earlier.
-fn step_timeout(request: NextTimeout, due: Option<Instant>) -> NextTimeout {
-    match due.map(|due| due.saturating_duration_since(Instant::now())) {
+fn step_timeout(request: NextTimeout, deadline: Option<Instant>) -> NextTimeout {
+    match deadline.map(|deadline| deadline.saturating_duration_since(Instant::now())) {
         Some(rest) if rest < CONNECT_WAIT => NextTimeout { after: rest.into(), ..request },
         _ => NextTimeout { after: CONNECT_WAIT.into(), reason: Timeout::Connect, ..request },
     }
 }
 
-/// Has the proxy open the way to the target.
-fn pass(
+/// Establishes a tunnel through the proxy to the target.
+fn open_tunnel(
     stream: Box<dyn Transport>,
     mut tunnel: Tunnel,
     way: &Way,
     details: &ConnectionDetails<'_>,
-    due: Option<Instant>,
+    deadline: Option<Instant>,
 ) -> Result<Box<dyn Transport>, Error> {
     let broken = |e: io::Error| error(way.broken(&words(Error::Io(e)).message));
     let mut stream = TransportAdapter::new(stream, details.current_time.clone());
-    stream.set_timeout(step_timeout(details.timeout, due));
+    stream.set_timeout(step_timeout(details.timeout, deadline));
     let mut buffer = [0; 512];
-    let mut heard = 0;
+    let mut received = 0;
     loop {
-        match tunnel.step(&buffer[..heard]).map_err(error)? {
+        match tunnel.step(&buffer[..received]).map_err(error)? {
             TunnelStep::Open => return Ok(stream.into_inner()),
             TunnelStep::Write(bytes) => {
                 stream.write_all(&bytes).map_err(broken)?;
-                heard = 0;
+                received = 0;
             }
             TunnelStep::Read => {
-                heard = stream.read(&mut buffer).map_err(broken)?;
-                if heard == 0 {
+                received = stream.read(&mut buffer).map_err(broken)?;
+                if received == 0 {
                     return Err(error(way.broken("EOF")));
                 }
             }
@@ -210,13 +210,13 @@ fn pass(
     }
 }
 
-/// A connection to a proxy that sends requests on: their first lines hold whole URLs, which ureq
-/// does not write.
+/// A connection to a forwarding proxy, whose request lines need absolute URLs, which ureq does not
+/// write.
 struct Relayed {
     stream: Box<dyn Transport>,
-    /// What the URL has in front of its path.
+    /// The scheme and authority to insert before the path.
     prefix: String,
-    /// Whether what is sent next begins a request.
+    /// Whether the next output begins a request.
     is_next: bool,
 }
 
@@ -241,9 +241,9 @@ impl Transport for Relayed {
             bytes.splice(at + 1..=at, self.prefix.bytes());
         }
         let room = self.buffers().output().len();
-        for piece in bytes.chunks(room) {
-            self.buffers().output()[..piece.len()].copy_from_slice(piece);
-            self.stream.transmit_output(piece.len(), timeout)?;
+        for chunk in bytes.chunks(room) {
+            self.buffers().output()[..chunk.len()].copy_from_slice(chunk);
+            self.stream.transmit_output(chunk.len(), timeout)?;
         }
         Ok(())
     }
@@ -262,7 +262,7 @@ impl Transport for Relayed {
     }
 }
 
-/// A connection under TLS.
+/// A TLS connection.
 pub struct Encrypted {
     buffers: LazyBuffers,
     stream: StreamOwned<ClientConnection, TransportAdapter>,
@@ -311,7 +311,7 @@ impl Resolver for NoResolver {
     }
 }
 
-/// Says what went wrong, without the URL.
+/// Converts a ureq error to a `SendError` whose message does not contain the URL.
 pub fn words(e: Error) -> SendError {
     match e {
         Error::Timeout(Timeout::Connect) => connection("i/o timeout"),

@@ -1,4 +1,4 @@
-//! The two clocks and the seed.
+//! The monotonic clock, the wall clock and the random seed.
 
 use std::{
     fs::File,
@@ -8,7 +8,7 @@ use std::{
 
 use campana_core::time::{self, Now, Timestamp};
 
-/// Reads the clocks; its monotonic one starts with the process.
+/// Reads both clocks; the monotonic one starts with the process.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
@@ -26,12 +26,12 @@ impl Clock {
         Now { instant: time::Instant::from_nanos(ns), wall: wall() }
     }
 
-    /// Returns how long it is until an instant; zero when it has passed.
+    /// Returns the time until an instant; zero if it has passed.
     pub fn until(&self, at: time::Instant) -> Duration {
         Duration::from_nanos(at.as_nanos()).saturating_sub(self.start.elapsed())
     }
 
-    /// Returns the system's form of an instant; `None` when that lies beyond its range.
+    /// Converts an instant to a `std` instant; `None` if it is out of range.
     pub fn system(&self, at: time::Instant) -> Option<Instant> {
         self.start.checked_add(Duration::from_nanos(at.as_nanos()))
     }
@@ -48,7 +48,7 @@ pub fn wall() -> Timestamp {
     }
 }
 
-/// Draws the seed of everything random from the operating system.
+/// Reads a random seed from `/dev/urandom`.
 pub fn seed() -> io::Result<[u8; 32]> {
     let mut seed = [0; 32];
     File::open("/dev/urandom")?.read_exact(&mut seed)?;

@@ -1,26 +1,26 @@
-//! Why something could not be sent, in words.
+//! Constructors and messages for `SendError`.
 
 use std::io;
 
 use campana_core::client::{SendError, SendErrorKind};
 
-/// The other side cannot be reached, or the connection broke.
+/// Returns the error for an unreachable peer or a broken connection.
 pub fn connection(message: impl Into<String>) -> SendError {
     SendError { kind: SendErrorKind::Connection, message: message.into() }
 }
 
-/// What was to be sent cannot be.
+/// Returns the error for a request that is invalid and cannot be sent.
 pub fn invalid(message: impl Into<String>) -> SendError {
     SendError { kind: SendErrorKind::Invalid, message: message.into() }
 }
 
-/// The time is over.
+/// Returns the error for an exceeded deadline.
 pub fn late() -> SendError {
     let message = "context deadline exceeded".into();
     SendError { kind: SendErrorKind::Timeout, message }
 }
 
-/// Returns an I/O error's text without the number the system has for it.
+/// Returns an I/O error's message without the `(os error N)` suffix.
 pub fn plain(e: &io::Error) -> String {
     let text = e.to_string();
     match text.split_once(" (os error") {
@@ -29,14 +29,14 @@ pub fn plain(e: &io::Error) -> String {
     }
 }
 
-/// The name of a host cannot be resolved.
+/// Returns the error for a failed DNS lookup.
 pub fn lookup(host: &str, port: u16, e: &io::Error) -> SendError {
     let text = plain(e);
     let cause = text.strip_prefix("failed to lookup address information: ").unwrap_or(&text);
     connection(format!("dial tcp {}: lookup failed: {cause}", endpoint(host, port)))
 }
 
-/// No address of a host accepts a connection.
+/// Returns the error for a host none of whose addresses accepts a connection.
 pub fn connect(host: &str, port: u16, e: &io::Error) -> SendError {
     connection(format!("dial tcp {}: connect: {}", endpoint(host, port), plain(e)))
 }

@@ -1,4 +1,4 @@
-//! Files: whole ones in, and replaced ones out. Blocking; meant for threads that may wait.
+//! Whole-file reads and atomic replacement. These functions block; call them from threads that may.
 
 use std::{
     borrow::Cow,
@@ -18,12 +18,12 @@ use campana_core::{
     wire::text,
 };
 
-/// Reads a whole file of at most [`FILE_BYTES_MAX`] bytes. While an earlier reading of it hangs,
-/// that is an error at once.
+/// Reads a whole file of at most [`FILE_BYTES_MAX`] bytes. Fails immediately while an earlier read
+/// of the same file hangs.
 pub fn read(path: &str) -> Result<Vec<u8>, String> {
-    let reading = Reading::begin(path, Instant::now())?;
+    let guard = ActiveRead::begin(path, Instant::now())?;
     let content = read_at_most(path.as_ref(), FILE_BYTES_MAX as u64);
-    drop(reading);
+    drop(guard);
     content.map_err(|e| format!("open {path}: {e}"))
 }
 
@@ -34,7 +34,8 @@ pub fn read_text(path: &str) -> Result<String, String> {
     text.map_err(|_| "the file is not valid UTF-8".to_owned())
 }
 
-/// Reads a file with a key or certificates, whose tools do not know every way to save a text.
+/// Reads a key or certificate file and normalizes its text encoding, since PEM parsers do not
+/// accept every encoding.
 pub fn read_pem(path: &str) -> Result<Vec<u8>, String> {
     let bytes = read(path)?;
     Ok(match text::decode(&bytes) {
@@ -43,22 +44,22 @@ pub fn read_pem(path: &str) -> Result<Vec<u8>, String> {
     })
 }
 
-/// The files that are being read, and since when each reading lasts.
-static READINGS: Mutex<BTreeMap<String, Vec<Instant>>> = Mutex::new(BTreeMap::new());
+/// The reads in progress: their start times by path.
+static ACTIVE_READS: Mutex<BTreeMap<String, Vec<Instant>>> = Mutex::new(BTreeMap::new());
 
-/// One reading of a file, noted while it lasts.
-struct Reading<'a> {
+/// A guard that registers one read of a file while it is in progress.
+struct ActiveRead<'a> {
     path: &'a str,
     since: Instant,
 }
 
-impl<'a> Reading<'a> {
+impl<'a> ActiveRead<'a> {
     fn begin(path: &'a str, now: Instant) -> Result<Self, String> {
-        let mut readings = readings();
-        let of_file = readings.entry(path.to_owned()).or_default();
+        let mut active_reads = active_reads();
+        let of_file = active_reads.entry(path.to_owned()).or_default();
         let longest = of_file.iter().map(|since| now.saturating_duration_since(*since)).max();
-        if let Some(lasts) = longest.filter(|lasts| *lasts > FILE_PATIENCE) {
-            let seconds = lasts.as_secs();
+        if let Some(elapsed) = longest.filter(|elapsed| *elapsed > FILE_PATIENCE) {
+            let seconds = elapsed.as_secs();
             return Err(format!(
                 "open {path}: an earlier read has been blocked for {seconds} s; check that the \
                  file system is responding"
@@ -69,26 +70,26 @@ impl<'a> Reading<'a> {
     }
 }
 
-impl Drop for Reading<'_> {
+impl Drop for ActiveRead<'_> {
     fn drop(&mut self) {
-        let mut readings = readings();
-        let Some(of_file) = readings.get_mut(self.path) else { return };
-        if let Some(place) = of_file.iter().position(|since| *since == self.since) {
-            of_file.swap_remove(place);
+        let mut active_reads = active_reads();
+        let Some(of_file) = active_reads.get_mut(self.path) else { return };
+        if let Some(index) = of_file.iter().position(|since| *since == self.since) {
+            of_file.swap_remove(index);
         }
         if of_file.is_empty() {
-            readings.remove(self.path);
+            active_reads.remove(self.path);
         }
     }
 }
 
-fn readings() -> MutexGuard<'static, BTreeMap<String, Vec<Instant>>> {
-    READINGS.lock().unwrap_or_else(PoisonError::into_inner)
+fn active_reads() -> MutexGuard<'static, BTreeMap<String, Vec<Instant>>> {
+    ACTIVE_READS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn read_at_most(path: &Path, max: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    // One byte more shows that there is more; a pipe or a device has no length to ask for.
+    // Read one extra byte to detect an oversized file; pipes and devices report no length.
     File::open(path)?.take(max + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > max {
         return Err(io::Error::other(format!("larger than {max} bytes")));
@@ -96,8 +97,8 @@ fn read_at_most(path: &Path, max: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads all files that patterns match: in the order of the patterns, by name within each. What no
-/// file matches is no error.
+/// Reads all files that match the patterns, in pattern order and by name within each. A pattern
+/// without matches is not an error.
 pub fn glob(patterns: &[String]) -> Result<Vec<TemplateFile>, String> {
     let mut files = Vec::new();
     for pattern in patterns {
@@ -109,42 +110,41 @@ pub fn glob(patterns: &[String]) -> Result<Vec<TemplateFile>, String> {
     Ok(files)
 }
 
-/// Returns the paths that a pattern matches. Folders that cannot be read hold nothing.
+/// Returns the paths that match a pattern. Unreadable directories count as empty.
 fn paths(pattern: &str) -> Result<Vec<String>, glob::BadPattern> {
     if !glob::is_pattern(pattern) {
         let is_there = fs::symlink_metadata(pattern).is_ok();
         return Ok(is_there.then(|| pattern.to_owned()).into_iter().collect());
     }
-    let (folder, last) = pattern.rsplit_once('/').unwrap_or(("", pattern));
+    let (directory, last) = pattern.rsplit_once('/').unwrap_or(("", pattern));
     glob::matches(last, "")?;
-    let folders = match folder {
+    let directories = match directory {
         "" => vec![if pattern.starts_with('/') { "/".to_owned() } else { String::new() }],
-        folder => paths(folder)?,
+        directory => paths(directory)?,
     };
     let mut found = Vec::new();
-    for folder in folders {
-        let start = if folder.is_empty() { "." } else { &folder };
+    for directory in directories {
+        let start = if directory.is_empty() { "." } else { &directory };
         let Ok(entries) = fs::read_dir(start) else { continue };
         let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let mut names: Vec<String> =
             names.filter(|name| glob::matches(last, name) == Ok(true)).collect();
         names.sort();
-        found.extend(names.into_iter().map(|name| match &*folder {
+        found.extend(names.into_iter().map(|name| match &*directory {
             "" => name,
             "/" => format!("/{name}"),
-            folder => format!("{folder}/{name}"),
+            directory => format!("{directory}/{name}"),
         }));
     }
     Ok(found)
 }
 
-/// How much of a file is written before the disk is asked to have it. Whoever waits for the disk
-/// meanwhile, as the journal does all the time, may have to wait for everything that was written to
-/// the file system and is not there yet.
-const PIECE: usize = 2 << 20;
+/// Bytes written to a file between syncs. A concurrent fsync, which the journal issues constantly,
+/// may have to wait for all dirty data of the file system.
+const SYNC_BYTES: usize = 2 << 20;
 
-/// Appends to a file, which is made if it is not there, or to the standard output. What could be
-/// written of it only in part is taken back.
+/// Appends to a file, creating it if necessary, or to standard output. A partial write to a file is
+/// rolled back.
 pub fn record(path: Option<&str>, bytes: &[u8]) -> Result<(), String> {
     let Some(path) = path else {
         let mut out = io::stdout().lock();
@@ -158,19 +158,19 @@ pub fn record(path: Option<&str>, bytes: &[u8]) -> Result<(), String> {
         .open(path)
         .map_err(|e| format!("open {path}: {e}"))?;
     let length = file.metadata().map(|it| it.len());
-    let begun = length.as_ref().map_or(0, |length| length % PIECE as u64);
+    let begun = length.as_ref().map_or(0, |length| length % SYNC_BYTES as u64);
     file.write_all(bytes).map_err(|e| {
         length.and_then(|length| file.set_len(length)).ok();
         format!("write {path}: {e}")
     })?;
-    if begun + bytes.len() as u64 >= PIECE as u64 {
-        // Nobody was promised that it is on disk, and a pipe has none.
+    if begun + bytes.len() as u64 >= SYNC_BYTES as u64 {
+        // Ignore errors: durability is not guaranteed here, and a pipe cannot be synced.
         file.sync_data().ok();
     }
     Ok(())
 }
 
-/// Replaces a file so that after a crash either the old or the new content is there, whole.
+/// Replaces a file atomically: after a crash it has either the old or the new content in full.
 pub fn save(directory: &str, name: &str, bytes: &[u8]) -> Result<(), String> {
     let directory = Path::new(directory);
     let temporary = directory.join(format!("{name}.tmp"));
@@ -190,11 +190,11 @@ fn replace(directory: &Path, temporary: &Path, name: &Path, bytes: &[u8]) -> io:
     } else {
         File::create(temporary)?
     };
-    for (number, piece) in bytes.chunks(PIECE).enumerate() {
+    for (number, chunk) in bytes.chunks(SYNC_BYTES).enumerate() {
         if number > 0 {
             file.sync_data()?;
         }
-        file.write_all(piece)?;
+        file.write_all(chunk)?;
     }
     file.sync_all()?;
     drop(file);
@@ -210,12 +210,12 @@ mod tests {
 
     #[test]
     fn patterns_find_files_in_order() {
-        let folder = tempfile_folder("glob");
+        let directory = temp_directory("glob");
         for name in ["b.tmpl", "a.tmpl", "c.txt", "sub/z.tmpl"] {
-            fs::create_dir_all(folder.join("sub")).expect("a directory");
-            fs::write(folder.join(name), name).expect("written");
+            fs::create_dir_all(directory.join("sub")).expect("a directory");
+            fs::write(directory.join(name), name).expect("written");
         }
-        let root = folder.to_str().expect("a plain path");
+        let root = directory.to_str().expect("a plain path");
         let names = |patterns: &[&str]| -> Result<Vec<String>, String> {
             let patterns: Vec<String> = patterns.iter().map(|p| format!("{root}/{p}")).collect();
             let files = glob(&patterns)?;
@@ -225,43 +225,43 @@ mod tests {
         assert_eq!(names(&["s*/*.tmpl", "c.txt"]), Ok(vec!["sub/z.tmpl".into(), "c.txt".into()]));
         assert_eq!(names(&["none*", "none"]), Ok(vec![]));
         assert!(names(&["["]).expect_err("malformed").contains("syntax error in pattern"));
-        fs::remove_dir_all(folder).expect("removed");
+        fs::remove_dir_all(directory).expect("removed");
     }
 
-    fn tempfile_folder(name: &str) -> std::path::PathBuf {
-        let folder = std::env::temp_dir().join(format!("campana-{name}-{}", std::process::id()));
-        fs::create_dir_all(&folder).expect("a directory");
-        folder
+    fn temp_directory(name: &str) -> std::path::PathBuf {
+        let directory = std::env::temp_dir().join(format!("campana-{name}-{}", std::process::id()));
+        fs::create_dir_all(&directory).expect("a directory");
+        directory
     }
 
     #[test]
-    fn a_file_whose_reading_hangs_is_not_read_again() {
+    fn a_file_with_a_hung_read_is_not_read_again() {
         let start = Instant::now();
-        let begin = |after: Duration| Reading::begin("hangs", start + after);
-        let first = begin(Duration::ZERO).expect("nobody reads it");
-        let second = begin(FILE_PATIENCE).expect("the first may still end");
+        let begin = |after: Duration| ActiveRead::begin("hangs", start + after);
+        let first = begin(Duration::ZERO).expect("no read is in progress");
+        let second = begin(FILE_PATIENCE).expect("the first read has not timed out");
         let later = FILE_PATIENCE + Duration::from_secs(1);
         let error = begin(later).err().expect("the first hangs");
         assert!(error.contains("open hangs: an earlier read has been blocked for 11 s"), "{error}");
-        assert!(Reading::begin("other", start + later).is_ok());
+        assert!(ActiveRead::begin("other", start + later).is_ok());
         drop(first);
-        drop(begin(later).expect("the second is young"));
+        drop(begin(later).expect("the second read is recent"));
         drop(second);
-        assert!(!readings().contains_key("hangs"));
+        assert!(!active_reads().contains_key("hangs"));
     }
 
     #[test]
-    fn a_file_is_replaced_or_left() {
-        let directory = tempfile_folder("files");
+    fn a_file_is_replaced_atomically() {
+        let directory = temp_directory("files");
         let text = directory.to_str().expect("a plain path");
         save(text, "a", b"one").expect("written");
         save(text, "a", b"two").expect("written");
         let path = directory.join("a");
         assert_eq!(read(path.to_str().expect("plain")).expect("there"), b"two");
         assert!(read_at_most(&path, 2).is_err() && read_at_most(&path, 3).is_ok());
-        let large: Vec<u8> = (0..2 * PIECE + 5).map(|at| (at / 1000) as u8).collect();
+        let large: Vec<u8> = (0..2 * SYNC_BYTES + 5).map(|at| (at / 1000) as u8).collect();
         save(text, "a", &large).expect("written");
-        assert!(fs::read(&path).expect("there") == large, "all pieces are there, in their order");
+        assert!(fs::read(&path).expect("there") == large, "all chunks are written in order");
         fs::create_dir(directory.join("b")).expect("a directory");
         assert!(save(text, "b", b"x").is_err(), "a directory is in the way");
         assert!(!directory.join("b.tmp").exists());

@@ -1,5 +1,4 @@
-//! What a program needs before it gossips: sockets on one port, TLS with peers, and the addresses
-//! of this host.
+//! Gossip setup: TCP and UDP sockets on one port, TLS with peers, and the addresses of this host.
 
 use std::{
     fs,
@@ -24,23 +23,23 @@ use socket2::{Domain, Protocol, Socket, Type};
 
 use crate::{files, listen, log::Log, trust};
 
-/// What the system shall hold of packets that came; it gives as much of it as it allows.
-const PACKETS_WAITING_BYTES: usize = 2 << 20;
+/// The requested UDP receive buffer size; the kernel may grant less.
+const RECEIVE_BUFFER_BYTES: usize = 2 << 20;
 
-/// Ports that are tried until one is free for packets and for streams.
+/// Maximum ports tried to find one that is free for both TCP and UDP.
 const PORTS_TRIED: usize = 16;
 
-/// The stack of the thread that reloads TLS files.
+/// The stack size of the thread that reloads TLS files.
 const RELOAD_STACK: usize = 256 << 10;
 
 /// The open sockets, on one address.
 #[derive(Debug)]
 pub struct Sockets {
-    /// Takes streams.
+    /// The TCP listener for streams.
     pub streams: TcpListener,
-    /// With TLS there are no packets of their own.
+    /// The UDP socket for packets; `None` with TLS, which carries packets over streams.
     pub packets: Option<UdpSocket>,
-    /// How to speak TLS with peers.
+    /// The TLS settings for peers.
     pub tls: Option<Tls>,
 }
 
@@ -49,7 +48,7 @@ pub struct Sockets {
 #[derive(Clone, Debug)]
 pub struct Tls {
     current: Arc<Mutex<Configs>>,
-    /// The name that peers' certificates have; without it, their address.
+    /// The name to expect in peers' certificates; by default their IP address.
     name: Option<ServerName<'static>>,
 }
 
@@ -68,10 +67,10 @@ impl Tls {
     }
 }
 
-/// Opens the sockets, where they are wanted, and finds out how to take part.
+/// Opens the sockets if clustering is enabled, and determines the cluster settings.
 ///
 /// # Errors
-/// What the log says before the program ends.
+/// The event to log before the process exits.
 pub fn open(log: &Log, options: &Options) -> Result<Option<(Sockets, Settings)>, Event> {
     let Some(address) = &options.cluster.listen_address else { return Ok(None) };
     let failed = |address: &str, err| Event::ListenFailed { address: address.into(), err };
@@ -88,7 +87,7 @@ pub fn open(log: &Log, options: &Options) -> Result<Option<(Sockets, Settings)>,
     Ok(Some((sockets, settings)))
 }
 
-/// Reads the file of `--cluster.tls-config` and all that it names.
+/// Reads the file of `--cluster.tls-config` and the files that it references.
 fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
     let directory = file.rsplit_once('/').map_or("", |(directory, _)| directory);
     let GossipTls { server, client } =
@@ -123,10 +122,10 @@ fn read_tls(log: &Log, file: &str) -> Result<Tls, String> {
     Ok(Tls { current, name })
 }
 
-/// Opens the sockets on `host:port`; for port 0 on one that is free.
+/// Opens the sockets on `host:port`; port 0 selects a free port.
 ///
 /// # Errors
-/// Why the system refuses them.
+/// The OS error if a socket cannot be bound.
 pub fn bind(address: &str, tls: Option<Tls>) -> io::Result<Sockets> {
     let mut tries = PORTS_TRIED;
     loop {
@@ -136,7 +135,7 @@ pub fn bind(address: &str, tls: Option<Tls>) -> io::Result<Sockets> {
             return Ok(Sockets { streams, packets: None, tls });
         }
         match bind_packets(streams.local_addr()?) {
-            // Another program has the port that this one was given for streams.
+            // Another process uses the UDP port with the number that was assigned for TCP.
             Err(e) if e.kind() == ErrorKind::AddrInUse && tries > 0 && address.ends_with(":0") => {}
             packets => return Ok(Sockets { streams, packets: Some(packets?), tls }),
         }
@@ -148,17 +147,17 @@ fn bind_packets(address: SocketAddr) -> io::Result<UdpSocket> {
     if address.is_ipv6() {
         socket.set_only_v6(!address.ip().is_unspecified())?;
     }
-    socket.set_recv_buffer_size(PACKETS_WAITING_BYTES).ok();
+    socket.set_recv_buffer_size(RECEIVE_BUFFER_BYTES).ok();
     socket.bind(&address.into())?;
     Ok(socket.into())
 }
 
-/// Returns the addresses that this host uses towards others; only without any all it has, since
-/// those of bridges for containers lead nowhere. Sends nothing.
+/// Returns this host's source addresses for outbound traffic. Falls back to all its addresses only
+/// if there are none, since those of container bridges are unreachable. Sends no packets.
 fn own_addresses() -> Vec<IpAddr> {
-    // Addresses reserved for documentation: the route there is the default one.
-    let ways = [("0.0.0.0:0", "198.51.100.1:9"), ("[::]:0", "[2001:db8::1]:9")];
-    let used = ways.into_iter().filter_map(|(from, to)| {
+    // Addresses reserved for documentation, which use the default route.
+    let probes = [("0.0.0.0:0", "198.51.100.1:9"), ("[::]:0", "[2001:db8::1]:9")];
+    let used = probes.into_iter().filter_map(|(from, to)| {
         let socket = UdpSocket::bind(from).ok()?;
         socket.connect(to).ok()?;
         Some(socket.local_addr().ok()?.ip())
@@ -171,12 +170,12 @@ fn own_addresses() -> Vec<IpAddr> {
     local_addresses(&trie).collect()
 }
 
-/// Returns an address without the detour over IPv6 that sockets for both families make.
+/// Converts an IPv4-mapped address, as dual-stack sockets report it, to plain IPv4.
 pub fn canonical(address: SocketAddr) -> SocketAddr {
     SocketAddr::new(address.ip().to_canonical(), address.port())
 }
 
-/// Returns an address as a socket names it that is for both families (`is_v6`) or for one.
+/// Returns an address in the form that a socket needs: IPv4-mapped if it is dual-stack (`is_v6`).
 pub fn named_by(is_v6: bool, address: SocketAddr) -> SocketAddr {
     match address {
         SocketAddr::V4(v4) if is_v6 => SocketAddr::from((v4.ip().to_ipv6_mapped(), v4.port())),
@@ -184,7 +183,7 @@ pub fn named_by(is_v6: bool, address: SocketAddr) -> SocketAddr {
     }
 }
 
-/// Returns what the node is told of a look-up.
+/// Converts the result of a DNS lookup to an input for the node.
 pub fn resolved(id: ResolveId, found: io::Result<Vec<SocketAddr>>) -> Input {
     let found = found.map_err(|e| e.to_string());
     let found = found.map(|found| {

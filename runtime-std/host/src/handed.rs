@@ -1,4 +1,4 @@
-//! Sockets that the service manager hands over.
+//! Socket activation: listeners that the service manager passes to the process.
 
 use std::{env, net::TcpListener};
 

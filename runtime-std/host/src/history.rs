@@ -1,4 +1,4 @@
-//! The files of history in a folder.
+//! The history files in a directory.
 
 use std::{
     fs::{self, File},
@@ -13,13 +13,13 @@ use campana_core::{
     time::Timestamp,
 };
 
-/// Held while history is read: two who ask at once must not take twice the memory.
+/// Held while history is read, so that concurrent requests do not multiply memory use.
 static READING: Mutex<()> = Mutex::new(());
 
 /// Lists the files, in the order of their numbers.
-pub fn list(folder: &Path) -> io::Result<Vec<HistoryFile>> {
+pub fn list(directory: &Path) -> io::Result<Vec<HistoryFile>> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(directory)? {
         let entry = entry?;
         let Ok(name) = entry.file_name().into_string() else { continue };
         if number_of(&name).is_none() {
@@ -33,16 +33,16 @@ pub fn list(folder: &Path) -> io::Result<Vec<HistoryFile>> {
     Ok(found)
 }
 
-/// Reads the files that hold something from a time on. One that is removed meanwhile is left out.
-pub fn read(folder: &Path, since: Timestamp) -> io::Result<Vec<(String, Vec<u8>)>> {
-    let _turn = READING.lock();
-    let files = list(folder)?;
+/// Reads the files with events from `since` on. A file that is removed meanwhile is skipped.
+pub fn read(directory: &Path, since: Timestamp) -> io::Result<Vec<(String, Vec<u8>)>> {
+    let _guard = READING.lock();
+    let files = list(directory)?;
     let since = since.as_micros();
-    let is_past = |place: usize| files.get(place + 1).is_some_and(|next| next.began <= since);
+    let is_past = |index: usize| files.get(index + 1).is_some_and(|next| next.began <= since);
     let mut read = Vec::new();
-    for (_, file) in files.iter().enumerate().filter(|(place, _)| !is_past(*place)) {
+    for (_, file) in files.iter().enumerate().filter(|(index, _)| !is_past(*index)) {
         let name = file_name(file.number);
-        match fs::read(folder.join(&name)) {
+        match fs::read(directory.join(&name)) {
             Ok(bytes) => read.push((name, bytes)),
             Err(e) if e.kind() == io::ErrorKind::NotFound => {}
             Err(e) => return Err(e),

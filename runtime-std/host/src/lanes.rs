@@ -1,12 +1,13 @@
-//! The order in which the owner of the node takes what it is told.
+//! The order in which the event loop takes its inputs.
 
 use std::collections::VecDeque;
 
-/// Two queues that take turns: what clients wait for, as their requests and the word that the disk
-/// has a change, and everything else.
+/// Two queues that are served alternately: one for inputs that clients wait for, such as their
+/// requests and journal write completions, and one for everything else.
 ///
-/// While thousands of groups are told, hundreds of results come in at once. A client waits for one
-/// of them, not for all, and however much clients want, every other place is for the rest.
+/// While thousands of groups are notified, hundreds of results arrive at once. A client waits
+/// behind only one of them, and however busy clients are, every second slot goes to the other
+/// queue.
 #[derive(Debug)]
 pub struct Lanes<T> {
     awaited: VecDeque<T>,
@@ -21,12 +22,12 @@ impl<T> Default for Lanes<T> {
 }
 
 impl<T> Lanes<T> {
-    /// Adds something that a client waits for.
+    /// Queues a message that a client waits for.
     pub fn push_awaited(&mut self, message: T) {
         self.awaited.push_back(message);
     }
 
-    /// Adds something else.
+    /// Queues any other message.
     pub fn push_other(&mut self, message: T) {
         self.others.push_back(message);
     }
@@ -47,7 +48,7 @@ impl<T> Lanes<T> {
         self.awaited.len() + self.others.len()
     }
 
-    /// Tells whether there are none.
+    /// Returns whether both queues are empty.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -58,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_take_turns_and_keep_their_order() {
+    fn queues_alternate_and_keep_their_order() {
         let mut lanes = Lanes::default();
         ["r1", "r2", "r3", "r4"].into_iter().for_each(|result| lanes.push_other(result));
         ["c1", "c2"].into_iter().for_each(|call| lanes.push_awaited(call));

@@ -1,9 +1,10 @@
-//! Contact with the host as all programs of campana have it: files, clocks, certificates, sockets
-//! and the start of a server.
+//! OS access shared by all campana binaries: files, clocks, certificates, sockets and server
+//! startup.
 //!
-//! Everything here blocks, and nothing here decides. How a program waits is its own.
+//! The I/O here is blocking, and all decisions are left to the core. Each runtime has its own
+//! concurrency model.
 
-// Core uses it; here it gets what needs a host.
+// The core uses this crate; depending on it here enables its CPU feature detection.
 use crc32fast as _;
 
 pub mod answer;

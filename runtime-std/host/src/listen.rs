@@ -8,8 +8,8 @@ use std::{
 use campana_core::{event::Event, limits::ACCEPT_BACKLOG};
 use socket2::{Domain, Protocol, Socket, Type};
 
-/// Opens one listener for `host:port`. A host that stands for every interface listens on both
-/// families, as Alertmanager's do. The port may be a service name; an empty one is any free port.
+/// Opens one listener for `host:port`. A wildcard host listens on both IPv4 and IPv6, as in
+/// Alertmanager. The port may be a service name; an empty one selects a free port.
 pub fn bind(address: &str) -> io::Result<TcpListener> {
     let (host, port) = split(address)?;
     let port = port_number(port)?;
@@ -19,7 +19,7 @@ pub fn bind(address: &str) -> io::Result<TcpListener> {
     };
     if everywhere {
         let both = open(SocketAddr::from((Ipv6Addr::UNSPECIFIED, port)));
-        // A host without IPv6 cannot even make such a socket.
+        // A host without IPv6 cannot create such a socket.
         return match both {
             Err(e) if e.kind() != io::ErrorKind::AddrInUse => {
                 open(SocketAddr::from((Ipv4Addr::UNSPECIFIED, port)))
@@ -73,7 +73,7 @@ fn port_number(port: &str) -> io::Result<u16> {
         return Ok(0);
     }
     let service = || {
-        // Go knows these two in a container without the file.
+        // Go knows these two even without `/etc/services`, as in a container.
         let services = fs::read_to_string("/etc/services").unwrap_or_default();
         ["http 80/tcp", "https 443/tcp"].into_iter().chain(services.lines()).find_map(|line| {
             let mut words = line.split('#').next()?.split_whitespace();

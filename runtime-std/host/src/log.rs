@@ -19,7 +19,8 @@ use crate::clock;
 /// lines, which may be the notifications of a `log` receiver.
 const BACKLOG_BYTES_MAX: usize = 16 << 20;
 
-/// How long lines gather after a write, so that a storm does not wake the writer for each line.
+/// How long lines are batched after a write, so that a storm does not wake the writer for each
+/// line.
 const GATHER: Duration = Duration::from_millis(2);
 
 const WRITER_STACK: usize = 64 << 10;
@@ -38,24 +39,24 @@ struct Backlog {
     is_idle: bool,
 }
 
-/// Writes the events that matter enough.
+/// Writes events at or above a log level.
 #[derive(Clone, Copy, Debug)]
 pub struct Log {
-    /// The least level that is written.
+    /// The minimum level that is written.
     pub level: Level,
     /// The format of lines.
     pub format: Format,
 }
 
 impl Log {
-    /// Writes words for people, unless the log is for machines.
+    /// Writes a human-readable message, if the log format is logfmt.
     pub fn welcome(&self, text: &str) {
         if self.format == Format::Logfmt {
             put(text);
         }
     }
 
-    /// Writes an event as one line, in one piece.
+    /// Writes an event as one line, without interleaving.
     pub fn write(&self, event: &Event) {
         if event.level() >= self.level {
             let mut line = String::with_capacity(256);

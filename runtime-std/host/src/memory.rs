@@ -1,9 +1,9 @@
-//! Memory that was freed.
+//! Incremental consolidation of freed memory in glibc's allocator.
 //!
-//! The allocator of glibc has a heap with a lock for each thread, and a block goes back to the heap
-//! that it came from. Small blocks are joined only when somebody asks that heap for more than a
-//! kilobyte, which may not be for a while: beside a million alerts it kept everybody waiting for up
-//! to 80 ms then. So it is asked again and again while much is freed.
+//! glibc has a locked heap (arena) per thread, and a freed block returns to the heap that it came
+//! from. Small blocks are only coalesced when more than a kilobyte is requested from that heap,
+//! which may not happen for a while. With a million alerts, that caused pauses of up to 80 ms, so
+//! this module makes such requests regularly while much memory is being freed.
 
 use std::{
     cell::Cell,
@@ -16,39 +16,40 @@ use std::{
 
 use campana_core::time::{Deadline, Instant, Reason};
 
-/// How long freed blocks gather: as many as a thread frees meanwhile are joined in less time. Who
-/// has others at work, which free its blocks, too, sleeps no longer than this.
+/// Interval between consolidations; coalescing the blocks that a thread frees in this time takes
+/// less than the interval. A thread whose blocks are being freed by workers sleeps no longer than
+/// this.
 pub const PACE: Duration = Duration::from_millis(1);
 
-/// A block that is none of the small ones, and one whose end makes the allocator join those.
+/// A size above the small blocks, and a size whose release makes the allocator coalesce those.
 const BLOCK_BYTES: usize = 4 << 10;
 const LARGE_BLOCK_BYTES: usize = 72 << 10;
 
 const STACK_BYTES: usize = 64 << 10;
 
-/// Workers come and go, and new ones take over the heaps of the old. The last so many count.
+/// Maximum worker heaps tracked, newest first. Workers come and go, and new ones reuse old heaps.
 const HEAPS_MAX: usize = 64;
 
-/// A block in the heap of each worker: whoever lets it grow and shrink has that heap tidied.
+/// One block in each worker's heap. Growing and shrinking it consolidates that heap.
 static HEAPS: Mutex<VecDeque<Vec<u8>>> = Mutex::new(VecDeque::new());
 
-/// Has small blocks joined, for the owner of the node, which must not pause.
+/// Consolidates freed blocks regularly for the event loop, which must not pause.
 #[derive(Debug, Default)]
 pub struct Tidy {
     next: Instant,
-    /// Tidies the heaps of workers, whose locks may be taken for long. Started when first needed.
+    /// Consolidates the heaps of workers, whose locks may be held for long. Started on first use.
     helper: Option<Thread>,
 }
 
 impl Tidy {
-    /// Has them joined if that is due. To be called after a turn, with the deadline it returned.
+    /// Consolidates freed blocks if that is due. Call it after a turn, with the turn's deadline.
     pub fn poll(&mut self, now: Instant, deadline: Option<Deadline>) {
         if now < self.next || cfg!(not(target_env = "gnu")) {
             return;
         }
         self.next = now + PACE;
         drop(hint::black_box(Vec::<u8>::with_capacity(BLOCK_BYTES)));
-        // Large work frees much of what workers have made: records of peers, groups of a reload.
+        // A backlog frees much that workers allocated, such as peers' records or a reload's groups.
         if deadline.is_some_and(|deadline| deadline.reason == Reason::Backlog) {
             self.wake_helper();
         }
@@ -59,12 +60,13 @@ impl Tidy {
             return helper.unpark();
         }
         let builder = thread::Builder::new().name("campana-tidy".into()).stack_size(STACK_BYTES);
-        // Where no thread is to be had, pauses are longer until there is one.
-        self.helper = builder.spawn(help).ok().map(|handle| handle.thread().clone());
+        // If the thread cannot be spawned, pauses are longer until a later attempt succeeds.
+        self.helper =
+            builder.spawn(consolidate_worker_heaps).ok().map(|handle| handle.thread().clone());
     }
 }
 
-/// Has the heap of this thread tidied from now on. For workers, whose results the owner frees.
+/// Registers this thread's heap for consolidation. For workers, whose results the event loop frees.
 pub fn share_heap() {
     thread_local!(static IS_SHARED: Cell<bool> = const { Cell::new(false) });
     if !IS_SHARED.replace(true) {
@@ -74,7 +76,7 @@ pub fn share_heap() {
     }
 }
 
-fn help() {
+fn consolidate_worker_heaps() {
     loop {
         for block in heaps().iter_mut() {
             block.reserve_exact(LARGE_BLOCK_BYTES);

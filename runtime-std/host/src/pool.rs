@@ -1,4 +1,4 @@
-//! Bounded pools of threads, started when there is work and ended when there was none for a while.
+//! Bounded thread pools whose threads start on demand and exit when idle.
 
 use std::{
     collections::VecDeque,
@@ -12,14 +12,14 @@ use std::{
 /// How long a thread waits for its next job before it ends.
 const IDLE: Duration = Duration::from_secs(10);
 
-/// How long a job waits for one of the threads that are awake, where these are enough as long as
-/// jobs are short: to wake another costs more than a short job.
-const PATIENCE: Duration = Duration::from_millis(1);
+/// How long a job waits for an active thread before another is woken. Active threads suffice while
+/// jobs are short, and waking another costs more than a short job.
+const WAKE_DELAY: Duration = Duration::from_millis(1);
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// Threads that run jobs in the order these come. One thread always stays, so that a host without
-/// room for more still makes progress.
+/// Threads that run jobs in FIFO order. One thread always stays, so that the pool makes progress
+/// even if the host cannot spawn more.
 pub struct Pool {
     shared: Arc<Shared>,
 }
@@ -27,7 +27,7 @@ pub struct Pool {
 struct Shared {
     name: &'static str,
     threads_max: usize,
-    /// Threads that are woken at once.
+    /// Maximum threads that are woken without delay.
     eager_max: usize,
     stack: usize,
     state: Mutex<State>,
@@ -36,21 +36,22 @@ struct Shared {
 
 #[derive(Default)]
 struct State {
-    /// Jobs and since when they wait.
+    /// Queued jobs with their enqueue times.
     jobs: VecDeque<(Instant, Job)>,
     threads: usize,
     idle: usize,
-    /// Whether one of the idle looks after jobs that wait too long.
+    /// Whether an idle thread is watching for jobs that wait too long.
     is_watched: bool,
 }
 
 impl Pool {
-    /// Makes a pool of at most so many threads and starts the first.
+    /// Creates a pool of at most `threads_max` threads and starts the first.
     pub fn new(name: &'static str, threads_max: usize, stack: usize) -> io::Result<Self> {
         Self::patient(name, threads_max, threads_max, stack)
     }
 
-    /// The same, but while `eager_max` threads are at work further jobs wait a moment for them.
+    /// Like [`new`](Self::new), but while `eager_max` threads are busy, further jobs briefly wait
+    /// for them.
     pub fn patient(
         name: &'static str,
         eager_max: usize,
@@ -67,12 +68,12 @@ impl Pool {
         Ok(Self { shared })
     }
 
-    /// Has a job done. The queue has no bound of its own: jobs come from the node, which bounds
-    /// what it asks for.
+    /// Queues a job. The queue is unbounded, since jobs come from the node, which limits its own
+    /// requests.
     pub fn run(&self, job: impl FnOnce() + Send + 'static) {
         let mut state = self.shared.state();
         state.jobs.push_back((Instant::now(), Box::new(job)));
-        self.shared.call(state);
+        self.shared.wake_worker(state);
     }
 }
 
@@ -86,22 +87,22 @@ impl Shared {
         builder.spawn(move || self.work()).map(drop)
     }
 
-    /// Has another thread look at the jobs, if it is wanted.
-    fn call(self: &Arc<Self>, mut state: MutexGuard<'_, State>) {
-        let at_work = state.threads - state.idle;
-        if state.jobs.is_empty() || state.is_watched && at_work >= self.eager_max {
+    /// Wakes or spawns another thread for the queued jobs, if one is needed.
+    fn wake_worker(self: &Arc<Self>, mut state: MutexGuard<'_, State>) {
+        let busy = state.threads - state.idle;
+        if state.jobs.is_empty() || state.is_watched && busy >= self.eager_max {
             return;
         }
         if state.jobs.len() > state.idle && state.threads < self.threads_max {
             state.threads += 1;
-            // Without a new thread the job waits for one of the old.
+            // If the spawn fails, the job waits for an existing thread.
             if self.clone().start().is_err() {
                 state.threads -= 1;
             }
         }
         let is_awaited = state.idle > 0;
         drop(state);
-        // Costs a call to the system even if nobody waits.
+        // Notifying costs a system call even if no thread waits.
         if is_awaited {
             self.wake.notify_one();
         }
@@ -109,21 +110,21 @@ impl Shared {
 
     fn work(self: &Arc<Self>) {
         let mut state = self.state();
-        // Whoever has just done a job takes the next one.
+        // A thread that has just finished a job takes the next one.
         let mut is_warm = false;
         loop {
             let is_one_of_few = is_warm || state.threads - state.idle <= self.eager_max;
             let waits = state.jobs.front().map(|(since, _)| since.elapsed());
-            let patience = waits.map_or(IDLE, |waits| PATIENCE.saturating_sub(waits));
-            if waits.is_some() && (is_one_of_few || patience.is_zero()) {
-                let (_, job) = state.jobs.pop_front().expect("it waits");
+            let remaining = waits.map_or(IDLE, |waits| WAKE_DELAY.saturating_sub(waits));
+            if waits.is_some() && (is_one_of_few || remaining.is_zero()) {
+                let (_, job) = state.jobs.pop_front().expect("the queue is not empty");
                 if is_warm {
                     drop(state);
                 } else {
-                    // Nobody looks after those that are left.
-                    self.call(state);
+                    // No thread is watching the remaining jobs.
+                    self.wake_worker(state);
                 }
-                // Jobs answer for their own panics; one that does not must not take a thread along.
+                // Jobs should handle their own panics; one that does not must not kill the thread.
                 panic::catch_unwind(AssertUnwindSafe(job)).ok();
                 state = self.state();
                 is_warm = true;
@@ -132,7 +133,7 @@ impl Shared {
             let watches = waits.is_some() && !state.is_watched;
             state.is_watched |= watches;
             state.idle += 1;
-            let within = if watches { patience } else { IDLE };
+            let within = if watches { remaining } else { IDLE };
             let (next, waited) =
                 self.wake.wait_timeout(state, within).unwrap_or_else(PoisonError::into_inner);
             state = next;
@@ -155,16 +156,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn jobs_run_side_by_side_up_to_the_bound() {
-        run_side_by_side(&Pool::new("test", 3, 64 << 10).expect("threads"));
+    fn jobs_run_concurrently_up_to_the_limit() {
+        run_concurrently(&Pool::new("test", 3, 64 << 10).expect("threads"));
     }
 
     #[test]
     fn jobs_that_wait_too_long_get_further_threads() {
-        run_side_by_side(&Pool::patient("test", 1, 3, 64 << 10).expect("threads"));
+        run_concurrently(&Pool::patient("test", 1, 3, 64 << 10).expect("threads"));
     }
 
-    fn run_side_by_side(pool: &Pool) {
+    fn run_concurrently(pool: &Pool) {
         let (sender, receiver) = mpsc::channel();
         let barrier = Arc::new(std::sync::Barrier::new(3));
         for n in 0..9 {

@@ -1,21 +1,21 @@
-//! What the system knows of this process, and the limit on open files.
+//! Process statistics, the environment, and the open-file limit.
 
 use std::{collections::BTreeMap, env, fs};
 
 use campana_core::{cli::ENVIRONMENT, client::Secret, metrics::Process};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Reads the figures for a scrape. What cannot be read is left out.
+/// Reads the process metrics for a scrape. Unavailable ones are omitted.
 pub fn figures() -> Process {
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     let page = rustix::param::page_size() as f64;
-    let most = |resource| Some(getrlimit(resource).current.map_or(f64::INFINITY, |n| n as f64));
+    let maximum = |resource| Some(getrlimit(resource).current.map_or(f64::INFINITY, |n| n as f64));
     let [received, sent] = Process::parse_network(&read("/proc/self/net/netstat"));
     Process {
         open_fds: files_open().map(|files| files as f64),
-        max_fds: most(Resource::Nofile),
-        // Where there is no limit Go shows the greatest number it has.
-        virtual_memory_max_bytes: most(Resource::As).map(|most| most.min(u64::MAX as f64)),
+        max_fds: maximum(Resource::Nofile),
+        // Go reports an unlimited value as the maximum `uint64`.
+        virtual_memory_max_bytes: maximum(Resource::As).map(|maximum| maximum.min(u64::MAX as f64)),
         network_receive_bytes_total: received,
         network_transmit_bytes_total: sent,
         ..Process::parse(&read("/proc/self/stat"), &read("/proc/stat"), page)
@@ -28,7 +28,7 @@ pub fn files_open() -> Option<usize> {
     fs::read_dir("/proc/self/fd").ok().map(|files| files.count().saturating_sub(1))
 }
 
-/// Raises the number of files this process may open as far as it may, and returns it.
+/// Raises the soft limit on open files to the hard limit, and returns the limit in effect.
 pub fn raise_file_limit() -> usize {
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit { current: limit.maximum, maximum: limit.maximum };
@@ -37,7 +37,7 @@ pub fn raise_file_limit() -> usize {
     now.map_or(usize::MAX, |n| usize::try_from(n).unwrap_or(usize::MAX))
 }
 
-/// The variables of the environment that core may know. Empty ones count as unset.
+/// Returns the environment variables that the core may use. Empty ones count as unset.
 pub fn environment() -> BTreeMap<String, Secret> {
     let known = ENVIRONMENT.iter().filter_map(|name| Some((*name, env::var(name).ok()?)));
     let known = known.filter(|(_, value)| !value.is_empty());
@@ -53,10 +53,10 @@ pub fn hostname() -> String {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn figures_are_plausible() {
+    fn process_metrics_are_plausible() {
         let figures = super::figures();
         let age = crate::clock::wall().parts().0 as f64
-            - figures.start_time_seconds.expect("Linux tells when we started");
+            - figures.start_time_seconds.expect("Linux reports the start time");
         assert!((-2.0..3600.0).contains(&age), "{age}");
         assert!(figures.resident_memory_bytes.is_some_and(|n| n > 500_000.0));
         assert!(figures.open_fds.is_some_and(|n| n >= 3.0));

@@ -1,5 +1,5 @@
-//! Tells the service manager how far the process is, where it wants to know (`NOTIFY_SOCKET`, as
-//! systemd sets it for services of type `notify`), and that it still works (`WATCHDOG_USEC`).
+//! The `sd_notify` protocol: reports the process state to the service manager (`NOTIFY_SOCKET`,
+//! which systemd sets for services of type `notify`) and sends watchdog pings (`WATCHDOG_USEC`).
 
 use std::{
     env,
@@ -14,14 +14,14 @@ use campana_core::event::Event;
 
 use crate::log::Log;
 
-/// It serves.
+/// The server has started and is serving.
 pub const READY: &str = "READY=1";
-/// It ends.
+/// The server is shutting down.
 pub const STOPPING: &str = "STOPPING=1";
-/// It still works.
-const WORKING: &str = "WATCHDOG=1";
+/// The watchdog ping.
+const WATCHDOG: &str = "WATCHDOG=1";
 
-/// Tells a state, if anybody wants to know it.
+/// Sends a state to the service manager, if `NOTIFY_SOCKET` is set.
 pub fn tell(log: &Log, state: &str) {
     let Some(name) = env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(e) = send(&name, state) {
@@ -29,31 +29,32 @@ pub fn tell(log: &Log, state: &str) {
     }
 }
 
-/// Has a thread tell again and again that the server works, if the service manager watches it.
+/// Starts a thread that sends watchdog pings, if the service manager has enabled its watchdog.
 ///
-/// `answers` asks the owner of the node for something. While it gets no answer nothing is told, so
-/// that a server that hangs is started anew; the thread ends when there is no owner any more.
-pub fn assure(log: Log, answers: impl Fn() -> bool + Send + 'static) -> io::Result<()> {
-    let Some(patience) = patience() else { return Ok(()) };
+/// `is_alive` makes a request to the event loop. No ping is sent while that call blocks, so a hung
+/// server is restarted. The thread ends when it returns false because the event loop has exited.
+pub fn assure(log: Log, is_alive: impl Fn() -> bool + Send + 'static) -> io::Result<()> {
+    let Some(watchdog_timeout) = watchdog_timeout() else { return Ok(()) };
     let work = move || {
-        while answers() {
-            tell(&log, WORKING);
-            thread::sleep(patience / 3);
+        while is_alive() {
+            tell(&log, WATCHDOG);
+            thread::sleep(watchdog_timeout / 3);
         }
     };
     thread::Builder::new().name("campana-watched".to_owned()).spawn(work).map(drop)
 }
 
-/// Returns how long the service manager waits for a sign, if it waits for one of this process.
-fn patience() -> Option<Duration> {
+/// Returns the watchdog timeout, if the watchdog is enabled for this process.
+fn watchdog_timeout() -> Option<Duration> {
     let number = |name| env::var(name).ok()?.parse::<u64>().ok();
-    let is_meant = number("WATCHDOG_PID").is_none_or(|pid| pid == u64::from(process::id()));
-    number("WATCHDOG_USEC").filter(|it| is_meant && *it > 0).map(Duration::from_micros)
+    let is_for_this_process =
+        number("WATCHDOG_PID").is_none_or(|pid| pid == u64::from(process::id()));
+    number("WATCHDOG_USEC").filter(|it| is_for_this_process && *it > 0).map(Duration::from_micros)
 }
 
 fn send(name: &OsStr, state: &str) -> io::Result<()> {
     let address = match name.as_bytes() {
-        // A name without a file.
+        // An abstract socket address.
         [b'@', name @ ..] => net::SocketAddr::from_abstract_name(name)?,
         _ => net::SocketAddr::from_pathname(name)?,
     };

@@ -1,4 +1,4 @@
-//! Logs refused posts of alerts from any thread.
+//! Logs rejected posts of alerts from any thread.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -15,7 +15,7 @@ pub struct Refusals {
 }
 
 impl Refusals {
-    /// Makes one that writes to `log`.
+    /// Creates a rate-limited logger that writes to `log`.
     pub fn new(log: Log) -> Self {
         Self { clock: Clock::start(), log, limiter: Mutex::default() }
     }

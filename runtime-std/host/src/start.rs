@@ -1,5 +1,4 @@
-//! The start of a server, up to where it begins to wait: the command line, the files and the
-//! sockets.
+//! Server startup, up to the event loop: the command line, the files and the sockets.
 
 use std::{
     env,
@@ -33,8 +32,8 @@ use crate::{
     zone,
 };
 
-/// Where a configuration lies that somebody may expect to be used.
-const PLACES: [&str; 5] = [
+/// Conventional configuration paths, which a user may expect to be loaded automatically.
+const CONFIG_PATHS: [&str; 5] = [
     "campana.yml",
     "alertmanager.yml",
     "/etc/campana/campana.yml",
@@ -42,34 +41,34 @@ const PLACES: [&str; 5] = [
     "/etc/alertmanager/alertmanager.yml",
 ];
 
-/// What is there when a server begins to serve.
+/// Everything that a runtime needs to start serving.
 pub struct Started {
     /// The clocks.
     pub clock: Clock,
     /// The log.
     pub log: Log,
-    /// The processor's cores.
+    /// The number of CPU cores.
     pub cores: usize,
-    /// How many files may be open.
+    /// The limit on open files.
     pub files_max: usize,
-    /// What the command line says.
+    /// The command-line options.
     pub options: Arc<Options>,
-    /// Where others reach this instance.
+    /// The external URL of this instance.
     pub external_url: ExternalUrl,
-    /// Where clients connect, each with its address.
+    /// The HTTP listeners, each with its address.
     pub listeners: Vec<(TcpListener, String)>,
-    /// Who may use the web side; `None` without a file that says so.
+    /// The web configuration (authentication and TLS); `None` without `--web.config.file`.
     pub web: Option<WebConfig>,
-    /// The sockets towards peers, if there shall be any.
+    /// The gossip sockets, if clustering is enabled.
     pub sockets: Option<Sockets>,
-    /// What the node is made of.
+    /// The arguments for creating the node.
     pub start: Start,
-    /// Keeps other processes out of the data directory while it lives.
+    /// The lock on the data directory, held until it is dropped.
     pub lock: Lock,
 }
 
-/// Does what the command line asks for. A server is handed to `serve`, which returns at its end;
-/// `has_http2` says whether it speaks HTTP/2.
+/// Runs the command line. For a server it calls `serve`, which returns after shutdown. `has_http2`
+/// is whether the runtime supports HTTP/2.
 pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -> ExitCode {
     let clock = Clock::start();
     let files_max = process::raise_file_limit();
@@ -77,7 +76,7 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
         env::args_os().map(|argument| argument.to_string_lossy().into_owned()).collect();
     match cli::parse(&argv, &mut files::read_text) {
         Ok(Invocation::Print(text)) => {
-            // Whoever closed standard output does not want the text.
+            // Ignore a closed standard output.
             io::stdout().write_all(text.as_bytes()).ok();
             ExitCode::SUCCESS
         }
@@ -108,7 +107,7 @@ pub fn main(has_http2: bool, serve: impl FnOnce(Started) -> Result<(), Event>) -
     }
 }
 
-/// Reads and opens everything. The error is what keeps the server from starting.
+/// Reads all files and opens all sockets. The error is the event that prevents startup.
 fn start(
     clock: Clock,
     log: Log,
@@ -198,10 +197,10 @@ fn external_url(
         .map_err(|err| Event::ListenFailed { address: "--web.external-url".into(), err })
 }
 
-/// Has `open` serve at each listener, and says in the log where that is.
+/// Calls `open` to serve on each listener, and logs the listening addresses.
 ///
 /// # Errors
-/// Those of `open`.
+/// The first error of `open`.
 pub fn serve_at(
     listeners: Vec<(TcpListener, String)>,
     web: Option<&WebConfig>,
@@ -219,14 +218,14 @@ pub fn serve_at(
     ready::tell(&log, ready::READY);
     if options.config_file.is_none() {
         log.welcome(&cli::welcome(&first, external_url));
-        if let Some(path) = PLACES.iter().find(|path| Path::new(path).is_file()) {
+        if let Some(path) = CONFIG_PATHS.iter().find(|path| Path::new(path).is_file()) {
             log.welcome(&cli::unused(path));
         }
     }
     Ok(())
 }
 
-/// Returns what the log says when something that is needed cannot be had.
+/// Returns the event to log if a resource that startup needs is unavailable.
 pub fn unfit(what: &str, e: &io::Error) -> Event {
     Event::ListenFailed { address: what.into(), err: e.to_string() }
 }

@@ -1,5 +1,5 @@
-//! The data directory: what the last run left there, and the threads that write the journal.
-//! Nothing is decided here; what to do stands in the steps and outputs of the core.
+//! The data directory: recovery of the last run's state, and the threads that write the journal.
+//! The core makes all decisions; this module carries out its steps and outputs.
 
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
@@ -23,36 +23,36 @@ use campana_core::{
 
 use crate::{files, history, log::Log, pool::Pool};
 
-/// The stack of a thread that writes the journal.
+/// The stack size of a thread that writes the journal.
 const WRITER_STACK: usize = 128 << 10;
 
-/// How long the end waits for files to be removed that nobody needs any more.
+/// How long shutdown waits for obsolete files to be removed.
 const FINISH_WAIT: Duration = Duration::from_secs(1);
 
-/// Keeps other processes out of the data directory while it lives.
+/// Locks the data directory against other processes until it is dropped.
 #[derive(Debug)]
 pub struct Lock {
     _file: Option<File>,
 }
 
-/// Makes the data directory, and reads what the last run left there.
+/// Creates and locks the data directory, and recovers the state of the last run.
 pub fn open(log: &Log, options: &Options) -> Result<(Saved, Lock), Event> {
-    let folder = options.storage_path.trim_end_matches('/');
-    fs::create_dir_all(folder).map_err(|e| failed(format!("create {folder}: {e}")))?;
-    let lock = lock(Path::new(folder)).map_err(failed)?;
+    let directory = options.storage_path.trim_end_matches('/');
+    fs::create_dir_all(directory).map_err(|e| failed(format!("create {directory}: {e}")))?;
+    let lock = lock(Path::new(directory)).map_err(failed)?;
     let Recovery { mut saved, events, steps } = recover(options)?;
     events.iter().for_each(|event| log.write(event));
     for step in steps {
-        take(Path::new(folder), &step).map_err(failed)?;
+        apply_step(Path::new(directory), &step).map_err(failed)?;
     }
-    match history::list(Path::new(folder)) {
+    match history::list(Path::new(directory)) {
         Ok(files) => saved.history = Some(files),
         Err(e) => log.write(&Event::HistoryNotWritten { err: e.to_string() }),
     }
     Ok((saved, lock))
 }
 
-/// Gives a new node the rotated refresh tokens of the last run, and has it save later ones.
+/// Gives a new node the rotated refresh tokens of the last run, and enables saving later ones.
 pub fn restore_tokens(node: &mut Node, options: &Options) {
     match fs::read(Path::new(&options.storage_path).join(persist::TOKENS_FILE)) {
         Ok(bytes) => node.persist_refresh_tokens(Ok(Some(&bytes))),
@@ -61,7 +61,7 @@ pub fn restore_tokens(node: &mut Node, options: &Options) {
     }
 }
 
-/// Writes the state in Alertmanager's format, where the flags ask for that. Tells whether they do.
+/// Exports the state in Alertmanager's format if the flags request it, and returns whether they do.
 pub fn export(log: &Log, options: &Options) -> Result<bool, Event> {
     let Some(to) = &options.storage_export else { return Ok(false) };
     let Recovery { saved, events, .. } = recover(options)?;
@@ -78,14 +78,14 @@ fn failed(err: String) -> Event {
     Event::RestoreFailed { part: Part::Journal, err }
 }
 
-fn lock(folder: &Path) -> Result<Lock, String> {
-    let file = File::open(folder).map_err(|e| format!("open {}: {e}", folder.display()))?;
+fn lock(directory: &Path) -> Result<Lock, String> {
+    let file = File::open(directory).map_err(|e| format!("open {}: {e}", directory.display()))?;
     match file.try_lock() {
         Ok(()) => Ok(Lock { _file: Some(file) }),
         Err(TryLockError::WouldBlock) => Err(format!(
             "{}: another process uses this data directory; stop it, or set a different \
              --storage.path",
-            folder.display()
+            directory.display()
         )),
         // Some file systems have no locks.
         Err(TryLockError::Error(_)) => Ok(Lock { _file: None }),
@@ -93,16 +93,16 @@ fn lock(folder: &Path) -> Result<Lock, String> {
 }
 
 fn recover(options: &Options) -> Result<Recovery, Event> {
-    let folder = options.storage_path.trim_end_matches('/');
-    let found = read_all(Path::new(folder)).map_err(failed)?;
+    let directory = options.storage_path.trim_end_matches('/');
+    let found = read_all(Path::new(directory)).map_err(failed)?;
     persist::recover(found, options.storage_repair)
-        .map_err(|text| failed(format!("{folder}/{text}")))
+        .map_err(|text| failed(format!("{directory}/{text}")))
 }
 
-fn read_all(folder: &Path) -> Result<Vec<Found>, String> {
+fn read_all(directory: &Path) -> Result<Vec<Found>, String> {
     let mut found = Vec::new();
-    for entry in fs::read_dir(folder).map_err(|e| format!("{}: {e}", folder.display()))? {
-        let entry = entry.map_err(|e| format!("{}: {e}", folder.display()))?;
+    for entry in fs::read_dir(directory).map_err(|e| format!("{}: {e}", directory.display()))? {
+        let entry = entry.map_err(|e| format!("{}: {e}", directory.display()))?;
         let Ok(name) = entry.file_name().into_string() else { continue };
         if persist::is_state(&name) {
             let path = entry.path();
@@ -113,28 +113,28 @@ fn read_all(folder: &Path) -> Result<Vec<Found>, String> {
     Ok(found)
 }
 
-fn take(folder: &Path, step: &Step) -> Result<(), String> {
-    let save = |name: &str, bytes: &[u8]| files::save(&folder.to_string_lossy(), name, bytes);
+fn apply_step(directory: &Path, step: &Step) -> Result<(), String> {
+    let save = |name: &str, bytes: &[u8]| files::save(&directory.to_string_lossy(), name, bytes);
     match step {
         Step::Copy { from, to } => {
-            let bytes = fs::read(folder.join(from)).map_err(|e| format!("{from}: {e}"))?;
+            let bytes = fs::read(directory.join(from)).map_err(|e| format!("{from}: {e}"))?;
             save(to, &bytes)
         }
         Step::Write(file) => save(&file.name, &file.bytes),
-        Step::Remove(name) => remove(folder, name).map_err(|e| format!("remove {name}: {e}")),
+        Step::Remove(name) => remove(directory, name).map_err(|e| format!("remove {name}: {e}")),
     }
 }
 
-fn remove(folder: &Path, name: &str) -> io::Result<()> {
-    match fs::remove_file(folder.join(name)) {
+fn remove(directory: &Path, name: &str) -> io::Result<()> {
+    match fs::remove_file(directory.join(name)) {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(()),
         result => result,
     }
 }
 
-/// Writes the journal, in the order of what it is told.
+/// Writes the journal in submission order.
 ///
-/// Two threads take turns at it: while one waits for a sync, the other one writes what comes next.
+/// Two threads alternate: while one waits for an fsync, the other writes the next append.
 pub struct Writer {
     threads: Pool,
     jobs: Sender<Job>,
@@ -144,7 +144,7 @@ pub struct Writer {
 enum Job {
     Append(Append),
     Remove(String),
-    /// Answer when everything before is written or removed.
+    /// Signal when all earlier writes and removals are done.
     Finish(Sender<()>),
 }
 
@@ -154,35 +154,42 @@ struct Shared {
 }
 
 struct Journal {
-    folder: PathBuf,
+    directory: PathBuf,
     open: Option<(String, Arc<File>)>,
     /// The last file on which a write failed, and why.
     failed: Option<(String, String)>,
-    /// Only who has the files takes the next job, which keeps their order.
+    /// Only the thread that holds the journal lock takes the next job, which preserves their order.
     jobs: Receiver<Job>,
 }
 
 impl Writer {
-    /// Starts the first thread. `done` takes the answers.
-    pub fn start(folder: &str, done: impl Fn(Input) + Send + Sync + 'static) -> io::Result<Self> {
+    /// Starts the first thread. `done` receives the result of each append.
+    pub fn start(
+        directory: &str,
+        done: impl Fn(Input) + Send + Sync + 'static,
+    ) -> io::Result<Self> {
         let (sender, jobs) = channel();
-        let journal =
-            Mutex::new(Journal { folder: PathBuf::from(folder), open: None, failed: None, jobs });
+        let journal = Mutex::new(Journal {
+            directory: PathBuf::from(directory),
+            open: None,
+            failed: None,
+            jobs,
+        });
         let shared = Arc::new(Shared { journal, done: Box::new(done) });
         Ok(Self { threads: Pool::new("campana-journal", 2, WRITER_STACK)?, jobs: sender, shared })
     }
 
-    /// Has bytes appended.
+    /// Queues an append.
     pub fn append(&self, append: Append) {
         self.put(Job::Append(append));
     }
 
-    /// Has a file removed.
+    /// Queues the removal of a file.
     pub fn remove(&self, name: String) {
         self.put(Job::Remove(name));
     }
 
-    /// Waits until everything it was told is written or removed, unless the disk hangs.
+    /// Waits until all queued writes and removals are done, with a timeout in case the disk hangs.
     pub fn finish(&self) {
         let (sender, done) = channel();
         self.put(Job::Finish(sender));
@@ -190,7 +197,7 @@ impl Writer {
     }
 
     fn put(&self, job: Job) {
-        self.jobs.send(job).expect("this holds the other end, too");
+        self.jobs.send(job).expect("the writer also owns the receiver");
         let shared = self.shared.clone();
         self.threads.run(move || shared.do_next());
     }
@@ -215,23 +222,23 @@ impl Shared {
 }
 
 impl Journal {
-    /// Removes a file without a wait for those who append meanwhile: its name goes at once, and
-    /// its hundreds of megabytes are given back by whoever closes it last.
+    /// Removes a file without delaying appends: it is unlinked immediately, and its blocks,
+    /// possibly hundreds of megabytes, are freed when it is last closed.
     fn remove(&mut self, name: &str) {
         let file = match self.open.take_if(|(open, _)| open == name) {
             Some((_, file)) => Ok(file),
-            None => File::open(self.folder.join(name)).map(Arc::new),
+            None => File::open(self.directory.join(name)).map(Arc::new),
         };
-        // One that stays is removed at the next start.
-        remove(&self.folder, name).ok();
+        // If this fails, the file is removed at the next start.
+        remove(&self.directory, name).ok();
         let closer = thread::Builder::new().name("campana-remove".into()).stack_size(WRITER_STACK);
-        // Where no thread is to be had, the file is closed here.
+        // If the thread cannot be spawned, the file is closed here.
         closer.spawn(move || drop(file)).ok();
     }
 
     /// Writes the bytes of an append, and returns the file for its sync.
     fn write(&mut self, append: &Append) -> io::Result<Arc<File>> {
-        // After a write that failed, the one that overtakes it would leave a hole.
+        // A write after a failed one would leave a gap in the file.
         if let Some((_, why)) = self.failed.as_ref().filter(|(name, _)| *name == append.file) {
             return Err(io::Error::other(why.clone()));
         }
@@ -244,11 +251,11 @@ impl Journal {
         let (name, file) = match self.open.take() {
             Some(open) if !is_new && open.0 == append.file => open,
             _ => {
-                let path = self.folder.join(&append.file);
+                let path = self.directory.join(&append.file);
                 let mut options = OpenOptions::new();
                 let file = options.write(true).create(is_new).truncate(is_new).open(path)?;
                 if is_new {
-                    File::open(&self.folder)?.sync_all()?;
+                    File::open(&self.directory)?.sync_all()?;
                 }
                 (append.file.clone(), Arc::new(file))
             }
@@ -267,10 +274,11 @@ mod tests {
 
     #[test]
     fn a_removed_journal_is_gone_and_the_next_one_is_written() {
-        let folder = std::env::temp_dir().join(format!("campana-journal-{}", std::process::id()));
-        fs::create_dir_all(&folder).expect("a directory");
-        let (sender, answers) = channel();
-        let text = folder.to_str().expect("a plain path");
+        let directory =
+            std::env::temp_dir().join(format!("campana-journal-{}", std::process::id()));
+        fs::create_dir_all(&directory).expect("a directory");
+        let (sender, results) = channel();
+        let text = directory.to_str().expect("a plain path");
         let writer = Writer::start(text, move |input| drop(sender.send(input))).expect("a thread");
         let append = |id, file: &str| {
             let bytes = file.as_bytes().to_vec();
@@ -283,33 +291,33 @@ mod tests {
             });
         };
         append(1, "old");
-        // It is still open.
+        // This file is still open.
         writer.remove("old".into());
         append(2, "new");
-        // Nobody has it open any more, and one is not there.
+        // Remove a file that is no longer open, and one that does not exist.
         append(3, "newer");
         writer.remove("new".into());
         writer.remove("none".into());
         writer.finish();
-        let mut answered = [(); 3].map(|()| match answers.recv_timeout(Duration::from_secs(60)) {
+        let mut completed = [(); 3].map(|()| match results.recv_timeout(Duration::from_secs(60)) {
             Ok(Input::Appended(AppendId(id), Ok(()))) => id,
             other => panic!("{other:?}"),
         });
-        answered.sort_unstable();
-        assert_eq!(answered, [1, 2, 3]);
+        completed.sort_unstable();
+        assert_eq!(completed, [1, 2, 3]);
         let left =
-            fs::read_dir(&folder).expect("it is there").map(|it| it.expect("read").file_name());
+            fs::read_dir(&directory).expect("it is there").map(|it| it.expect("read").file_name());
         assert_eq!(left.collect::<Vec<_>>(), ["newer"]);
-        assert_eq!(fs::read(folder.join("newer")).expect("there"), b"newer");
-        fs::remove_dir_all(folder).expect("removed");
+        assert_eq!(fs::read(directory.join("newer")).expect("there"), b"newer");
+        fs::remove_dir_all(directory).expect("removed");
     }
 
     #[test]
-    fn nothing_is_written_behind_a_write_that_failed() {
-        let folder = std::env::temp_dir().join(format!("campana-hole-{}", std::process::id()));
-        fs::create_dir_all(&folder).expect("a directory");
+    fn nothing_is_appended_after_a_failed_write() {
+        let directory = std::env::temp_dir().join(format!("campana-hole-{}", std::process::id()));
+        fs::create_dir_all(&directory).expect("a directory");
         let mut journal =
-            Journal { folder: folder.clone(), open: None, failed: None, jobs: channel().1 };
+            Journal { directory: directory.clone(), open: None, failed: None, jobs: channel().1 };
         let mut write = |file: &str, offset| {
             let append =
                 Append { id: AppendId(0), file: file.into(), offset, bytes: vec![7], sync: false };
@@ -318,13 +326,13 @@ mod tests {
         assert_eq!(write("a", 0), Ok(()));
         let why = write("a", 1 << 63).expect_err("no file is that long");
         assert_eq!(write("a", 2), Err(why));
-        assert_eq!(fs::read(folder.join("a")).expect("there"), [7]);
-        // One that could not even be made is not written when it is there.
+        assert_eq!(fs::read(directory.join("a")).expect("there"), [7]);
+        // A file whose creation failed is not written to even if it exists later.
         let why = write("new/b", 0).expect_err("no such directory");
-        fs::create_dir(folder.join("new")).expect("a directory");
-        fs::write(folder.join("new/b"), []).expect("a file");
+        fs::create_dir(directory.join("new")).expect("a directory");
+        fs::write(directory.join("new/b"), []).expect("a file");
         assert_eq!(write("new/b", 1), Err(why));
         assert_eq!(write("c", 0), Ok(()));
-        fs::remove_dir_all(folder).expect("removed");
+        fs::remove_dir_all(directory).expect("removed");
     }
 }

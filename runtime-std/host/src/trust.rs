@@ -33,7 +33,7 @@ use self::{
 };
 use crate::files;
 
-/// HTTP/1.1 among the protocols of TLS.
+/// The ALPN identifier of HTTP/1.1.
 pub const HTTP1: &[u8] = b"http/1.1";
 
 /// Logs that a changed file cannot be used.
@@ -120,7 +120,7 @@ pub fn gather(needs: &Needs, report: impl Fn(&Event)) -> Result<Vec<TemplateFile
     files::glob(&needs.globs)
 }
 
-/// Signs an assertion.
+/// Signs a JWT client assertion.
 pub fn sign(signing: &Signing) -> Result<Vec<u8>, String> {
     let scheme = match &*signing.algorithm {
         "RS384" => SignatureScheme::RSA_PKCS1_SHA384,

@@ -1,5 +1,5 @@
-//! The file of `--web.config.file`: read at the start, and again when it or what it names has
-//! changed.
+//! The file of `--web.config.file`: read at startup, and reloaded when it or a file that it
+//! references changes.
 
 use std::{
     hint,
@@ -22,7 +22,7 @@ use crate::{
     trust,
 };
 
-/// The settings in force.
+/// The active web configuration.
 pub struct WebConfig {
     file: String,
     /// Whether HTTP/2 can be offered.
@@ -31,27 +31,27 @@ pub struct WebConfig {
     log: Log,
     guard: Mutex<Guard>,
     tls: Mutex<Option<Arc<ServerConfig>>>,
-    looked: Mutex<Looked>,
-    proving: Mutex<()>,
+    last_check: Mutex<LastCheck>,
+    verify_lock: Mutex<()>,
 }
 
-/// What was seen when the files were last read.
-struct Looked {
+/// The result of the last check of the files.
+struct LastCheck {
     at: Instant,
     web: Arc<Web>,
-    /// What was wrong then and was told.
+    /// The error of that check, which has already been logged.
     failed: Option<String>,
 }
 
 impl WebConfig {
-    /// Reads the file and all that it names.
+    /// Reads the file and the files that it references.
     pub fn open(file: &str, has_http2: bool, clock: Clock, log: Log) -> Result<Self, String> {
         let web = read(file)?;
         let tls = make(&web, has_http2, log)?;
         web.tls.iter().filter_map(ServerTls::event).for_each(|event| log.write(&event));
         let web = Arc::new(web);
         let key = clock::seed().map_err(|e| format!("/dev/urandom: {e}"))?;
-        let looked = Looked { at: Instant::now(), web: web.clone(), failed: None };
+        let last_check = LastCheck { at: Instant::now(), web: web.clone(), failed: None };
         Ok(Self {
             file: file.into(),
             has_http2,
@@ -59,48 +59,50 @@ impl WebConfig {
             log,
             guard: Mutex::new(Guard::new(web, key)),
             tls: Mutex::new(tls),
-            looked: Mutex::new(looked),
-            proving: Mutex::default(),
+            last_check: Mutex::new(last_check),
+            verify_lock: Mutex::default(),
         })
     }
 
-    /// Tells whether the files should be read again, which [`look`](Self::look) does.
+    /// Returns whether the files are due to be reloaded with [`look`](Self::look).
     pub fn is_due(&self) -> bool {
-        // Whoever holds it is looking.
-        self.looked.try_lock().is_ok_and(|looked| looked.at.elapsed() >= WEB_LOOK_INTERVAL)
+        // If the lock is held, another thread is already reloading.
+        self.last_check
+            .try_lock()
+            .is_ok_and(|last_check| last_check.at.elapsed() >= WEB_LOOK_INTERVAL)
     }
 
     /// Reads the files again; may block. A file that cannot be used keeps its previous content,
     /// and does not hold back changes of the others.
     pub fn look(&self) {
-        let mut looked = locked(&self.looked);
-        if looked.at.elapsed() < WEB_LOOK_INTERVAL {
+        let mut last_check = locked(&self.last_check);
+        if last_check.at.elapsed() < WEB_LOOK_INTERVAL {
             return;
         }
-        looked.at = Instant::now();
-        match self.load(&looked.web) {
+        last_check.at = Instant::now();
+        match self.load(&last_check.web) {
             Ok((web, tls)) => {
                 let is_renewed =
                     self.tls().map(|it| Arc::as_ptr(&it)) != tls.as_ref().map(Arc::as_ptr);
                 *locked(&self.tls) = tls;
-                looked.failed = None;
-                if web == *looked.web && !is_renewed {
+                last_check.failed = None;
+                if web == *last_check.web && !is_renewed {
                     return;
                 }
-                if web.tls != looked.web.tls {
+                if web.tls != last_check.web.tls {
                     web.tls.iter().filter_map(ServerTls::event).for_each(|it| self.log.write(&it));
                 }
-                looked.web = Arc::new(web);
-                locked(&self.guard).replace(looked.web.clone());
+                last_check.web = Arc::new(web);
+                locked(&self.guard).replace(last_check.web.clone());
                 self.log.write(&Event::WebConfigLoaded { file: self.file.clone() });
             }
             Err(err) => {
-                if looked.failed.as_ref() != Some(&err) {
+                if last_check.failed.as_ref() != Some(&err) {
                     let file = self.file.clone();
                     self.log.write(&Event::WebConfigFailed { file, err: err.clone() });
                 }
-                looked.failed = Some(err);
-                if let Ok(tls) = make(&looked.web, self.has_http2, self.log) {
+                last_check.failed = Some(err);
+                if let Ok(tls) = make(&last_check.web, self.has_http2, self.log) {
                     *locked(&self.tls) = tls;
                 }
             }
@@ -116,33 +118,33 @@ impl WebConfig {
         Ok((web, tls))
     }
 
-    /// Returns how TLS is spoken; `None` means plain HTTP, for as long as the process lives.
+    /// Returns the TLS settings; `None` means plain HTTP for the lifetime of the process.
     pub fn tls(&self) -> Option<Arc<ServerConfig>> {
         locked(&self.tls).clone()
     }
 
-    /// Looks at the head of a request.
+    /// Checks the head of a request for authentication and rate limits.
     pub fn check(&self, head: &Head<'_>) -> Checked {
         locked(&self.guard).check(self.clock.now().instant, head)
     }
 
-    /// Checks a password, one after the other; takes its time. The error is the response to a
-    /// request that may not go on.
+    /// Verifies a password with bcrypt, which is slow; calls are serialized. The error is the
+    /// response to a rejected request.
     pub fn prove(&self, proof: &Proof) -> Result<(), Response> {
-        let turn = locked(&self.proving);
+        let permit = locked(&self.verify_lock);
         let password = proof.password.expose();
         let verify = |hash: &str| hint::black_box(bcrypt::verify(password, hash).unwrap_or(false));
         let verdicts: Vec<bool> = proof.hashes().map(|hash| verify(hash.expose())).collect();
-        drop(turn);
+        drop(permit);
         locked(&self.guard).settle(proof, verdicts.first() == Some(&true))
     }
 
-    /// Puts the configured headers on a response.
+    /// Adds the configured headers to a response.
     pub fn dress(&self, response: Response) -> Response {
         locked(&self.guard).dress(response)
     }
 
-    /// Returns what the log tells of a listener.
+    /// Returns the event that logs whether a listener uses TLS.
     pub fn listening(web: Option<&Self>, address: String) -> Event {
         match web.and_then(Self::tls) {
             None => Event::TlsDisabled { http2: false, address },
@@ -171,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nobodys_hash_is_one() {
+    fn the_dummy_hash_for_unknown_users_is_valid_bcrypt() {
         let text =
             b"basic_auth_users:\n  a: $2y$05$abcdefghijklmnopqrstuuwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ2";
         let web = Arc::new(web(text, &Origin { file: "f", directory: "" }).expect("it is fine"));
@@ -181,7 +183,7 @@ mod tests {
         let checked = guard.check(campana_core::time::Instant::from_nanos(0), &head);
         let Checked::Verify(proof) = checked else { panic!("{checked:?}") };
         for hash in proof.hashes() {
-            // Anything else would be an error and come at once.
+            // A malformed hash would fail immediately, and the timing would reveal unknown users.
             assert_eq!(bcrypt::verify("x", hash.expose()).ok(), Some(false));
         }
     }

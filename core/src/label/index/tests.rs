@@ -21,7 +21,7 @@ fn a_list_is_a_candidate_where_its_rarest_value_occurs() {
         let instance = format!("host-{i}");
         index.insert(i, &list(&[("cluster", Op::Equal, "prod"), ("i", Op::Equal, &instance)]));
     }
-    // The first list had a free choice.
+    // The first list was inserted while both buckets were empty.
     assert_eq!(candidates(&index, &[("cluster", "prod"), ("i", "x")]), [0]);
     assert_eq!(candidates(&index, &[("cluster", "prod"), ("i", "host-7")]), [0, 7]);
     assert_eq!(candidates(&index, &[("cluster", "dev"), ("i", "host-7")]), [7]);
@@ -40,7 +40,7 @@ fn lists_without_a_required_label_are_always_candidates() {
 }
 
 #[test]
-fn several_indexes_answer_together() {
+fn several_indexes_are_queried_together() {
     let mut indexes = [Index::new(), Index::new(), Index::new()];
     indexes[0].insert(7, &list(&[("a", Op::Equal, "x")]));
     indexes[0].insert(5, &list(&[("b", Op::Regex, "y.*")]));
@@ -57,7 +57,7 @@ fn several_indexes_answer_together() {
 }
 
 #[test]
-fn a_list_leaves_when_removed_as_often_as_inserted() {
+fn lists_are_reference_counted() {
     let mut index = Index::new();
     let a = list(&[("a", Op::Equal, "x")]);
     let b = list(&[("a", Op::Regex, "x.+")]);
@@ -78,7 +78,7 @@ fn a_list_leaves_when_removed_as_often_as_inserted() {
 }
 
 #[test]
-fn expressions_are_filed_under_their_literals_or_their_prefix() {
+fn expressions_are_indexed_by_their_literals_or_prefix() {
     let mut index = Index::new();
     index.insert(1, &list(&[("a", Op::Regex, "x|y")]));
     index.insert(2, &list(&[("a", Op::Regex, "pre-.*")]));
@@ -146,31 +146,31 @@ proptest! {
         sets in many(any_labels(), 1..12),
     ) {
         let mut index = Index::new();
-        let mut filed: Vec<_> = lists;
-        for (key, matchers) in &filed {
+        let mut indexed: Vec<_> = lists;
+        for (key, matchers) in &indexed {
             index.insert(*key, matchers);
         }
         for at in removed {
-            if !filed.is_empty() {
-                let (key, matchers) = filed.swap_remove(at.index(filed.len()));
+            if !indexed.is_empty() {
+                let (key, matchers) = indexed.swap_remove(at.index(indexed.len()));
                 index.remove(key, &matchers);
             }
         }
-        prop_assert_eq!(index.len(), filed.len());
+        prop_assert_eq!(index.len(), indexed.len());
         let mut out = Vec::new();
         for labels in &sets {
             index.candidates(labels, &mut out);
             prop_assert!(out.is_sorted_by(|a, b| a < b));
-            let known: BTreeSet<u32> = filed.iter().map(|(key, _)| *key).collect();
+            let known: BTreeSet<u32> = indexed.iter().map(|(key, _)| *key).collect();
             prop_assert!(out.iter().all(|key| known.contains(key)));
-            for (key, matchers) in &filed {
+            for (key, matchers) in &indexed {
                 prop_assert!(!matchers.matches(labels) || out.contains(key), "{matchers} {labels}");
             }
         }
-        for (key, matchers) in &filed {
+        for (key, matchers) in &indexed {
             index.remove(*key, matchers);
         }
-        prop_assert!(index.is_empty() && index.always.is_empty() && index.filed.is_empty());
+        prop_assert!(index.is_empty() && index.always.is_empty() && index.indexed.is_empty());
         let buckets = (index.values.len(), index.prefixes.len(), index.names.len());
         prop_assert_eq!(buckets, (0, 0, 0));
     }

@@ -5,20 +5,20 @@ use alloc::{string::String, vec::Vec};
 use super::{ParseError, make, syntax};
 use crate::label::{Matcher, Op};
 
-/// What the expression class `\s` of Go holds.
-const BLANKS: [char; 5] = ['\t', '\n', '\x0c', '\r', ' '];
+/// The characters of Go's regular expression class `\s`.
+const WHITESPACE: [char; 5] = ['\t', '\n', '\x0c', '\r', ' '];
 
-/// Reads a list. `known` are matchers that may be cloned in place of making equal ones.
+/// Parses a list. Equal matchers in `known` are cloned instead of being compiled again.
 pub(super) fn matchers(input: &str, known: &[Matcher]) -> Result<Vec<Matcher>, ParseError> {
     let text = input.strip_prefix('{').unwrap_or(input);
     let text = text.strip_suffix('}').unwrap_or(text);
     let mut matchers = Vec::new();
     let mut start = 0;
-    let mut add = |piece| {
-        matchers.push(matcher(piece, known.get(matchers.len()))?);
+    let mut add = |element| {
+        matchers.push(matcher(element, known.get(matchers.len()))?);
         Ok(())
     };
-    // A quote behind a backslash does not open or close quotes, also where a comma stands between.
+    // A quote after a backslash does not open or close quotes, even with a comma in between.
     let mut quoted = false;
     let mut escaped = false;
     for (at, byte) in text.bytes().enumerate() {
@@ -33,7 +33,7 @@ pub(super) fn matchers(input: &str, known: &[Matcher]) -> Result<Vec<Matcher>, P
             _ => escaped = false,
         }
     }
-    // Only the last piece is trimmed and may be missing.
+    // Only the last element is trimmed and may be empty.
     let last = text[start..].trim();
     if !last.is_empty() {
         add(last)?;
@@ -53,21 +53,21 @@ pub(super) fn matcher(text: &str, known: Option<&Matcher>) -> Result<Matcher, Pa
 
 /// Splits a matcher into its name, its operator and its value as written.
 fn split(text: &str) -> Option<(&str, Op, &str)> {
-    let text = text.trim_matches(BLANKS);
+    let text = text.trim_matches(WHITESPACE);
     let end = text
         .bytes()
         .position(|b| !(b.is_ascii_alphanumeric() || b == b'_' || b == b':'))
         .filter(|&end| end > 0 && !text.as_bytes()[0].is_ascii_digit())?;
     let (name, rest) = text.split_at(end);
-    let rest = rest.trim_start_matches(BLANKS);
+    let rest = rest.trim_start_matches(WHITESPACE);
     let (op, value) = [Op::Regex, Op::Equal, Op::NotEqual, Op::NotRegex]
         .into_iter()
         .find_map(|op| Some((op, rest.strip_prefix(op.as_str())?)))?;
-    Some((name, op, value.trim_start_matches(BLANKS)))
+    Some((name, op, value.trim_start_matches(WHITESPACE)))
 }
 
-/// Resolves `\n`, `\"` and `\\`; other backslashes stand for themselves. A value may be wholly
-/// quoted; there is `None` for a quote anywhere else.
+/// Resolves `\n`, `\"` and `\\`; other backslashes are literal. The whole value may be quoted.
+/// Returns `None` for an unescaped quote anywhere else.
 fn unescape(raw: &str) -> Option<String> {
     let unquoted = raw.strip_prefix('"');
     let mut value = String::with_capacity(raw.len());

@@ -72,7 +72,7 @@ fn check(request: &Value, response: &Value) {
 }
 
 #[test]
-fn every_recorded_answer_is_given() {
+fn results_match_the_recorded_ones() {
     let mut count = 0;
     for line in VECTORS.lines() {
         let vector: Value = serde_json::from_str(line).unwrap();
@@ -83,7 +83,7 @@ fn every_recorded_answer_is_given() {
 }
 
 #[test]
-fn fallback_prefers_the_classic_reading() {
+fn fallback_prefers_the_classic_result() {
     for (input, string, warned) in [
         ("", "{}", true),
         ("{}", "{}", true),
@@ -109,7 +109,7 @@ fn fallback_prefers_the_classic_reading() {
 }
 
 #[test]
-fn utf8_errors_tell_columns() {
+fn utf8_errors_report_columns() {
     for (input, error) in [
         ("{ ", "0:1: end of input: expected close brace"),
         ("{a=b, ", "0:5: end of input: expected close brace"),
@@ -123,7 +123,7 @@ fn utf8_errors_tell_columns() {
 }
 
 #[test]
-fn long_texts_are_refused() {
+fn long_input_is_rejected() {
     let text = format!("a={}", "b".repeat(MATCHERS_BYTES));
     for mode in [Mode::Classic, Mode::Fallback, Mode::Utf8] {
         let too_long = ParseError::TooLong { bytes: text.len() };
@@ -144,7 +144,8 @@ proptest! {
         if let Ok((matcher, _)) = matcher(mode, &input) {
             prop_assert!(mode == Mode::Classic || !input.starts_with('{'), "{}", matcher);
         }
-        // The canonical text is valid in the UTF-8 grammar, save that it never quotes no name.
+        // The canonical form is valid in the UTF-8 grammar, except that it does not quote an empty
+        // name.
         if let Ok(parsed) = list && parsed.matchers.iter().all(|m| !m.name().is_empty()) {
             let text = Matchers::new(parsed.matchers.clone()).to_string();
             prop_assert_eq!(matchers(Mode::Utf8, &text).unwrap().matchers, parsed.matchers);

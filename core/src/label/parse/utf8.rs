@@ -11,7 +11,7 @@ use crate::label::{
     quote::{is_reserved, unquote},
 };
 
-/// What is wrong behind a lone `!`.
+/// The error message for a lone `!`.
 const NO_BANG: &str = "expected one of '=~'";
 
 /// Reads exactly one matcher.
@@ -68,12 +68,12 @@ struct Token<'a> {
     text: &'a str,
     start: usize,
     end: usize,
-    /// What stands behind the token.
+    /// The input after the token.
     rest: &'a str,
 }
 
 impl<'a> Token<'a> {
-    /// Returns the name or value that the token stands for.
+    /// Returns the token's name or value, unquoted.
     fn word(&self) -> Result<Cow<'a, str>, ParseError> {
         if self.kind == Kind::Unquoted {
             return Ok(Cow::Borrowed(self.text));
@@ -114,12 +114,12 @@ impl<'a> Lexer<'a> {
         make(None, &name, op, &value).map_err(ParseError::Utf8Expression)
     }
 
-    /// Reads the closing brace, which must be there exactly if there was an opening one, and makes
-    /// sure that nothing follows.
+    /// Reads the closing brace, which is required if and only if there was an opening one, and
+    /// checks that nothing follows.
     fn close(&mut self, brace: Option<Token<'a>>, braced: bool) -> Result<(), ParseError> {
         match brace {
             Some(token) => self.skip(token),
-            // The column is where the last token ended, whatever blanks follow.
+            // The column is the end of the last token, ignoring trailing whitespace.
             None if braced => {
                 let column = self.column;
                 return Err(syntax(format_args!("0:{column}: end of input: expected close brace")));
@@ -137,7 +137,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Reads a token that must be there.
+    /// Reads a required token.
     fn expect(&mut self, accepts: fn(Kind) -> bool, what: &str) -> Result<Token<'a>, ParseError> {
         let token = self
             .peek_or_end(accepts, what)?
@@ -146,7 +146,7 @@ impl<'a> Lexer<'a> {
         Ok(token)
     }
 
-    /// Looks at the next token, which must be an accepted one or the end of the input.
+    /// Peeks at the next token, which must be of an accepted kind or the end of the input.
     fn peek_or_end(
         &self,
         accepts: fn(Kind) -> bool,
@@ -161,7 +161,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Looks at the next token; there is `None` at the end of the input.
+    /// Peeks at the next token; returns `None` at the end of the input.
     fn peek(&self) -> Result<Option<Token<'a>>, String> {
         let text = self.rest.trim_start();
         let blanks = &self.rest[..self.rest.len() - text.len()];
@@ -201,7 +201,7 @@ impl<'a> Lexer<'a> {
     }
 }
 
-/// Returns the length in bytes of the quoted text that `text` starts with, if it ends.
+/// Returns the byte length of the quoted string at the start of `text`, if it is terminated.
 fn quoted_len(text: &str) -> Option<usize> {
     let mut escaped = false;
     let end = text.bytes().skip(1).position(|byte| {

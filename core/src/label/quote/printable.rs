@@ -1,7 +1,8 @@
 //! Which characters print as themselves in a quoted Go literal (Unicode 16).
 
-/// Bounds of the printable ranges above U+00A0, in turn the first character inside a range and the
-/// first one behind it. A test of the parent module computes them from the Unicode classes.
+/// Bounds of the printable ranges above U+00A0, alternating between the first character inside a
+/// range and the first one after it. A test of the parent module computes them from the Unicode
+/// classes.
 #[rustfmt::skip]
 pub(super) const BOUNDS: &[u32] = &[
     0xa1, 0xad, 0xae, 0x378, 0x37a, 0x380, 0x384, 0x38b, 0x38c, 0x38d,

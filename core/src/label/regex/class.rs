@@ -1,4 +1,4 @@
-//! Character classes: `[...]`, `\d` and its kin, `[:alpha:]`, `\p{...}`.
+//! Character classes: `[...]`, Perl classes such as `\d`, `[:alpha:]` and `\p{...}`.
 
 use alloc::{format, string::String, vec::Vec};
 
@@ -12,13 +12,13 @@ use super::{
     parse::{Budget, Flags},
 };
 
-/// Folding looks at each member. Above this many, only those that have another case are folded.
+/// Case folding visits each member of a class. In larger classes, only cased members are folded.
 const FOLD_DIRECTLY: u32 = 4096;
 
-/// What folding costs, counted in ranges.
+/// The budget cost of case folding, in ranges.
 const FOLD_COST: usize = 256;
 
-/// What a lookup of a Unicode table costs beside its ranges.
+/// The budget cost of a Unicode table lookup, in addition to its ranges.
 const TABLE_COST: usize = 16;
 
 /// The last code point that has another case.
@@ -47,8 +47,8 @@ const POSIX: &[(&str, Table)] = &[
     ("xdigit", &[('0', '9'), ('A', 'F'), ('a', 'f')]),
 ];
 
-/// Scripts whose whole name has four letters. Other names of four letters are abbreviations,
-/// which Go does not know.
+/// Scripts whose full name has four letters. Other four-letter names are abbreviations, which Go
+/// does not accept.
 const SHORT_SCRIPTS: [&str; 9] =
     ["ahom", "cham", "kawi", "lisu", "miao", "modi", "newa", "thai", "toto"];
 
@@ -60,7 +60,7 @@ pub(super) fn folded(c: char) -> Option<ClassUnicode> {
         .then_some(class)
 }
 
-/// Reads the `[...]` that `s` starts with. Returns it and what follows.
+/// Parses the `[...]` at the start of `s`. Returns the class and the remaining input.
 pub(super) fn class<'a>(
     s: &'a str,
     flags: Flags,
@@ -72,7 +72,7 @@ pub(super) fn class<'a>(
     };
     let mut ranges = Vec::new();
     let mut first = true;
-    // A `]` in front is an ordinary member.
+    // A leading `]` is an ordinary member.
     while first || !rest.starts_with(']') {
         first = false;
         let part = match posix(rest, flags)? {
@@ -94,7 +94,7 @@ pub(super) fn class<'a>(
     Ok((Hir::class(Class::Unicode(class)), &rest[1..]))
 }
 
-/// Reads one character or a range of them. `whole` is the class from its bracket on.
+/// Parses one character or character range. `whole` is the class from its opening bracket on.
 fn range<'a>(
     s: &'a str,
     whole: &str,
@@ -113,7 +113,7 @@ fn range<'a>(
         }
     }
     let mut class = between(low, high);
-    // The whole span of letters with cases holds all cases already.
+    // A range that covers all cased letters needs no folding.
     if flags.fold && !(low <= u32::from('A') && high >= LAST_FOLDED) {
         fold(&mut class, budget)?;
     }
@@ -129,7 +129,7 @@ fn member<'a>(s: &'a str, whole: &str) -> Result<(u32, &'a str), RegexError> {
     }
 }
 
-/// Returns the characters from `low` to `high`; surrogates are none.
+/// Returns the characters from `low` to `high`, excluding surrogates.
 fn between(low: u32, high: u32) -> ClassUnicode {
     let low = char::from_u32(low).unwrap_or('\u{e000}');
     let high = char::from_u32(high).unwrap_or('\u{d7ff}');
@@ -159,7 +159,7 @@ fn cased() -> ClassUnicode {
     binary("Changes_When_Casemapped").expect("the tables have this property")
 }
 
-/// Makes a class of ASCII ranges.
+/// Creates a class of ASCII ranges.
 fn group(table: Table, negated: bool, flags: Flags) -> ClassUnicode {
     let mut class =
         ClassUnicode::new(table.iter().map(|&(start, end)| ClassUnicodeRange::new(start, end)));
@@ -172,7 +172,7 @@ fn group(table: Table, negated: bool, flags: Flags) -> ClassUnicode {
     class
 }
 
-/// Reads `[:alpha:]` and its kin, if `s` starts with that.
+/// Parses a POSIX class such as `[:alpha:]`, if `s` starts with one.
 fn posix(s: &str, flags: Flags) -> Result<Option<(ClassUnicode, &str)>, RegexError> {
     let Some((name, rest)) = s.strip_prefix("[:").and_then(|s| s.split_once(":]")) else {
         return Ok(None);
@@ -187,7 +187,7 @@ fn posix(s: &str, flags: Flags) -> Result<Option<(ClassUnicode, &str)>, RegexErr
     }
 }
 
-/// Reads `\d` and its kin or `\p{...}`, if `s` starts with one of them.
+/// Parses a Perl class such as `\d`, or `\p{...}`, if `s` starts with one.
 pub(super) fn escaped<'a>(
     s: &'a str,
     flags: Flags,
@@ -250,7 +250,7 @@ fn table(name: &str) -> Option<ClassUnicode> {
             class.negate();
             return Some(class);
         }
-        // Surrogates occur in no text.
+        // Surrogates never occur in UTF-8.
         "cs" | "surrogate" => return Some(ClassUnicode::empty()),
         // The engine's tables drop this prefix, Go does not.
         plain if plain.starts_with("is") => return None,
@@ -260,13 +260,13 @@ fn table(name: &str) -> Option<ClassUnicode> {
     lookup("gc", &plain).or_else(|| is_script.then(|| lookup("sc", &plain)).flatten())
 }
 
-/// Tells whether `name` is the category of letters with case. Go has nothing to add to it when it
-/// ignores case, though one mark folds to a letter.
+/// Returns whether `name` is the cased letter category. Go does not extend it when ignoring case,
+/// although one mark folds to a letter.
 fn is_cased(name: &str) -> bool {
     matches!(plain(name).as_str(), "lc" | "casedletter")
 }
 
-/// Drops what does not matter in a name.
+/// Normalizes a name: lower case, without spaces, hyphens and underscores.
 fn plain(name: &str) -> String {
     let letters = name.chars().filter(|c| !matches!(c, '_' | '-' | ' '));
     letters.map(|c| c.to_ascii_lowercase()).collect()
@@ -282,7 +282,7 @@ fn binary(property: &str) -> Option<ClassUnicode> {
     let hir = Parser::new().parse(&format!("\\p{{{property}}}")).ok()?;
     match hir.into_kind() {
         HirKind::Class(Class::Unicode(class)) => Some(class),
-        // A class of one member becomes a text.
+        // A class with one member is simplified to a literal.
         HirKind::Literal(literal) => {
             let text = core::str::from_utf8(&literal.0).ok()?;
             let ranges: Vec<_> = text.chars().map(|c| ClassUnicodeRange::new(c, c)).collect();

@@ -1,9 +1,9 @@
-//! Escapes that stand for one character.
+//! Escape sequences that denote one character.
 
 use super::{RegexError, RegexErrorKind as Kind};
 
-/// Reads the escape `s` starts with. Returns its code point, which may be a surrogate, and what
-/// follows it.
+/// Parses the escape at the start of `s`. Returns its code point, which may be a surrogate, and the
+/// remaining input.
 pub(super) fn escape(s: &str) -> Result<(u32, &str), RegexError> {
     let mut chars = s[1..].chars();
     let Some(c) = chars.next() else {
@@ -13,7 +13,7 @@ pub(super) fn escape(s: &str) -> Result<(u32, &str), RegexError> {
     let octal = |s: &str| s.bytes().next().filter(|b| matches!(b, b'0'..=b'7'));
     let code = match c {
         '0' => return Ok(octal_escape(s)),
-        // One digit alone would refer back to a group, which is not known here.
+        // A single digit would be a backreference, which RE2 does not support.
         '1'..='7' if octal(rest).is_some() => return Ok(octal_escape(s)),
         'x' => return hex_escape(s),
         'a' => 0x07,
@@ -37,8 +37,8 @@ fn octal_escape(s: &str) -> (u32, &str) {
     (code, &s[1 + count..])
 }
 
-/// Reads `\xhh` or `\x{h...}`. The text of an error ends with the character that is wrong, or
-/// after two characters without braces.
+/// Parses `\xhh` or `\x{h...}`. An error quotes the input up to the invalid character, or two
+/// characters if there are no braces.
 fn hex_escape(s: &str) -> Result<(u32, &str), RegexError> {
     let mut chars = s[2..].chars();
     let wrong = |rest: &str| RegexError::new(Kind::Escape, &s[..s.len() - rest.len()]);

@@ -1,4 +1,4 @@
-//! What can be said of an anchored expression without running it.
+//! Static analysis of anchored expressions: literal sets and prefixes.
 
 use alloc::{string::String, vec, vec::Vec};
 
@@ -6,46 +6,46 @@ use regex_syntax::hir::{Class, Dot, Hir, HirKind, Look, Repetition};
 
 use crate::limits::{REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX, REGEX_WORDS_MAX};
 
-/// Nesting below which expressions are not looked into: simple ones do not get there, and the
-/// functions here call themselves.
+/// Maximum nesting depth that is analysed. Simple expressions are shallower, and the analysis is
+/// recursive.
 const DEPTH: u32 = 32;
 
-/// How to match.
+/// The matching strategy.
 pub(super) enum Plan {
     /// The value is one of these, sorted.
     Words(Vec<String>),
-    /// The value is the prefix, then at least `least` bytes, among them line feeds if `newline`.
-    Open { least: usize, newline: bool },
-    /// Only the engine can tell.
+    /// The value is the prefix plus at least `min_len` bytes, with line feeds allowed if `newline`.
+    Open { min_len: usize, newline: bool },
+    /// The regex engine is needed.
     Engine,
 }
 
-/// What is known of an expression.
-pub(super) struct Facts {
+/// The result of analysing an expression.
+pub(super) struct Analysis {
     pub plan: Plan,
-    /// What every match starts with; never empty.
+    /// The common prefix of all matches; never empty.
     pub prefix: Option<String>,
 }
 
-/// Looks into the expression of `^(?:...)$`.
-pub(super) fn facts(hir: &Hir) -> Facts {
-    let Some(body) = body(hir) else { return Facts { plan: Plan::Engine, prefix: None } };
+/// Analyses an expression of the form `^(?:...)$`.
+pub(super) fn analyze(hir: &Hir) -> Analysis {
+    let Some(body) = body(hir) else { return Analysis { plan: Plan::Engine, prefix: None } };
     let mut prefix = Prefix::default();
     body.iter().all(|hir| prefix.extend(hir, 0));
     let plan = match words_of(body, 0) {
         Some(words) => Plan::Words(words),
         None => open(body).unwrap_or(Plan::Engine),
     };
-    // A cut prefix no longer describes the part before `.*`.
+    // A truncated prefix no longer describes the part before `.*`.
     let plan = match plan {
-        Plan::Open { .. } if prefix.cut => Plan::Engine,
+        Plan::Open { .. } if prefix.is_truncated => Plan::Engine,
         plan => plan,
     };
-    Facts { plan, prefix: Some(prefix.text).filter(|text| !text.is_empty()) }
+    Analysis { plan, prefix: Some(prefix.text).filter(|text| !text.is_empty()) }
 }
 
-/// Returns what stands between the two anchors. A stray `)` in a pattern can leave an expression
-/// of another shape, which has no such part.
+/// Returns the part between the two anchors. A stray `)` in a pattern can produce an expression of
+/// another shape, which has no such part.
 fn body(hir: &Hir) -> Option<&[Hir]> {
     let HirKind::Concat(items) = hir.kind() else { return None };
     let is = |hir: &Hir, look| matches!(hir.kind(), HirKind::Look(l) if *l == look);
@@ -54,7 +54,7 @@ fn body(hir: &Hir) -> Option<&[Hir]> {
     (start > 0 && end > 0).then(|| &items[start..items.len() - end])
 }
 
-/// Recognises a literal and then `.*` or `.+`.
+/// Recognises a literal followed by `.*` or `.+`.
 fn open(body: &[Hir]) -> Option<Plan> {
     let (last, before) = body.split_last()?;
     if !matches!(before, [] | [_]) || !before.iter().all(|h| h.properties().is_literal()) {
@@ -68,11 +68,11 @@ fn open(body: &[Hir]) -> Option<Plan> {
         sub if **sub == Hir::dot(Dot::AnyCharExceptLF) => false,
         _ => return None,
     };
-    // More than one needed character is more than one byte only sometimes.
-    (*min <= 1).then_some(Plan::Open { least: *min as usize, newline })
+    // A minimum of two or more characters cannot be expressed as a byte count.
+    (*min <= 1).then_some(Plan::Open { min_len: *min as usize, newline })
 }
 
-/// Returns all texts that `items` match one after the other, sorted, if they are few.
+/// Returns all strings that the concatenation of `items` matches, sorted, if there are few.
 fn words_of(items: &[Hir], depth: u32) -> Option<Vec<String>> {
     let mut all = vec![String::new()];
     for item in items {
@@ -95,7 +95,7 @@ fn words(hir: &Hir, depth: u32) -> Option<Vec<String>> {
             let chars = class.iter().flat_map(|range| range.start()..=range.end());
             (count <= REGEX_WORDS_MAX).then(|| chars.map(String::from).collect())
         }
-        // The class without members is one of bytes.
+        // The empty class is represented as a byte class.
         HirKind::Class(Class::Bytes(class)) => class.ranges().is_empty().then(Vec::new),
         HirKind::Look(_) => None,
         HirKind::Repetition(rep) => repeated(rep, depth),
@@ -143,28 +143,28 @@ fn product(a: &[String], b: &[String]) -> Option<Vec<String>> {
     Some(a.iter().flat_map(|x| b.iter().map(move |y| [x.as_str(), y].concat())).collect())
 }
 
-/// Returns `Some` if that many texts of that many bytes together may be listed.
+/// Returns `Some` if this many strings with this total size are within the limits.
 fn within(texts: usize, bytes: usize) -> Option<()> {
     (texts <= REGEX_WORDS_MAX && bytes <= REGEX_WORD_BYTES_MAX).then_some(())
 }
 
-/// A text that every match starts with.
+/// The common prefix of all matches.
 #[derive(Default)]
 struct Prefix {
     text: String,
-    /// The text was cut at the limit.
-    cut: bool,
+    /// Whether the prefix was truncated at the limit.
+    is_truncated: bool,
 }
 
 impl Prefix {
-    /// Appends what every match of `hir` starts with. Returns `true` if that is all it matches, so
-    /// that what follows may be appended too.
+    /// Appends the common prefix of all matches of `hir`. Returns `true` if `hir` matches nothing
+    /// but that prefix, so that the next item may be appended too.
     fn extend(&mut self, hir: &Hir, depth: u32) -> bool {
-        if self.cut || depth > DEPTH {
+        if self.is_truncated || depth > DEPTH {
             return false;
         }
         match hir.kind() {
-            // Anchors and word boundaries take no text.
+            // Anchors and word boundaries consume no input.
             HirKind::Empty | HirKind::Look(_) => true,
             HirKind::Literal(literal) => {
                 core::str::from_utf8(&literal.0).is_ok_and(|text| self.push(text))
@@ -191,12 +191,12 @@ impl Prefix {
         let free = REGEX_PREFIX_BYTES_MAX.saturating_sub(self.text.len());
         let end = text.floor_char_boundary(free);
         self.text.push_str(&text[..end]);
-        self.cut |= end < text.len();
-        !self.cut
+        self.is_truncated |= end < text.len();
+        !self.is_truncated
     }
 }
 
-/// Returns what the matches of all alternatives start with.
+/// Returns the common prefix of all alternatives.
 fn common(items: &[Hir], depth: u32) -> Option<String> {
     let mut common: Option<String> = None;
     for item in items {

@@ -1,26 +1,25 @@
-//! Long lists of names, as scripts write them: `a.example|b.example|…`. They are a set, and cost
-//! what a set costs, however many they are.
+//! Long, typically generated lists of names: `a.example|b.example|…`. They are matched by set
+//! lookup, so that their number hardly affects the cost.
 
 use alloc::{boxed::Box, collections::BTreeMap, string::String, vec::Vec};
 
-/// A list is one from so many names on; shorter ones are as fast in the engine.
+/// Minimum size of a list; shorter ones are as fast in the regex engine.
 const NAMES_MIN: usize = 16;
 
-/// How many different places of dots names of one length may have: each costs a look-up.
+/// Maximum number of distinct dot patterns among names of one length; each costs a lookup.
 const SHAPES_MAX: usize = 32;
 
-/// Where the dots of a name stand, in characters.
+/// The positions of a name's unescaped dots, in characters.
 type Dots = Box<[u32]>;
 
-/// A list of names. Most people do not escape the dots in them, and then each stands for any
-/// character.
+/// A list of names. Most users do not escape the dots in them, so each dot matches any character.
 pub(super) struct Names {
-    /// Those of one length, by where their dots are; sorted.
+    /// Sorted names, by length and then by dot positions.
     by_length: BTreeMap<usize, BTreeMap<Dots, Vec<Box<str>>>>,
 }
 
 impl Names {
-    /// Reads an expression that is such a list.
+    /// Parses an expression, if it is a list of names.
     pub(super) fn read(pattern: &str) -> Option<Self> {
         if memchr::memchr_iter(b'|', pattern.as_bytes()).count() < NAMES_MIN {
             return None;
@@ -67,7 +66,7 @@ impl Names {
         Some(names)
     }
 
-    /// Tells whether a value is one of the names.
+    /// Returns whether a value is one of the names.
     pub(super) fn contains(&self, value: &str) -> bool {
         let length = if value.is_ascii() { value.len() } else { value.chars().count() };
         let Some(shapes) = self.by_length.get(&length) else { return false };
@@ -75,9 +74,9 @@ impl Names {
         shapes.iter().any(|(dots, names)| {
             masked.clear();
             let mut dots = dots.iter().copied().peekable();
-            for (place, c) in (0..).zip(value.chars()) {
-                match dots.next_if_eq(&place) {
-                    // A dot stands for everything but this.
+            for (position, c) in (0..).zip(value.chars()) {
+                match dots.next_if_eq(&position) {
+                    // A dot matches everything except a line feed.
                     Some(_) if c == '\n' => return false,
                     Some(_) => masked.push('.'),
                     None => masked.push(c),

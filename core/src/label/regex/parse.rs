@@ -1,4 +1,4 @@
-//! The grammar of RE2 as Go's `regexp` reads it (its flags `Perl`).
+//! The RE2 grammar as Go's `regexp` parses it (with the `Perl` flags).
 
 use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
@@ -7,7 +7,7 @@ use regex_syntax::hir::{Capture, Class, Dot, Hir, Look, Repetition};
 use super::{RegexError, RegexErrorKind as Kind, class, escape};
 use crate::limits::{REGEX_BYTES_MAX, REGEX_CLASS_RANGES_MAX, REGEX_DEPTH_MAX, REGEX_REPEAT_MAX};
 
-/// What an expression reads as.
+/// A parsed expression.
 pub(super) struct Parsed {
     pub hir: Hir,
     /// Levels of nesting.
@@ -42,20 +42,20 @@ pub(super) fn parse(whole: &str, groups: bool) -> Result<Parsed, RegexError> {
     Ok(Parsed { hir: node.hir, height: node.height, groups: parser.groups })
 }
 
-/// What `(?imsU)` sets.
+/// The flags that `(?imsU)` sets.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Flags {
     /// `i`: letters match in both cases.
     pub fold: bool,
-    /// `m`: `^` and `$` match at lines.
+    /// `m`: `^` and `$` match at line boundaries.
     multi: bool,
     /// `s`: `.` matches a line feed.
     dot_all: bool,
-    /// `U`: repetitions match as little as they can, and as much with `?`.
+    /// `U`: repetitions are lazy by default, and greedy with `?`.
     lazy: bool,
 }
 
-/// What character classes may still take.
+/// The remaining budget for character classes.
 pub(super) struct Budget<'a> {
     whole: &'a str,
     ranges: usize,
@@ -77,15 +77,15 @@ impl Budget<'_> {
 /// A part of the expression.
 struct Node {
     hir: Hir,
-    /// Levels of nesting as Go counts them: one for a text or class, and one more for each group,
-    /// repetition, sequence or alternation around it.
+    /// Nesting levels as Go counts them: one for a literal or class, and one more for each
+    /// enclosing group, repetition, sequence or alternation.
     height: u32,
-    /// The largest product of repeat counts around any part of this.
+    /// The largest product of nested repeat counts within this node.
     copies: u32,
     kind: NodeKind,
 }
 
-/// Whether a part merges with the one around it.
+/// Determines whether a node merges with its parent.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NodeKind {
     Sequence,
@@ -99,18 +99,18 @@ impl Node {
     }
 }
 
-/// What is open at one `(`; the outermost one is the whole expression.
+/// The parser state for one open `(`; the outermost frame is the whole expression.
 #[derive(Default)]
 struct Frame {
-    /// The flags to return to.
+    /// The flags to restore when the group closes.
     flags: Flags,
-    /// The number of the group, 0 if it has none.
+    /// The capture group number; 0 for a non-capturing group.
     group: u32,
     /// Alternatives before the last `|`.
     done: Vec<Node>,
-    /// The alternative being read, but for the characters in `text`.
+    /// The current alternative, except for the characters in `text`.
     items: Vec<Node>,
-    /// Characters at the end of that alternative that mean themselves.
+    /// Literal characters at the end of the current alternative.
     text: String,
 }
 
@@ -127,7 +127,7 @@ impl Frame {
         }
     }
 
-    /// Removes what a repetition applies to.
+    /// Removes and returns the operand of a repetition.
     fn pop(&mut self) -> Option<Node> {
         if let Some(c) = self.text.pop() {
             self.flush();
@@ -144,7 +144,7 @@ impl Frame {
     }
 }
 
-/// Makes one part of several. Nesting of like in like does not count as a level.
+/// Combines several nodes into one. A child of the same kind does not add a nesting level.
 fn join(mut nodes: Vec<Node>, kind: NodeKind, make: fn(Vec<Hir>) -> Hir) -> Node {
     match nodes.len() {
         0 => Node::leaf(Hir::empty()),
@@ -170,8 +170,8 @@ struct Parser<'a> {
 }
 
 impl<'a> Parser<'a> {
-    /// Reads what starts with `c`. `last_repeat` and the returned value are the rest of the
-    /// expression from a repetition on that was read just before.
+    /// Parses the element that starts with `c`. If it is a repetition, returns the input from its
+    /// start, which the next call receives as `last_repeat`.
     fn step(
         &mut self,
         c: char,
@@ -226,7 +226,7 @@ impl<'a> Parser<'a> {
         self.hir(Hir::look(look), after);
     }
 
-    /// Reads a character that means itself.
+    /// Parses a literal character.
     fn char(&mut self, c: char, after: &'a str) -> Result<(), RegexError> {
         self.rest = after;
         if self.flags.fold
@@ -269,13 +269,13 @@ impl<'a> Parser<'a> {
         let (code, after) = escape::escape(s)?;
         match char::from_u32(code) {
             Some(c) => self.char(c, after)?,
-            // A surrogate occurs in no text.
+            // A surrogate never occurs in UTF-8.
             None => self.hir(Hir::fail(), after),
         }
         Ok(())
     }
 
-    /// Opens a group; `name` is given for one that is named.
+    /// Opens a capture group with an optional name.
     fn open_group(&mut self, after: &'a str, name: Option<&str>) {
         let group = u32::try_from(self.groups.len()).expect("fewer groups than bytes");
         self.groups.push(name.map(Box::from));
@@ -305,7 +305,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// Ends the innermost frame and returns what it holds.
+    /// Closes the innermost frame and returns its contents.
     fn close_frame(&mut self) -> Result<Node, RegexError> {
         self.frame().end_alternative();
         let done = self.frames.pop().map(|frame| frame.done).unwrap_or_default();
@@ -321,8 +321,8 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    /// Reads what starts with `(?`: a named group, or flags for the rest of the group or for a
-    /// group of their own.
+    /// Parses a construct that starts with `(?`: a named group, flags for the rest of the current
+    /// group, or a non-capturing group with flags.
     fn perl_group(&mut self) -> Result<(), RegexError> {
         let s = self.rest;
         let name_at = match s.as_bytes() {
@@ -343,7 +343,7 @@ impl<'a> Parser<'a> {
         }
         let mut flags = self.flags;
         let mut on = true;
-        // A `-` must be followed by a flag; nothing else must.
+        // Only `-` must be followed by a flag.
         let mut complete = true;
         let mut chars = s[2..].chars();
         while let Some(c) = chars.next() {
@@ -387,7 +387,7 @@ impl<'a> Parser<'a> {
         self.repeat(min, max, after, last_repeat, true)
     }
 
-    /// Repeats what was read last. `counted` tells `{1,}` from `+`.
+    /// Repeats the last element. `counted` distinguishes `{1,}` from `+`.
     fn repeat(
         &mut self,
         min: u32,
@@ -411,7 +411,7 @@ impl<'a> Parser<'a> {
         };
         let copies = match max {
             _ if !counted => copies,
-            // What is repeated no times does not count, however often it says.
+            // Repeat counts inside a `{0}` are ignored.
             Some(0) => 1,
             Some(max) => copies.saturating_mul(max),
             None => copies.saturating_mul(min.max(1)),
@@ -438,8 +438,8 @@ enum Max {
     At(Count),
 }
 
-/// Reads `{n}`, `{n,}` or `{n,m}`; returns `None` if `s` starts with nothing of the kind, so that
-/// its brace means itself.
+/// Parses `{n}`, `{n,}` or `{n,m}`. Returns `None` for anything else, in which case the brace is a
+/// literal.
 fn counts(s: &str) -> Option<(Count, Max, &str)> {
     let (min, s) = count(s.strip_prefix('{')?)?;
     if let Some(after) = s.strip_prefix('}') {

@@ -1,21 +1,21 @@
-//! How large an automaton can get at most, told from the expression alone.
+//! An upper bound on automaton size, computed from the expression alone.
 
 use regex_syntax::hir::{Class, Hir, HirKind};
 
-/// Bytes of one state with its transitions, generously.
+/// Bytes per state including its transitions; an overestimate.
 const STATE: usize = 64;
 
-/// States for one range of a class of characters, generously: it can fall into eight sequences of
-/// bytes of up to four states each.
+/// States per range of a character class; an overestimate. A range can split into eight UTF-8
+/// sequences of up to four states each.
 const RANGE_STATES: usize = 32;
 
 /// Bytes of an automaton without any state.
 const BASE: usize = 4096;
 
-/// Returns a number of bytes that the automata of an expression, forward and backward together,
-/// certainly do not exceed.
+/// Returns an upper bound in bytes for an expression's forward and reverse automata together.
 ///
-/// Calls itself as deep as the expression nests, which the engine's own limit bounds before.
+/// Recurses to the expression's nesting depth, which the caller has checked against the engine's
+/// limit.
 pub(super) fn bound(hir: &Hir) -> usize {
     states(hir).saturating_mul(STATE).saturating_add(BASE).saturating_mul(2)
 }

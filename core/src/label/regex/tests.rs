@@ -14,9 +14,9 @@ use crate::limits::{
     REGEX_BYTES_MAX, REGEX_LITERALS_MAX, REGEX_PREFIX_BYTES_MAX, REGEX_WORD_BYTES_MAX,
 };
 
-/// What the real program answered for an expression over the values of the first line.
+/// Alertmanager's recorded result for an expression against the values in the first line.
 #[derive(Deserialize)]
-struct Answer {
+struct RecordedResult {
     pattern: String,
     matches: Option<Vec<String>>,
     error: Option<String>,
@@ -28,13 +28,13 @@ struct Values {
 }
 
 #[test]
-fn answers_as_recorded() {
+fn results_match_the_recorded_ones() {
     let mut lines = include_str!("answers.jsonl").lines();
     let Values { values } = serde_json::from_str(lines.next().unwrap()).unwrap();
     let mut wrong = Vec::new();
     let mut count = 0;
     for line in lines {
-        let want: Answer = serde_json::from_str(line).unwrap();
+        let want: RecordedResult = serde_json::from_str(line).unwrap();
         let (matches, error) = match Regex::anchored(&want.pattern) {
             Ok(regex) => {
                 let hit = |value: &&String| regex.is_match(value.as_bytes());
@@ -79,7 +79,7 @@ fn errors_without_the_anchors_around() {
 
 #[test]
 fn limits() {
-    // The bounds of Go's grammar.
+    // The limits of Go's grammar.
     let depth = |pattern: String| parse::parse(&format!("^(?:{pattern})$"), true).is_ok();
     for (open, close, last) in [("(", ")", 998), ("(?:", ")*", 998), ("(a|", ")", 499)] {
         assert!(depth(open.repeat(last) + &close.repeat(last)), "{open}");
@@ -88,7 +88,7 @@ fn limits() {
     let error = Regex::anchored(&("(".repeat(999) + &")".repeat(999))).unwrap_err();
     assert_eq!(error.kind(), Kind::NestingDepth);
     assert!(Regex::anchored(&("(".repeat(998) + "x" + &")".repeat(998))).unwrap().is_match(b"x"));
-    // The bound of the engine, with the kinds of nesting that take most of the stack.
+    // The engine's limit, with the kinds of nesting that use the most stack.
     for (open, close, last) in [("(?:", ")*", 125), ("(?:x|y", ")+?", 41), ("(", ")", 125)] {
         let nested = |n: usize| open.repeat(n) + "ab+" + &close.repeat(n);
         assert!(Regex::unanchored(&nested(last)).unwrap().is_match(b"xyab"), "{open}");
@@ -111,13 +111,13 @@ fn limits() {
     assert_eq!(many.prefix(), Some("host-"));
 }
 
-/// Compiles what `anchored` may take a shortcut around.
+/// Compiles the pattern with the engine, bypassing the fast paths of `anchored`.
 fn slow(pattern: &str) -> Engine {
     let whole = format!("^(?:{pattern})$");
     build(&parse::parse(&whole, false).unwrap(), false).unwrap()
 }
 
-/// Tells whether the automata of a pattern stay within the bound that is told without them.
+/// Returns whether a pattern's automata stay within the precomputed size bound.
 fn stays_in_bound(pattern: &str) -> bool {
     let Ok(parsed) = parse::parse(pattern, true) else { return true };
     let bytes = |is_reverse, groups| {
@@ -130,7 +130,7 @@ fn stays_in_bound(pattern: &str) -> bool {
 }
 
 #[test]
-fn automata_stay_in_the_bound_told_beforehand() {
+fn automata_stay_within_the_precomputed_bound() {
     for pattern in [
         "",
         "a",
@@ -152,7 +152,7 @@ fn automata_stay_in_the_bound_told_beforehand() {
 
 #[test]
 fn literals_and_prefixes() {
-    let facts = |pattern: &str| {
+    let analyze = |pattern: &str| {
         let regex = Regex::anchored(pattern).unwrap();
         let literals = regex.literals().map(|list| list.join(","));
         (literals, regex.prefix().map(String::from))
@@ -185,14 +185,14 @@ fn literals_and_prefixes() {
     ];
     for (pattern, literals, prefix) in cases {
         let want = (literals.map(String::from), prefix.map(String::from));
-        assert_eq!(facts(pattern), want, "{pattern}");
+        assert_eq!(analyze(pattern), want, "{pattern}");
     }
     let never = Regex::anchored("[^\\x00-\\x{10FFFF}]").unwrap();
     assert_eq!(never.literals(), Some(&[][..]));
     let list = |n: usize| (0..n).map(|i| format!("n{i}")).collect::<Vec<_>>().join("|");
     assert_eq!(Regex::anchored(&list(REGEX_LITERALS_MAX)).unwrap().literals().unwrap().len(), 64);
     assert_eq!(Regex::anchored(&list(REGEX_LITERALS_MAX + 1)).unwrap().literals(), None);
-    // Long texts keep a short prefix, also in front of `.*`, where it must not be taken for all.
+    // A long prefix is truncated, and before `.*` it must not be mistaken for the whole literal.
     let long = "é".repeat(REGEX_PREFIX_BYTES_MAX) + "x";
     let regex = Regex::anchored(&format!("{long}.*")).unwrap();
     assert_eq!(regex.prefix().unwrap().len(), REGEX_PREFIX_BYTES_MAX);
@@ -203,7 +203,7 @@ fn literals_and_prefixes() {
 }
 
 #[test]
-fn shortcuts_are_taken() {
+fn fast_paths_are_taken() {
     let engine =
         |pattern: &str| matches!(Regex::anchored(pattern).unwrap().0.matching, Matching::Engine(_));
     for pattern in ["", "a", "a|b", ".*", ".+", "(?s).*", "a.*", "a.+", "(a.*)", "[^\\n]+", "a.*?"]
@@ -239,7 +239,7 @@ fn captures() {
     assert_eq!(Regex::anchored("a(b)").unwrap().find_captures("ab").count(), 0);
 }
 
-const PIECES: &[&str] = &[
+const FRAGMENTS: &[&str] = &[
     "a",
     "b",
     "ab",
@@ -301,16 +301,16 @@ const PIECES: &[&str] = &[
     "(?:a|ab)",
 ];
 
-/// Expressions of pieces that often make sense together.
+/// Generates expressions from fragments that often combine into valid ones.
 fn pattern() -> impl Strategy<Value = String> {
-    let pieces = prop::collection::vec(prop::sample::select(PIECES), 0..8);
-    pieces.prop_map(|pieces| pieces.concat())
+    let fragments = prop::collection::vec(prop::sample::select(FRAGMENTS), 0..8);
+    fragments.prop_map(|fragments| fragments.concat())
 }
 
 fn value() -> impl Strategy<Value = String> {
-    const PIECES: &[&str] =
+    const FRAGMENTS: &[&str] =
         &["a", "b", "ab", "foo", "bar", "é", "É", "k", "K", "A", "1", "-", "\n", "(", "{"];
-    prop::collection::vec(prop::sample::select(PIECES), 0..6).prop_map(|v| v.concat())
+    prop::collection::vec(prop::sample::select(FRAGMENTS), 0..6).prop_map(|v| v.concat())
 }
 
 proptest! {
@@ -330,7 +330,7 @@ proptest! {
     }
 
     #[test]
-    fn shortcuts_agree_with_the_engine(
+    fn fast_paths_agree_with_the_engine(
         pattern in pattern(),
         values in prop::collection::vec(value(), 1..20),
     ) {

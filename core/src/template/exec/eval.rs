@@ -1,11 +1,11 @@
-//! Commands, paths, calls and arguments: everything inside of a pipeline.
+//! Evaluation of pipelines: commands, field chains, calls and arguments.
 
 use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     super::{
         DEPTH_MAX,
-        ast::{At, Command, Number, Operand, Word},
+        ast::{At, Command, Number, Operand, OperandKind},
         clock::Zone,
         func::{Call, Function, Param, lookup},
         method,
@@ -31,14 +31,14 @@ impl<'a> Exec<'a> {
     ) -> Result<Val> {
         let first = &cmd.args[0];
         match &first.kind {
-            Word::Field(_) | Word::Chain(..) | Word::Variable(_) => {
+            OperandKind::Field(_) | OperandKind::Chain(..) | OperandKind::Variable(_) => {
                 return self.path(dot, first, &cmd.args, last);
             }
-            Word::Identifier(name) => {
+            OperandKind::Identifier(name) => {
                 self.at = At::Operand(first);
                 return self.function(dot, name, At::Command(cmd), &cmd.args, last);
             }
-            Word::Pipe(pipe) => {
+            OperandKind::Pipe(pipe) => {
                 self.not_a_function(&cmd.args, last.as_ref())?;
                 return self.pipeline(dot, pipe);
             }
@@ -47,19 +47,19 @@ impl<'a> Exec<'a> {
         self.at = At::Operand(first);
         self.not_a_function(&cmd.args, last.as_ref())?;
         match &first.kind {
-            Word::Dot => Ok(dot.clone()),
-            Word::Nil => self.error("nil is not a command"),
+            OperandKind::Dot => Ok(dot.clone()),
+            OperandKind::Nil => self.error("nil is not a command"),
             _ => self.constant(first),
         }
     }
 
-    /// The value of a constant that nothing asks for a type.
+    /// Evaluates a constant for which no type is expected.
     fn constant(&mut self, operand: &'a Operand) -> Result<Val> {
         self.at = At::Operand(operand);
         let value = match &operand.kind {
-            Word::Bool(value) => Value::Bool(*value),
-            Word::Str(_, text) => Value::Str(text.clone()),
-            Word::Number(number) => match ideal(number) {
+            OperandKind::Bool(value) => Value::Bool(*value),
+            OperandKind::Str(_, text) => Value::Str(text.clone()),
+            OperandKind::Number(number) => match ideal(number) {
                 Some(value) => value,
                 None => return self.error(format!("{} overflows int", number.text)),
             },
@@ -79,8 +79,8 @@ impl<'a> Exec<'a> {
     ) -> Result<Val> {
         self.at = At::Operand(operand);
         let (mut receiver, fields) = match &operand.kind {
-            Word::Field(fields) => (dot.clone(), &fields[..]),
-            Word::Variable(names) => {
+            OperandKind::Field(fields) => (dot.clone(), &fields[..]),
+            OperandKind::Variable(names) => {
                 let value = self.variable(&names[0])?;
                 if names.len() == 1 {
                     if !args.is_empty() {
@@ -90,8 +90,8 @@ impl<'a> Exec<'a> {
                 }
                 (value, &names[1..])
             }
-            Word::Chain(head, fields) => {
-                if matches!(head.kind, Word::Nil) {
+            OperandKind::Chain(head, fields) => {
+                if matches!(head.kind, OperandKind::Nil) {
                     return self.error(format!("indirection through explicit nil in {operand}"));
                 }
                 (self.arg(dot, Param::Any, head)?, &fields[..])
@@ -296,31 +296,33 @@ impl<'a> Exec<'a> {
     fn arg(&mut self, dot: &Val, param: Param, operand: &'a Operand) -> Result<Val> {
         self.at = At::Operand(operand);
         let value = match &operand.kind {
-            Word::Dot => dot.clone(),
-            Word::Nil => {
+            OperandKind::Dot => dot.clone(),
+            OperandKind::Nil => {
                 return match param.nil() {
                     Some(value) => Ok(value.into()),
                     None => self.error(format!("cannot assign nil to {}", param.name())),
                 };
             }
-            Word::Field(_) | Word::Variable(_) | Word::Chain(..) => {
+            OperandKind::Field(_) | OperandKind::Variable(_) | OperandKind::Chain(..) => {
                 self.path(dot, operand, &[], None)?
             }
-            Word::Pipe(pipe) => self.pipeline(dot, pipe)?,
-            Word::Identifier(name) => self.function(dot, name, At::Operand(operand), &[], None)?,
-            Word::Bool(_) | Word::Number(_) | Word::Str(..) => {
+            OperandKind::Pipe(pipe) => self.pipeline(dot, pipe)?,
+            OperandKind::Identifier(name) => {
+                self.function(dot, name, At::Operand(operand), &[], None)?
+            }
+            OperandKind::Bool(_) | OperandKind::Number(_) | OperandKind::Str(..) => {
                 return self.typed_constant(param, operand);
             }
         };
         self.checked(value, param)
     }
 
-    /// A constant where a type is asked for.
+    /// Evaluates a constant for a typed parameter.
     fn typed_constant(&mut self, param: Param, operand: &'a Operand) -> Result<Val> {
         let value = match (param, &operand.kind) {
             (Param::Any | Param::Reflect, _) => return self.constant(operand),
-            (Param::Str, Word::Str(_, text)) => Value::Str(text.clone()),
-            (Param::Int(kind), Word::Number(Number { int: Some(int), .. })) => {
+            (Param::Str, OperandKind::Str(_, text)) => Value::Str(text.clone()),
+            (Param::Int(kind), OperandKind::Number(Number { int: Some(int), .. })) => {
                 Value::Int(*int, kind)
             }
             (Param::Str | Param::Int(_), _) => {
@@ -358,7 +360,7 @@ impl<'a> Exec<'a> {
     }
 }
 
-/// The type Go gives to a constant; `None` when it does not fit an int.
+/// Returns a constant in its default Go type; `None` if it overflows `int`.
 fn ideal(number: &Number) -> Option<Value> {
     if let Some((re, im)) = number.complex {
         return Some(Value::Complex(re, im));

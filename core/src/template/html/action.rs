@@ -1,26 +1,26 @@
-//! Which escapers an action gets.
+//! Selection of the escapers for an action.
 
 use alloc::vec::Vec;
 
 use super::{
-    super::ast::{Action, Word},
+    super::ast::{Action, OperandKind},
     content::Escaper,
     context::{Context, Delim, JsCtx, State, UrlPart},
 };
 
-/// Returns an escaping function that stands where it would undo the contextual escaping.
+/// Returns a predefined escaper whose position would undo the contextual escaping.
 pub(super) fn disallowed<'a>(context: &Context, action: &'a Action) -> Option<&'a str> {
     let cmds = &action.pipe.cmds;
     let unquoted = context.state == State::Attr && context.delim == Delim::SpaceOrTagEnd;
     cmds.iter().enumerate().find_map(|(i, cmd)| {
-        let Word::Identifier(name) = &cmd.args[0].kind else { return None };
+        let OperandKind::Identifier(name) = &cmd.args[0].kind else { return None };
         let escaper = matches!(&**name, "html" | "urlquery");
         let misplaced = i + 1 < cmds.len() || unquoted && &**name == "html";
         (escaper && misplaced).then_some(&**name)
     })
 }
 
-/// Chooses the escapers for a place and moves on behind the value; `None` in an ambiguous URL.
+/// Chooses the escapers for a context and advances it past the value; `None` in an ambiguous URL.
 pub(super) fn choose(context: &mut Context) -> Option<Vec<Escaper>> {
     let mut out = Vec::new();
     match context.state {
@@ -68,16 +68,16 @@ pub(super) fn choose(context: &mut Context) -> Option<Vec<Escaper>> {
     Some(out)
 }
 
-/// Gives an action its escapers. An equivalent function that the author put last takes the place of
-/// the escaper, so that nothing is escaped twice.
+/// Attaches escapers to an action. An equivalent function at the end of the pipeline replaces the
+/// escaper, so that nothing is escaped twice.
 pub(super) fn with_escapers(action: &Action, mut escapers: Vec<Escaper>) -> Action {
     let mut action = action.clone();
     let cmds = &mut action.pipe.cmds;
     let alone = cmds.len() == 1;
     let author = cmds.last().and_then(|cmd| match &cmd.args[0].kind {
-        Word::Identifier(_) if alone && cmd.args.len() == 1 => None,
-        Word::Identifier(name) if &**name == "html" => Some(Escaper::AuthorHtml),
-        Word::Identifier(name) if &**name == "urlquery" => Some(Escaper::AuthorUrlQuery),
+        OperandKind::Identifier(_) if alone && cmd.args.len() == 1 => None,
+        OperandKind::Identifier(name) if &**name == "html" => Some(Escaper::AuthorHtml),
+        OperandKind::Identifier(name) if &**name == "urlquery" => Some(Escaper::AuthorUrlQuery),
         _ => None,
     });
     let mut merged = false;
@@ -93,8 +93,8 @@ pub(super) fn with_escapers(action: &Action, mut escapers: Vec<Escaper>) -> Acti
         }
     }
     if merged && alone {
-        // Its arguments still become one text.
-        cmds[0].args[0].kind = Word::Identifier("print".into());
+        // The function's arguments must still be joined into one string.
+        cmds[0].args[0].kind = OperandKind::Identifier("print".into());
     } else if merged {
         cmds.pop();
     }

@@ -1,4 +1,4 @@
-//! What HTML attributes hold.
+//! The content types of HTML attributes.
 
 use alloc::{borrow::Cow, string::String};
 
@@ -10,7 +10,7 @@ pub(super) enum Kind {
     Html,
     Js,
     Srcset,
-    /// It changes what other content means, so its name must not come from data.
+    /// The attribute changes the meaning of other content, so its name must not come from data.
     Unsafe,
     Url,
 }
@@ -43,7 +43,7 @@ pub(super) fn kind(name: &str) -> Kind {
     }
 }
 
-/// Tells whether a script element of this type holds JavaScript or JSON.
+/// Returns whether a script element of this type holds JavaScript or JSON.
 pub(super) fn is_js_type(mime: &str) -> bool {
     let mime = mime.split(';').next().unwrap_or("").trim().to_ascii_lowercase();
     matches!(
@@ -71,8 +71,8 @@ pub(super) fn is_js_type(mime: &str) -> bool {
     )
 }
 
-/// Decodes the entities of an attribute's value: the numeric ones and those with a meaning in
-/// another language. A name that is not known stays as it is.
+/// Decodes the entities of an attribute value: numeric ones, and those that are significant in an
+/// embedded language. Unknown entities are unchanged.
 pub(super) fn unescape(text: &str) -> Cow<'_, str> {
     if !text.contains('&') {
         return Cow::Borrowed(text);

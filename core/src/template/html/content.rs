@@ -1,4 +1,4 @@
-//! The escapers: each makes a value safe for one kind of place.
+//! The escapers, each of which makes a value safe for one kind of context.
 
 use alloc::{
     format,
@@ -17,10 +17,10 @@ use super::{
     transition::{is_js_ident, strip_tags},
 };
 
-/// What stands for a value that cannot be made safe.
+/// The replacement for a value that cannot be made safe.
 const FAILSAFE: &str = "ZgotmplZ";
 
-/// What an action's result goes through.
+/// An escaping function that is applied to an action's result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum Escaper {
     Attr,
@@ -39,14 +39,14 @@ pub(in super::super) enum Escaper {
     UrlEscape,
     UrlFilter,
     UrlNormalize,
-    /// The function `html` that the author wrote, which does the job of an escaper.
+    /// An explicit call of `html` in the template, which replaces an escaper.
     AuthorHtml,
-    /// The function `urlquery` that the author wrote.
+    /// An explicit call of `urlquery` in the template, which replaces an escaper.
     AuthorUrlQuery,
 }
 
 impl Escaper {
-    /// Passes a value through.
+    /// Escapes a value.
     pub(super) fn apply(self, value: &Value, max: usize) -> String {
         let (text, safe) = stringify(value, max);
         let is_html = safe == Some(Safe::Html);
@@ -78,7 +78,7 @@ impl Escaper {
     }
 }
 
-/// Returns the text of a value and what it is trusted for. Nothing is the empty text.
+/// Returns a value as a string, with the content type it is trusted as. Nil is the empty string.
 fn stringify(value: &Value, max: usize) -> (String, Option<Safe>) {
     match value {
         Value::Nil => (String::new(), None),
@@ -97,7 +97,7 @@ fn replace(
     for c in text.chars() {
         match entity(c) {
             Some(entity) => out.push_str(entity),
-            // Some browsers end an attribute without quotes at characters that are none.
+            // Some browsers end an unquoted attribute at Unicode noncharacters.
             None if !all_characters
                 && matches!(c, '\u{fdd0}'..='\u{fdef}' | '\u{fff0}'..='\u{ffff}') =>
             {
@@ -203,7 +203,7 @@ fn css(text: &str) -> String {
             '\0' | '\t' | '\n' | '\u{c}' | '\r' | '"' | '&' | '\'' | '(' | ')' | '+' | '/'
             | ':' | ';' | '<' | '>' | '{' | '}' => {
                 out.push_str(&format!("\\{:x}", u32::from(c)));
-                // A blank keeps what follows from being read as part of the number.
+                // A space keeps the next character from being read as part of the escape.
                 let runs_on = |next: &char| {
                     next.is_ascii_hexdigit() || matches!(next, ' ' | '\t' | '\n' | '\u{c}' | '\r')
                 };
@@ -344,8 +344,7 @@ const fn js_regexp(c: char) -> Option<&'static str> {
     })
 }
 
-/// Writes a value as a JavaScript expression: JSON, except that what says how it prints is a
-/// string.
+/// Writes a value as a JavaScript expression: JSON, except that a `fmt.Stringer` becomes a string.
 fn js_value(value: &Value, max: usize) -> String {
     let shown = match value {
         Value::Time(_) => None,

@@ -1,4 +1,4 @@
-//! Where in an HTML document a point is: what the escaper knows about the text before it.
+//! The HTML context: the parser state that the escaper derives from the preceding text.
 
 use alloc::{
     format,
@@ -7,7 +7,7 @@ use alloc::{
 };
 use core::fmt;
 
-/// What kind of text a point is in. The names appear in messages.
+/// The kind of content at a position. The variant names appear in error messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::upper_case_acronyms, reason = "messages show the names")]
 pub(super) enum State {
@@ -40,7 +40,7 @@ pub(super) enum State {
     CSSURL,
     CSSBlockCmt,
     CSSLineCmt,
-    /// After a `break` or `continue`: not reached.
+    /// Unreachable: after a `break` or `continue`.
     Dead,
 }
 
@@ -70,7 +70,7 @@ impl State {
     }
 }
 
-/// What ends the attribute value a point is in.
+/// The delimiter that ends the current attribute value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Delim {
     None,
@@ -90,7 +90,7 @@ impl Delim {
     }
 }
 
-/// Which part of a URL a point is in.
+/// The current part of a URL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum UrlPart {
     None,
@@ -99,7 +99,7 @@ pub(super) enum UrlPart {
     Unknown,
 }
 
-/// What a slash would mean in JavaScript.
+/// The meaning that a slash would have in JavaScript.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum JsCtx {
     Regexp,
@@ -107,7 +107,7 @@ pub(super) enum JsCtx {
     Unknown,
 }
 
-/// The element whose content or tag a point is in, where that matters.
+/// The current element, if it needs special treatment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Element {
     None,
@@ -130,7 +130,7 @@ impl Element {
         }
     }
 
-    /// The state of its content.
+    /// Returns the state of the element's content.
     pub(super) const fn content(self) -> State {
         match self {
             Self::None | Self::Meta => State::Text,
@@ -151,7 +151,7 @@ impl Element {
     }
 }
 
-/// The kind of attribute a point is in or before.
+/// The kind of the current or upcoming attribute value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::upper_case_acronyms, reason = "messages show the names")]
 pub(super) enum Attr {
@@ -165,7 +165,7 @@ pub(super) enum Attr {
 }
 
 impl Attr {
-    /// The state its value starts in.
+    /// Returns the state in which the attribute's value starts.
     pub(super) const fn start(self) -> State {
         match self {
             Self::None | Self::ScriptType => State::Attr,
@@ -178,14 +178,14 @@ impl Attr {
     }
 }
 
-/// Where a point is.
+/// The parser state at a position in an HTML document.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Context {
     pub(super) state: State,
     pub(super) delim: Delim,
     pub(super) url_part: UrlPart,
     pub(super) js_ctx: JsCtx,
-    /// Open braces of each template literal a point is in.
+    /// The number of open braces in each enclosing JavaScript template literal.
     pub(super) braces: Vec<u32>,
     pub(super) attr: Attr,
     pub(super) element: Element,
@@ -228,7 +228,7 @@ impl Context {
         }
     }
 
-    /// Names the copy of a template that starts here.
+    /// Returns the name of the template's copy that is escaped for this context.
     pub(super) fn mangle(&self, name: &str) -> String {
         if self.state == State::Text {
             return name.into();
@@ -255,8 +255,8 @@ impl Context {
         out
     }
 
-    /// Steps over what an action makes sure of: in a tag it starts an attribute, before a value it
-    /// starts one without quotes.
+    /// Applies the transition that an action implies: in a tag it starts an attribute name, and
+    /// before a value it starts an unquoted value.
     pub(super) fn nudge(mut self) -> Self {
         match self.state {
             State::Tag => self.state = State::AttrName,
@@ -274,7 +274,7 @@ impl Context {
         self
     }
 
-    /// Joins the contexts two branches end in, if they can go on alike.
+    /// Merges the end contexts of two branches, if they are compatible.
     pub(super) fn join(&self, other: &Self) -> Option<Self> {
         if self.state == State::Dead {
             return Some(other.clone());

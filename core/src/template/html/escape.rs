@@ -1,7 +1,7 @@
 //! Walks a template, follows the context through its text, and gives every action its escapers.
 //!
-//! Each template gets a copy per context it is called in. A recursive one is assumed to end in the
-//! context it starts in; where that is wrong, the context it ended in is tried.
+//! Each template gets a copy per context it is called in. A recursive template is assumed to end in
+//! its start context; if that is wrong, the context that it ended in is tried.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -24,18 +24,18 @@ use super::{
     text::escape_text,
 };
 
-/// What is wrong, and where.
-struct Fault {
-    place: String,
+/// An escaping error and its location.
+struct EscapeError {
+    location: String,
     why: String,
 }
 
-type Result<T> = core::result::Result<T, Fault>;
+type Result<T> = core::result::Result<T, EscapeError>;
 
 /// Passes a value through escapers.
 ///
 /// # Errors
-/// The text got over the limit.
+/// The result exceeds the output limit.
 pub(in super::super) fn apply(
     escapers: &[Escaper],
     value: &Value,
@@ -55,7 +55,7 @@ pub(in super::super) fn apply(
 /// Returns the templates with escapers, for a run of the template `name`.
 ///
 /// # Errors
-/// Go's words for what cannot be escaped.
+/// Go's error message if the template cannot be escaped.
 pub(in super::super) fn escape(
     templates: &Templates,
     name: &str,
@@ -70,7 +70,9 @@ pub(in super::super) fn escape(
         depth: 0,
     };
     match walk.tree(&Context::default(), name, "") {
-        Err(Fault { place, why }) => Err(ExecError(format!("html/template:{place} {why}"))),
+        Err(EscapeError { location, why }) => {
+            Err(ExecError(format!("html/template:{location} {why}")))
+        }
         Ok((end, _)) if end.state != State::Text => {
             Err(ExecError(format!("html/template: ends in a non-text context: {end}")))
         }
@@ -78,7 +80,7 @@ pub(in super::super) fn escape(
     }
 }
 
-/// The contexts at the jumps of a range, each with its place.
+/// The contexts at the `break` and `continue` actions of a range, each with its location.
 #[derive(Default)]
 struct Jumps {
     breaks: Vec<(Context, String)>,
@@ -87,7 +89,7 @@ struct Jumps {
 
 struct Walk<'a> {
     templates: &'a Templates,
-    /// The templates escaped so far, under their mangled names; others as they were.
+    /// The templates escaped so far, under their mangled names, and the others unchanged.
     done: Templates,
     /// The context each mangled name ends in.
     output: BTreeMap<Text, Context>,
@@ -98,33 +100,33 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    fn place(&self, pos: usize) -> String {
-        self.source.as_ref().map_or_else(String::new, |source| source.place(pos) + ":")
+    fn location(&self, pos: usize) -> String {
+        self.source.as_ref().map_or_else(String::new, |source| source.location(pos) + ":")
     }
 
     /// Escapes a template for a context; returns the context it ends in and its mangled name.
-    fn tree(&mut self, start: &Context, name: &str, place: &str) -> Result<(Context, Text)> {
+    fn tree(&mut self, start: &Context, name: &str, location: &str) -> Result<(Context, Text)> {
         let mangled: Text = start.mangle(name).into();
         self.called.insert(mangled.clone());
         if let Some(end) = self.output.get(&mangled) {
             return Ok((end.clone(), mangled));
         }
-        let fault = |why: String| Err(Fault { place: place.into(), why });
+        let error = |why: String| Err(EscapeError { location: location.into(), why });
         let Some(tree) = self.templates.get(name).cloned() else {
-            return fault(format!("no such template {}", quote(name)));
+            return error(format!("no such template {}", quote(name)));
         };
         self.depth += 1;
         if self.depth > crate::limits::TEMPLATE_NESTING_MAX {
-            return fault(format!("templates nested too deeply at {}", quote(name)));
+            return error(format!("templates nested too deeply at {}", quote(name)));
         }
         let outer = self.source.replace(tree.source.clone());
         let (mut end, wrong) = self.body(start, &tree, &mangled, start)?;
         if wrong {
-            // Called from itself, and not ending as assumed: try how it ended.
+            // The template is recursive and did not end as assumed: retry with its end context.
             let (again, wrong) = self.body(&end, &tree, &mangled, &end)?;
             if wrong {
                 let why = format!("cannot compute output context for template {name}");
-                return Err(Fault { place: self.place(0), why });
+                return Err(EscapeError { location: self.location(0), why });
             }
             end = again;
         }
@@ -133,8 +135,8 @@ impl Walk<'_> {
         Ok((end, mangled))
     }
 
-    /// Escapes a template, assuming the context it ends in where it calls itself. Tells whether it
-    /// did so and the assumption is wrong.
+    /// Escapes a template, assuming that recursive calls end in `assumed`. Also returns whether the
+    /// template is recursive and the assumption was wrong.
     fn body(
         &mut self,
         start: &Context,
@@ -173,7 +175,7 @@ impl Walk<'_> {
         Ok(match node {
             Node::Text(pos, text) => {
                 let (context, text) = escape_text(context, text)
-                    .map_err(|why| Fault { place: String::new(), why })?;
+                    .map_err(|why| EscapeError { location: String::new(), why })?;
                 (context, Node::Text(*pos, text.into()))
             }
             Node::Action(action) => {
@@ -181,8 +183,8 @@ impl Walk<'_> {
                 (context, Node::Action(action))
             }
             Node::Template(call) => {
-                let place = self.place(call.pos);
-                let (end, target) = self.tree(&context, &call.name, &place)?;
+                let location = self.location(call.pos);
+                let (end, target) = self.tree(&context, &call.name, &location)?;
                 (end, Node::Template(Call { target, ..call.clone() }))
             }
             Node::If(branch) => {
@@ -198,11 +200,11 @@ impl Walk<'_> {
                 (context, Node::Range(branch.into()))
             }
             Node::Break(pos) | Node::Continue(pos) => {
-                let place = self.place(*pos);
+                let location = self.location(*pos);
                 if let Some(jumps) = self.ranges.last_mut() {
                     let is_break = matches!(node, Node::Break(..));
                     let to = if is_break { &mut jumps.breaks } else { &mut jumps.continues };
-                    to.push((context, place));
+                    to.push((context, location));
                 }
                 (Context::new(State::Dead, Element::None), node.clone())
             }
@@ -210,7 +212,10 @@ impl Walk<'_> {
     }
 
     fn join(&self, a: &Context, b: &Context, branch: &Branch, name: &str) -> Result<Context> {
-        a.join(b).ok_or_else(|| Fault { place: self.place(branch.pos), why: different(name, a, b) })
+        a.join(b).ok_or_else(|| EscapeError {
+            location: self.location(branch.pos),
+            why: different(name, a, b),
+        })
     }
 
     fn branch(&mut self, start: Context, branch: &Branch, name: &str) -> Result<(Context, Branch)> {
@@ -243,17 +248,17 @@ impl Walk<'_> {
         let (end, list) = self.list(start.clone(), &branch.list)?;
         let jumps = self.ranges.pop().unwrap_or_default();
         let end = join_jumps(end, &jumps)?;
-        // The body must end alike when it starts where it ended.
-        let again = |fault: Fault| Fault {
-            place: at_line(branch.line),
-            why: format!("on range loop re-entry: {}", fault.why),
+        // A second iteration, starting in the body's end context, must end in a compatible one.
+        let again = |error: EscapeError| EscapeError {
+            location: at_line(branch.line),
+            why: format!("on range loop re-entry: {}", error.why),
         };
         self.ranges.push(Jumps::default());
         let (end_again, _) = self.list(end.clone(), &branch.list).map_err(again)?;
         let jumps = self.ranges.pop().unwrap_or_default();
-        let joined = self.join(&end, &end_again, branch, "range").map_err(|fault| Fault {
-            why: format!("on range loop re-entry: {}", fault.why),
-            ..fault
+        let joined = self.join(&end, &end_again, branch, "range").map_err(|error| EscapeError {
+            why: format!("on range loop re-entry: {}", error.why),
+            ..error
         })?;
         let end = join_jumps(joined, &jumps)?;
         self.other(start, &end, branch, list, "range")
@@ -264,13 +269,13 @@ impl Walk<'_> {
             return Ok((context, action.clone()));
         }
         let mut context = context.nudge();
-        let fault = |why: String| Err(Fault { place: self.place(action.pos), why });
+        let error = |why: String| Err(EscapeError { location: self.location(action.pos), why });
         if let Some(name) = disallowed(&context, action) {
-            return fault(format!("predefined escaper {} disallowed in template", quote(name)));
+            return error(format!("predefined escaper {} disallowed in template", quote(name)));
         }
         match choose(&mut context) {
             Some(escapers) => Ok((context, with_escapers(action, escapers))),
-            None => fault(format!("{action} appears in an ambiguous context within a URL")),
+            None => error(format!("{action} appears in an ambiguous context within a URL")),
         }
     }
 }
@@ -279,9 +284,9 @@ impl Walk<'_> {
 fn join_jumps(end: Context, jumps: &Jumps) -> Result<Context> {
     let mut end = end;
     for (contexts, word) in [(&jumps.breaks, "break"), (&jumps.continues, "continue")] {
-        for (context, place) in contexts {
-            end = end.join(context).ok_or_else(|| Fault {
-                place: place.clone(),
+        for (context, location) in contexts {
+            end = end.join(context).ok_or_else(|| EscapeError {
+                location: location.clone(),
                 why: format!("at range loop {word}: {}", different("range", &end, context)),
             })?;
         }
@@ -289,7 +294,7 @@ fn join_jumps(end: Context, jumps: &Jumps) -> Result<Context> {
     Ok(end)
 }
 
-/// The place of a fault that is known by its line only.
+/// Formats the location of an error for which only the line is known.
 fn at_line(line: usize) -> String {
     format!(":{line}:")
 }

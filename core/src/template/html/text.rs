@@ -1,4 +1,4 @@
-//! The literal text of a template: comments go, stray `<` are made harmless.
+//! The literal text of a template: comments are removed and stray `<` are escaped.
 
 use alloc::string::String;
 
@@ -9,7 +9,7 @@ use super::{
 
 const LINE_ENDS: [char; 4] = ['\n', '\r', '\u{2028}', '\u{2029}'];
 
-/// Follows the context through text; returns the context at its end and what is to be written.
+/// Follows the context through text; returns the end context and the text to output.
 pub(super) fn escape_text(start: Context, text: &str) -> Result<(Context, String), String> {
     let mut out = String::with_capacity(text.len());
     let mut context = start;
@@ -66,7 +66,7 @@ pub(super) fn escape_text(start: Context, text: &str) -> Result<(Context, String
     Ok((context, out))
 }
 
-/// Writes the text up to the last `<` that starts no markup, those being escaped; returns how far.
+/// Writes the text up to the last stray `<`, escaping each one; returns the offset reached.
 fn stray(out: &mut String, text: &str, from: usize, range: core::ops::Range<usize>) -> usize {
     let mut written = from;
     for (i, _) in text[range.clone()].match_indices('<') {
@@ -81,7 +81,7 @@ fn stray(out: &mut String, text: &str, from: usize, range: core::ops::Range<usiz
     written
 }
 
-/// In literals of scripts, what would end or nest the script is written with an escape.
+/// Escapes sequences in a script literal that would end or nest the script element.
 fn escape_script_tags(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;

@@ -1,4 +1,4 @@
-//! How text moves a point from one context to another.
+//! Context transitions caused by literal text.
 
 use alloc::{
     format,
@@ -11,7 +11,7 @@ use super::{
     context::{Attr, Context, Delim, Element, JsCtx, State, UrlPart},
 };
 
-/// The next context and how many bytes led there, or what is wrong with the text.
+/// The next context and the number of bytes consumed, or an error message.
 pub(super) type Step = Result<(Context, usize), String>;
 
 const SPACES: [char; 5] = ['\t', '\n', '\u{c}', '\r', ' '];
@@ -56,7 +56,7 @@ pub(super) fn after_text(context: &Context, text: &str) -> Step {
     Ok((Context::new(State::Tag, element), end + quote_len))
 }
 
-/// Takes one step inside of what text consists of in a state.
+/// Applies the transition function of the current state once.
 pub(super) fn transition(context: Context, text: &str) -> Step {
     match context.state {
         State::Text => Ok(in_text(context, text)),
@@ -187,7 +187,7 @@ fn in_tag(context: Context, text: &str) -> Step {
         return Ok((context, text.len()));
     }
     if text.as_bytes()[start] == b'>' {
-        // What follows a `meta` is text as any other.
+        // The content after a `meta` tag is ordinary text.
         let element = match context.element {
             Element::Meta => Element::None,
             element => element,
@@ -367,7 +367,7 @@ fn next_js_ctx(text: &str, before: JsCtx) -> JsCtx {
     }
 }
 
-/// Tells whether a byte can be part of an identifier.
+/// Returns whether a byte can be part of an identifier.
 pub(super) const fn is_js_ident(byte: u8) -> bool {
     byte.is_ascii_alphanumeric() || matches!(byte, b'$' | b'_')
 }
@@ -490,7 +490,7 @@ fn in_css(mut context: Context, text: &str) -> (Context, usize) {
     (context, text.len())
 }
 
-/// Tells whether a text ends with the CSS keyword `url`.
+/// Returns whether a string ends with the CSS keyword `url`.
 fn ends_with_url(text: &str) -> bool {
     let Some(at) = text.len().checked_sub(3) else { return false };
     let bytes = text.as_bytes();

@@ -1,4 +1,4 @@
-//! Values whose types have fields that Go does not export: times and zones; and bytes.
+//! Printing of times and zones, whose Go types have unexported fields, and of byte slices.
 
 use alloc::{format, vec::Vec};
 
@@ -12,7 +12,7 @@ use super::{
 };
 
 impl Printer {
-    /// A time as the struct it is.
+    /// Prints a time as its underlying struct.
     pub(super) fn time(&mut self, time: &Time, verb: char, depth: usize) {
         self.open("time.Time");
         let wall = Value::Int(i64::from(time.nanos), IntType::Uint64);
@@ -28,7 +28,7 @@ impl Printer {
         self.out.push('}');
     }
 
-    /// A zone as the struct it points to; the one of UTC has nothing in it but its name.
+    /// Prints a zone as the struct it points to. That of UTC contains only its name.
     pub(super) fn zone(&mut self, zone: &Zone, verb: char, depth: usize) {
         if depth > 0 {
             return self.out.push_str("0xc000000000");
@@ -58,7 +58,7 @@ impl Printer {
         self.out.push('{');
     }
 
-    /// Begins a field; there is one before it.
+    /// Begins a field other than the first.
     fn next(&mut self, name: &str) {
         self.out.push_str(self.separator());
         self.name(name);
@@ -76,7 +76,7 @@ impl Printer {
         self.value(value, verb, depth + 1);
     }
 
-    /// A pointer to nothing, as a field.
+    /// Prints a nil pointer field.
     fn nil_pointer(&mut self, type_name: &str, verb: char) {
         match verb {
             'v' if self.flags.sharp_v => {
@@ -95,7 +95,7 @@ impl Printer {
         }
     }
 
-    /// Bytes are a text or a list, as the verb asks.
+    /// Prints bytes as a string or a list, depending on the verb.
     pub(super) fn bytes(&mut self, value: &Value, bytes: &[u8], verb: char, depth: usize) {
         match verb {
             's' | 'q' => self.string(&lossy(bytes), verb),

@@ -2,7 +2,7 @@
 
 use super::super::value::Value;
 
-/// The largest width and precision; beyond it Go calls them bad.
+/// The maximum width and precision; Go reports larger ones as invalid.
 pub(super) const WIDTH_MAX: usize = 1_000_000;
 
 /// The position in a format and among its arguments.

@@ -19,18 +19,18 @@ use crate::{
     fault,
 };
 
-/// The stack of a thread that waits for the system's resolver.
+/// The stack size of a thread that waits for the system's resolver.
 const LOOKUP_STACK: usize = 256 << 10;
 
-/// Returns a blocking socket that is connected to a host; gives up at `due`.
+/// Returns a blocking socket that is connected to a host; gives up at `deadline`.
 pub(super) fn connect(
     host: &str,
     port: u16,
-    due: Option<Instant>,
+    deadline: Option<Instant>,
     egress: &Egress,
 ) -> Result<TcpStream, SendError> {
     let failed = |e: io::Error| fault::connect(host, port, &e);
-    let mut race = Race::new(egress.pass(look_up(host, port, due)?)?, Ok);
+    let mut race = Race::new(egress.pass(look_up(host, port, deadline)?)?, Ok);
     loop {
         let until = match race.advance() {
             Step::Done(result) => {
@@ -38,10 +38,10 @@ pub(super) fn connect(
                 stream.set_nonblocking(false).map_err(failed)?;
                 return Ok(stream);
             }
-            Step::Wait(until) => due.map_or(until, |due| due.min(until)),
+            Step::Wait(until) => deadline.map_or(until, |deadline| deadline.min(until)),
         };
         let now = Instant::now();
-        if due.is_some_and(|due| due <= now) {
+        if deadline.is_some_and(|deadline| deadline <= now) {
             return Err(fault::late());
         }
         let mut sockets: Vec<_> =
@@ -55,7 +55,7 @@ pub(super) fn connect(
 }
 
 /// Resolves a host. `getaddrinfo` has no timeout, so it runs on a thread of its own.
-fn look_up(host: &str, port: u16, due: Option<Instant>) -> Result<Vec<SocketAddr>, SendError> {
+fn look_up(host: &str, port: u16, deadline: Option<Instant>) -> Result<Vec<SocketAddr>, SendError> {
     if let Ok(ip) = host.parse::<IpAddr>() {
         return Ok(vec![SocketAddr::new(ip, port)]);
     }
@@ -65,8 +65,10 @@ fn look_up(host: &str, port: u16, due: Option<Instant>) -> Result<Vec<SocketAddr
     let resolve = move || sender.send((name, port).to_socket_addrs().map(Iterator::collect)).ok();
     let builder = thread::Builder::new().name("names".into()).stack_size(LOOKUP_STACK);
     builder.spawn(resolve).map_err(failed)?;
-    let found = match due {
-        Some(due) => receiver.recv_timeout(due.saturating_duration_since(Instant::now())).ok(),
+    let found = match deadline {
+        Some(deadline) => {
+            receiver.recv_timeout(deadline.saturating_duration_since(Instant::now())).ok()
+        }
         None => receiver.recv().ok(),
     };
     found.ok_or_else(fault::late)?.map_err(failed)

@@ -1,5 +1,5 @@
-//! Conversations over a connection of their own, such as the handing in of a mail: connects to the
-//! server and does what the dialogue wants.
+//! Stream protocols over a dedicated connection, such as SMTP: connects to the server and performs
+//! the I/O that the protocol's state machine requests.
 
 use std::{
     io::{self, Read, Write},
@@ -26,63 +26,67 @@ use rustls::{ClientConnection, StreamOwned, pki_types::ServerName};
 /// Bytes of a server's replies that are read at once; most replies are shorter.
 const READ_BYTES: usize = 2048;
 
-/// Holds conversations, each over a connection of its own.
+/// Runs stream protocol sessions, each over its own connection.
 pub struct Mailer {
     egress: Egress,
     log: Log,
 }
 
 impl Mailer {
-    /// Makes one that keeps away from what is denied.
+    /// Creates a client that enforces the egress rules.
     pub fn new(egress: Egress, log: Log) -> Self {
         Self { egress, log }
     }
 
-    /// Holds a conversation and gives up after that long.
+    /// Runs a session with the timeout `within`.
     pub fn deliver(
         &self,
         mut session: Box<dyn Dialogue>,
         within: Duration,
     ) -> Result<Answer, SendError> {
-        let due = Instant::now().checked_add(within);
-        if let Err(broken) = self.talk(&mut *session, due) {
+        let deadline = Instant::now().checked_add(within);
+        if let Err(broken) = self.run_session(&mut *session, deadline) {
             let (host, port) = session.place();
             session.broken(&fault::at(host, port, broken));
         }
         session.result()
     }
 
-    /// Does what the session wants until it is done, or until something cannot be done.
-    fn talk(&self, session: &mut dyn Dialogue, due: Option<Instant>) -> Result<(), SendError> {
+    /// Performs the session's I/O until it is done or an operation fails.
+    fn run_session(
+        &self,
+        session: &mut dyn Dialogue,
+        deadline: Option<Instant>,
+    ) -> Result<(), SendError> {
         let (host, port) = session.place();
-        let stream = dialer::connect(host, port, due, &self.egress)?;
-        let mut line = Line::Plain(Socket { stream, due, until: due });
+        let stream = dialer::connect(host, port, deadline, &self.egress)?;
+        let mut conn = Connection::Plain(Socket { stream, deadline, until: deadline });
         let mut buffer = [0; READ_BYTES];
         loop {
             match session.next() {
                 Want::Done(_) => return Ok(()),
                 Want::Pack(bytes) => session.feed(&pack::gzip(&bytes)),
                 Want::Read(within) => {
-                    line.socket().limit(Some(within));
-                    let count = line.read(&mut buffer).map_err(|e| words(&e, due))?;
+                    conn.socket().limit(Some(within));
+                    let count = conn.read(&mut buffer).map_err(|e| to_send_error(&e, deadline))?;
                     session.feed(&buffer[..count]);
                 }
-                Want::StartTls => line = self.secure(session, line, due)?,
+                Want::StartTls => conn = self.start_tls(session, conn, deadline)?,
                 Want::Write(bytes) => {
-                    line.socket().limit(None);
-                    line.write(&bytes).map_err(|e| words(&e, due))?;
+                    conn.socket().limit(None);
+                    conn.write(&bytes).map_err(|e| to_send_error(&e, deadline))?;
                 }
             }
         }
     }
 
-    fn secure(
+    fn start_tls(
         &self,
         session: &dyn Dialogue,
-        line: Line,
-        due: Option<Instant>,
-    ) -> Result<Line, SendError> {
-        let Line::Plain(mut socket) = line else {
+        conn: Connection,
+        deadline: Option<Instant>,
+    ) -> Result<Connection, SendError> {
+        let Connection::Plain(mut socket) = conn else {
             return Err(connection("tls: the connection is already encrypted"));
         };
         let wanted = session.tls();
@@ -97,22 +101,25 @@ impl Mailer {
         socket.limit(Some(CONNECT_WAIT));
         while tls.is_handshaking() {
             tls.complete_io(&mut socket).map_err(|e| {
-                let SendError { kind, message } =
-                    if is_timeout(&e) { words(&e, due) } else { connection(handshake(&e)) };
+                let SendError { kind, message } = if is_timeout(&e) {
+                    to_send_error(&e, deadline)
+                } else {
+                    connection(handshake(&e))
+                };
                 SendError { kind, message: format!("tls: {message}") }
             })?;
         }
-        Ok(Line::Encrypted(Box::new(StreamOwned::new(tls, socket))))
+        Ok(Connection::Encrypted(Box::new(StreamOwned::new(tls, socket))))
     }
 }
 
 /// The connection to a server.
-enum Line {
+enum Connection {
     Plain(Socket),
     Encrypted(Box<StreamOwned<ClientConnection, Socket>>),
 }
 
-impl Line {
+impl Connection {
     fn socket(&mut self) -> &mut Socket {
         match self {
             Self::Plain(socket) => socket,
@@ -138,38 +145,38 @@ impl Line {
     }
 }
 
-/// A socket whose every read and write ends in time.
+/// A socket whose reads and writes have deadlines.
 struct Socket {
     stream: TcpStream,
-    /// When the conversation's time is over.
-    due: Option<Instant>,
-    /// When what is being done must be done.
+    /// The deadline of the session.
+    deadline: Option<Instant>,
+    /// The deadline of the current operation.
     until: Option<Instant>,
 }
 
 impl Socket {
-    /// Limits what comes next, besides the conversation's own time.
+    /// Sets the timeout of the next operation, capped by the session's deadline.
     fn limit(&mut self, within: Option<Duration>) {
         let limit = within.and_then(|within| Instant::now().checked_add(within));
-        self.until = campana_core::time::earliest(limit, self.due);
+        self.until = campana_core::time::earliest(limit, self.deadline);
     }
 
-    /// Returns what is left of the time; `None` has no end.
-    fn rest(&self) -> io::Result<Option<Duration>> {
-        rest(self.until)
+    /// Returns the remaining time; `None` means unlimited.
+    fn remaining(&self) -> io::Result<Option<Duration>> {
+        remaining(self.until)
     }
 }
 
 impl Read for Socket {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.stream.set_read_timeout(self.rest()?)?;
+        self.stream.set_read_timeout(self.remaining()?)?;
         self.stream.read(buffer)
     }
 }
 
 impl Write for Socket {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.stream.set_write_timeout(self.rest()?)?;
+        self.stream.set_write_timeout(self.remaining()?)?;
         self.stream.write(bytes)
     }
 
@@ -178,11 +185,11 @@ impl Write for Socket {
     }
 }
 
-fn rest(until: Option<Instant>) -> io::Result<Option<Duration>> {
+fn remaining(until: Option<Instant>) -> io::Result<Option<Duration>> {
     let Some(until) = until else { return Ok(None) };
     match until.saturating_duration_since(Instant::now()) {
         Duration::ZERO => Err(io::ErrorKind::TimedOut.into()),
-        rest => Ok(Some(rest)),
+        remaining => Ok(Some(remaining)),
     }
 }
 
@@ -191,12 +198,12 @@ fn is_timeout(e: &io::Error) -> bool {
     matches!(e.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock)
 }
 
-/// Says what went wrong.
-fn words(e: &io::Error, due: Option<Instant>) -> SendError {
+/// Converts an I/O error to a `SendError`.
+fn to_send_error(e: &io::Error, deadline: Option<Instant>) -> SendError {
     if !is_timeout(e) {
         return connection(plain(e));
     }
-    if due.is_some_and(|due| Instant::now() >= due) {
+    if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
         return late();
     }
     connection("i/o timeout")

@@ -1,4 +1,4 @@
-//! The HTTP client: exchanges with receivers over kept connections.
+//! The HTTP client: requests to receivers over pooled connections.
 
 use std::{
     io,
@@ -22,17 +22,17 @@ use ureq::{
     http::{Request, Response, header::HeaderName},
 };
 
-/// Ways to connect whose connections are kept: more than a configuration has in practice, and old
-/// ones drop out.
+/// Maximum agents, each with a connection pool: more than a configuration needs in practice. The
+/// least recently used one is evicted.
 const AGENTS_MAX: usize = 16;
 
-/// Bytes that wait in a connection to be sent or read: enough for a usual notification in one
-/// piece. ureq's own sizes are made for downloads.
+/// Size of a connection's input and output buffers: enough for a typical notification. ureq's
+/// defaults are sized for downloads.
 const BUFFER_BYTES: usize = 8 << 10;
 
-/// Sends exchanges and keeps connections for the next ones.
+/// Sends HTTP requests and pools their connections.
 pub struct Client {
-    /// One agent for each way to connect, latest used last.
+    /// One agent per set of connection settings, most recently used last.
     agents: Mutex<Vec<(Style, Agent)>>,
     leases: Arc<Leases>,
     egress: Arc<Egress>,
@@ -40,21 +40,23 @@ pub struct Client {
 }
 
 impl Client {
-    /// Makes a client that keeps away from what is denied.
+    /// Creates a client that enforces the egress rules.
     pub fn new(egress: Egress, log: Log) -> Self {
         Self { agents: Mutex::default(), leases: Arc::default(), egress: egress.into(), log }
     }
 
-    /// Delivers a request and gives up after that long, or after its own timeout.
+    /// Sends a request with the timeout `within`, or its own timeout if that is shorter.
     pub fn deliver(&self, exchange: Exchange, within: Duration) -> Result<Answer, SendError> {
         let exchange = exchange.signed(trust::sign)?.packed(pack::gzip);
         let within = exchange.timeout.map_or(within, |own| own.min(within));
-        let due = Instant::now().checked_add(within);
+        let deadline = Instant::now().checked_add(within);
         let mut redirects = Redirects::new(exchange);
         loop {
-            let rest = || due.map(|due| due.saturating_duration_since(Instant::now()));
-            let due = redirects.time_limit(rest).map(|limit| Instant::now() + limit).or(due);
-            let result = self.send_one(redirects.request(), due);
+            let remaining =
+                || deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+            let deadline =
+                redirects.time_limit(remaining).map(|limit| Instant::now() + limit).or(deadline);
+            let result = self.send_one(redirects.request(), deadline);
             if let Some(result) = redirects.advance(result) {
                 return result;
             }
@@ -62,38 +64,38 @@ impl Client {
     }
 
     /// Sends one request and follows no redirect.
-    fn send_one(&self, request: &Exchange, due: Option<Instant>) -> Result<Answer, SendError> {
+    fn send_one(&self, request: &Exchange, deadline: Option<Instant>) -> Result<Answer, SendError> {
         let way = request.way()?;
         self.egress.check_target(&way)?;
-        self.send_over(request, &way, due).map_err(|e| fault::at(&way.host, way.port, e))
+        self.send_over(request, &way, deadline).map_err(|e| fault::at(&way.host, way.port, e))
     }
 
     fn send_over(
         &self,
         request: &Exchange,
         way: &Way,
-        due: Option<Instant>,
+        deadline: Option<Instant>,
     ) -> Result<Answer, SendError> {
         let agent = self.agent(self.style(request, way)?);
-        let rest = due.map(|due| due.saturating_duration_since(Instant::now()));
-        if rest.is_some_and(|rest| rest.is_zero()) {
+        let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
+        if remaining.is_some_and(|remaining| remaining.is_zero()) {
             return Err(late());
         }
         // Whatever breaks this connection has probably broken the idle ones too.
         let discard = || self.leases.revoke(&way.peer());
-        let response = send(&agent, request, way, rest).inspect_err(|_| discard())?;
+        let response = send(&agent, request, way, remaining).inspect_err(|_| discard())?;
         let (answer, whole) = read(response);
         let Err(e) = whole else { return Ok(answer) };
         discard();
         request.broken_off(answer, words(Error::Io(e)))
     }
 
-    /// Says how to connect. Reads the files of the TLS settings, if TLS is spoken at all.
+    /// Returns the connection settings of a request. Reads the TLS files if TLS is used.
     fn style(&self, exchange: &Exchange, way: &Way) -> Result<Style, SendError> {
         let mut style = Style { proxy: way.proxy.clone(), ..Style::default() };
         if way.needs_tls() {
             let tls = exchange.http.tls.as_ref();
-            // The library speaks nothing else.
+            // ureq supports only HTTP/1.1.
             let protocols = [trust::HTTP1];
             let default = TlsConfig::default();
             let settings =
@@ -139,7 +141,7 @@ fn send(
     agent: &Agent,
     exchange: &Exchange,
     way: &Way,
-    rest: Option<Duration>,
+    remaining: Option<Duration>,
 ) -> Result<Response<Body>, SendError> {
     let mut head = Request::builder().method(exchange.method).uri(exchange.url.expose());
     for (name, value) in &exchange.headers {
@@ -151,10 +153,10 @@ fn send(
     let unusable = |_| invalid("the request cannot be sent as HTTP");
     let response = if exchange.method == "GET" || exchange.method == "HEAD" {
         let request = head.body(()).map_err(unusable)?;
-        agent.run(agent.configure_request(request).timeout_global(rest).build())
+        agent.run(agent.configure_request(request).timeout_global(remaining).build())
     } else {
         let request = head.body(&*exchange.body).map_err(unusable)?;
-        agent.run(agent.configure_request(request).timeout_global(rest).build())
+        agent.run(agent.configure_request(request).timeout_global(remaining).build())
     };
     response.map_err(words)
 }
@@ -167,9 +169,9 @@ fn read(response: Response<Body>) -> (Answer, io::Result<usize>) {
     let mut read = io::Read::take(&mut reader, ANSWER_BYTES_MAX as u64);
     let whole = io::Read::read_to_end(&mut read, &mut kept);
     if whole.is_ok() {
-        let rest = (ANSWER_DRAIN_MAX - ANSWER_BYTES_MAX) as u64;
-        // What is kept is there already.
-        io::copy(&mut io::Read::take(&mut reader, rest), &mut io::sink()).ok();
+        let remaining = (ANSWER_DRAIN_MAX - ANSWER_BYTES_MAX) as u64;
+        // Errors while draining do not matter: the kept part of the body is complete.
+        io::copy(&mut io::Read::take(&mut reader, remaining), &mut io::sink()).ok();
     }
     let line = |(name, value): (&HeaderName, &ureq::http::HeaderValue)| {
         (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into_owned())

@@ -1,4 +1,4 @@
-//! The cryptography under TLS: AWS-LC, and the cipher suites and groups that settings select.
+//! The TLS crypto provider: AWS-LC, and the cipher suites and groups that settings select.
 
 use aws_lc_rs::{
     agreement::{self, ECDH_P521, EphemeralPrivateKey, PublicKey, UnparsedPublicKey},

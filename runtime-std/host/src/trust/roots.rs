@@ -89,8 +89,8 @@ impl Roots {
         }
     }
 
-    /// Makes the checks of Go that webpki leaves out: the key usage of all issuers, and the dates,
-    /// the purpose and the path length of the trusted one.
+    /// Creates the checks of Go that webpki leaves out: the key usage of all issuers, and the
+    /// dates, the purpose and the path length of the trusted one.
     #[allow(deprecated, reason = "see `Purpose::validate`")]
     fn check_issuers(
         &self,

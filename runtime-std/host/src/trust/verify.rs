@@ -87,7 +87,8 @@ pub(super) struct ClientVerifier {
 }
 
 impl ClientVerifier {
-    /// Makes a verifier. If the settings demand verification and there is no CA, it trusts nobody.
+    /// Creates a verifier. If the settings demand verification and there is no CA, it trusts
+    /// nobody.
     pub(super) fn new(
         tls: &ServerTls,
         roots: Option<Arc<Roots>>,

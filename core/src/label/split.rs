@@ -1,18 +1,21 @@
-//! Labels as people type them.
+//! Lenient splitting of labels that users type.
 
 use alloc::vec::Vec;
 
-/// Splits `team=db severity=critical` into its labels: blanks or commas stand between them, and
-/// braces around them or not. A blank within a value stays there, since another label begins only
-/// where a name and `=` follow.
+/// Splits `team=db severity=critical` into labels, which are separated by spaces or commas and may
+/// be enclosed in braces. A space within a value is kept, since a new label begins only with a name
+/// followed by `=`.
 pub fn split_labels(text: &str) -> Vec<&str> {
     let text = text.trim();
     let text = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(text);
-    let is_between = |c: char| c == ',' || c.is_whitespace();
+    let is_separator = |c: char| c == ',' || c.is_whitespace();
     let (mut all, mut from) = (Vec::new(), 0);
     let (mut is_quoted, mut is_escaped) = (false, false);
     for (at, c) in text.char_indices() {
-        if is_between(c) && !is_quoted && begins(text[at..].trim_start_matches(is_between)) {
+        if is_separator(c)
+            && !is_quoted
+            && starts_with_label(text[at..].trim_start_matches(is_separator))
+        {
             all.push(&text[from..at]);
             from = at;
         }
@@ -20,12 +23,12 @@ pub fn split_labels(text: &str) -> Vec<&str> {
         is_escaped = c == '\\' && !is_escaped;
     }
     all.push(&text[from..]);
-    let labels = all.into_iter().map(|label| label.trim_matches(is_between));
+    let labels = all.into_iter().map(|label| label.trim_matches(is_separator));
     labels.filter(|label| !label.is_empty()).collect()
 }
 
-/// Tells whether a label begins here: a name, quoted or without blanks, and `=`.
-fn begins(text: &str) -> bool {
+/// Returns whether `text` starts with a label: a name, quoted or without spaces, followed by `=`.
+fn starts_with_label(text: &str) -> bool {
     let name = match text.strip_prefix('"') {
         Some(rest) => rest.find('"').map(|end| end + 2),
         None => text.find(|c: char| c == '=' || c == ',' || c == '"' || c.is_whitespace()),
@@ -38,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_stand_apart_however_they_are_typed() {
+    fn labels_are_split_at_spaces_and_commas() {
         for text in [
             "team=db severity=critical",
             "team=db, severity=critical",

@@ -1,26 +1,26 @@
-//! Finds what is certain to fail in a template as soon as a notification comes to it: calls of
-//! templates that nobody defined, and fields that the data do not have.
+//! Static checks for errors that are certain to occur when execution reaches them: calls of
+//! undefined templates, and fields that the data does not have.
 //!
-//! Nothing runs. The walk follows every branch, and the templates that are called, with values that
-//! stand for all others of their type; where a type is not known, nothing is said.
+//! Nothing is executed. The walk follows every branch and template call with a sample value of each
+//! type, and reports nothing about values of unknown type.
 
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use super::{
     Set, Templates,
-    ast::{At, Branch, Command, List, Node, Operand, Pipe, Tree, Word},
+    ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Tree},
     check_length, exec, html, method, parse,
     quote::quote,
     value::{Text, Value},
 };
 use crate::limits::TEMPLATE_FLAWS_MAX;
 
-/// A value that stands for all others of its type, if the type is known.
-type Known = Option<Value>;
+/// A sample value that represents its type; `None` if the type is unknown.
+type Sample = Option<Value>;
 
 impl Set {
-    /// Returns why a text is certain to fail, in the words of its rendering; empty if nothing is
-    /// certain. `data` are such that no list in them is empty.
+    /// Returns the static errors of a template string, with the messages that rendering would give;
+    /// empty if none is certain. No list in `data` may be empty.
     pub fn flaws(&self, text: &str, is_html: bool, data: &Value) -> Vec<String> {
         if text.is_empty() {
             return Vec::new();
@@ -47,15 +47,15 @@ impl Set {
 
 struct Walk<'a> {
     templates: &'a Templates,
-    /// The nameless template.
+    /// The unnamed template.
     root: &'a Tree,
-    /// The template that is looked at.
+    /// The template being checked.
     tree: &'a Tree,
-    /// Templates that are called, and with what.
-    waiting: Vec<(&'a Tree, Known)>,
-    /// Which of them have been waiting already, and the types of what they were called with.
+    /// Called templates that remain to be checked, with their arguments.
+    pending: Vec<(&'a Tree, Sample)>,
+    /// The templates that were already queued, with their argument types.
     called: BTreeSet<(Text, &'static str)>,
-    variables: Vec<(Text, Known)>,
+    variables: Vec<(Text, Sample)>,
     found: Vec<String>,
 }
 
@@ -65,7 +65,7 @@ impl<'a> Walk<'a> {
             templates,
             root,
             tree: root,
-            waiting: Vec::new(),
+            pending: Vec::new(),
             called: BTreeSet::new(),
             variables: Vec::new(),
             found: Vec::new(),
@@ -73,8 +73,8 @@ impl<'a> Walk<'a> {
     }
 
     fn run(mut self, data: &Value) -> Vec<String> {
-        self.waiting.push((self.root, Some(data.clone())));
-        while let Some((tree, dot)) = self.waiting.pop() {
+        self.pending.push((self.root, Some(data.clone())));
+        while let Some((tree, dot)) = self.pending.pop() {
             self.tree = tree;
             self.variables = [("$".into(), dot.clone())].into();
             self.list(&dot, &tree.root);
@@ -89,7 +89,7 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn list(&mut self, dot: &Known, list: &'a List) {
+    fn list(&mut self, dot: &Sample, list: &'a List) {
         for node in list {
             match node {
                 Node::Text(..) | Node::Break(_) | Node::Continue(_) => {}
@@ -118,14 +118,14 @@ impl<'a> Walk<'a> {
         }
     }
 
-    fn call(&mut self, tree: &'a Tree, with: Known) {
+    fn call(&mut self, tree: &'a Tree, with: Sample) {
         let type_name = with.as_ref().map_or("", Value::type_name);
         if self.called.insert((tree.name.clone(), type_name)) {
-            self.waiting.push((tree, with));
+            self.pending.push((tree, with));
         }
     }
 
-    fn branch(&mut self, dot: &Known, branch: &'a Branch, inner: impl FnOnce(Known) -> Known) {
+    fn branch(&mut self, dot: &Sample, branch: &'a Branch, inner: impl FnOnce(Sample) -> Sample) {
         let outside = self.variables.len();
         let value = self.pipe(dot, &branch.pipe);
         self.list(&inner(value), &branch.list);
@@ -135,7 +135,7 @@ impl<'a> Walk<'a> {
         self.variables.truncate(outside);
     }
 
-    fn range(&mut self, dot: &Known, branch: &'a Branch) {
+    fn range(&mut self, dot: &Sample, branch: &'a Branch) {
         let outside = self.variables.len();
         let all = self.commands(dot, &branch.pipe);
         let item = match &all {
@@ -158,7 +158,7 @@ impl<'a> Walk<'a> {
         self.variables.truncate(outside);
     }
 
-    fn pipe(&mut self, dot: &Known, pipe: &'a Pipe) -> Known {
+    fn pipe(&mut self, dot: &Sample, pipe: &'a Pipe) -> Sample {
         let value = self.commands(dot, pipe);
         for name in &pipe.decl {
             self.declare(pipe.assign, name, value.clone());
@@ -166,22 +166,22 @@ impl<'a> Walk<'a> {
         value
     }
 
-    fn declare(&mut self, is_assigned: bool, name: &Text, value: Known) {
+    fn declare(&mut self, is_assigned: bool, name: &Text, value: Sample) {
         if !is_assigned {
             self.variables.push((name.clone(), value));
             return;
         }
         let known = self.variables.iter_mut().rev().find(|(known, _)| known == name);
         if let Some((_, known)) = known {
-            // Which of the two it holds later depends on the way that is taken.
-            let type_of = |value: &Known| value.as_ref().map(Value::type_name);
+            // If the types differ, the variable's later type depends on the branch taken.
+            let type_of = |value: &Sample| value.as_ref().map(Value::type_name);
             if type_of(known) != type_of(&value) {
                 *known = None;
             }
         }
     }
 
-    fn commands(&mut self, dot: &Known, pipe: &'a Pipe) -> Known {
+    fn commands(&mut self, dot: &Sample, pipe: &'a Pipe) -> Sample {
         let mut value = None;
         for (i, command) in pipe.cmds.iter().enumerate() {
             value = self.command(dot, command, i > 0);
@@ -189,37 +189,40 @@ impl<'a> Walk<'a> {
         value
     }
 
-    fn command(&mut self, dot: &Known, command: &'a Command, is_fed: bool) -> Known {
+    fn command(&mut self, dot: &Sample, command: &'a Command, is_fed: bool) -> Sample {
         let (first, args) = command.args.split_first()?;
         let value = self.operand(dot, first);
         for arg in args {
             self.operand(dot, arg);
         }
-        // What a function or a method makes of its arguments is not known.
+        // The result type of a function or method with arguments is unknown.
         if args.is_empty() && !is_fed { value } else { None }
     }
 
-    fn operand(&mut self, dot: &Known, operand: &'a Operand) -> Known {
+    fn operand(&mut self, dot: &Sample, operand: &'a Operand) -> Sample {
         match &operand.kind {
-            Word::Dot => dot.clone(),
-            Word::Str(..) => Some(Value::text("")),
-            Word::Pipe(pipe) => self.pipe(dot, pipe),
-            Word::Field(names) => self.path(dot.clone(), names, operand),
-            Word::Variable(names) => {
+            OperandKind::Dot => dot.clone(),
+            OperandKind::Str(..) => Some(Value::text("")),
+            OperandKind::Pipe(pipe) => self.pipe(dot, pipe),
+            OperandKind::Field(names) => self.path(dot.clone(), names, operand),
+            OperandKind::Variable(names) => {
                 let (name, names) = names.split_first()?;
                 let known = self.variables.iter().rev().find(|(known, _)| known == name);
                 let value = known.and_then(|(_, value)| value.clone());
                 self.path(value, names, operand)
             }
-            Word::Chain(head, names) => {
+            OperandKind::Chain(head, names) => {
                 let value = self.operand(dot, head);
                 self.path(value, names, operand)
             }
-            Word::Nil | Word::Bool(_) | Word::Number(_) | Word::Identifier(_) => None,
+            OperandKind::Nil
+            | OperandKind::Bool(_)
+            | OperandKind::Number(_)
+            | OperandKind::Identifier(_) => None,
         }
     }
 
-    fn path(&mut self, from: Known, names: &[Text], operand: &Operand) -> Known {
+    fn path(&mut self, from: Sample, names: &[Text], operand: &Operand) -> Sample {
         let mut value = from?;
         for name in names {
             value = self.field(&value, name, operand)?;
@@ -227,7 +230,7 @@ impl<'a> Walk<'a> {
         Some(value)
     }
 
-    fn field(&mut self, value: &Value, name: &str, operand: &Operand) -> Known {
+    fn field(&mut self, value: &Value, name: &str, operand: &Operand) -> Sample {
         if let Some(method) = method::lookup(value, name) {
             let call = method.call.ok().filter(|_| method.params.is_empty())?;
             return call(value, &[]).ok();
@@ -279,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_work_has_no_flaws() {
+    fn valid_templates_have_no_static_errors() {
         let set = set();
         let defaults = set.names().filter(|name| name.contains(".default."));
         let calls = defaults.map(|name| format!("{{{{ template {name:?} . }}}}"));
@@ -308,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn what_always_fails_is_told_as_when_it_does() {
+    fn static_errors_have_the_message_of_the_rendering_error() {
         let set = set();
         for (text, whys) in [
             ("{{ .Nope }}", vec!["can't evaluate field Nope in type template.Data"]),
@@ -335,7 +338,7 @@ mod tests {
     }
 
     #[test]
-    fn branches_that_a_trial_does_not_take_are_followed() {
+    fn branches_that_a_sample_render_skips_are_checked() {
         let set = set();
         let text = r#"{{ template "deep" . }}"#;
         assert_eq!(set.render(text, &data(), &Env::default()).as_deref(), Ok(""));
