@@ -1,37 +1,38 @@
-//! The gossip cluster: who is there, and how records reach everybody.
+//! The gossip cluster: membership, and replication of records to every member.
 //!
 //! This is SWIM with Lifeguard as hashicorp/memberlist runs it for Alertmanager, and the layer that
 //! Alertmanager puts above it, as one state machine without I/O. It knows nothing of alerts: the
-//! owner of a *key* (`nfl`, `sil`, …) hands in *records*, opaque bytes that the same owner merges
-//! on the other side.
+//! caller replicates *records*, opaque bytes that belong to the state named by a *key* (`nfl`,
+//! `sil`, …), and merges those it receives. A *full exchange* is memberlist's push/pull.
 //!
 //! # Use
-//! Call the `on_*` methods and the verbs, drain [`Cluster::poll`], and call
-//! [`Cluster::on_timeout`] when [`Cluster::deadline`] has passed. An early call changes nothing, a
-//! late one only delays.
+//! Call the `on_*` and action methods, drain [`Cluster::poll`], and call [`Cluster::on_timeout`]
+//! when [`Cluster::deadline`] has passed. An early call changes nothing, and a late one only
+//! delays.
 //!
 //! # Ties
-//! What arrives at the instant of a deadline comes before it, since the caller hands over inputs
-//! before it calls `on_timeout`. Timers of one instant fire in the order of `Timer`'s variants:
-//! ends before beginnings, so an answer that is due is given before the probe that waits for it is
-//! judged. A relay sends its nack after 80 % of the probe timeout, as the Lifeguard paper has it:
-//! Alertmanager's waits for all of it and races with the prober's deadline.
+//! An input that arrives at the instant of a deadline is handled first, since the caller passes in
+//! inputs before it calls `on_timeout`. Timers of the same instant fire in the order of `Timer`'s
+//! variants: timeouts before new work, so a response that is due is sent before the probe that
+//! waits for it is evaluated. A relay sends its nack after 80 % of the probe timeout, as in the
+//! Lifeguard paper; Alertmanager waits for the full timeout and races with the prober's deadline.
 //!
 //! # Departures from Alertmanager, all compatible on the wire
 //! * Messages are handled in the order they arrive, not newest first.
-//! * A record replaces the queued one of the same name; records of one tick travel together in one
-//!   message; what packets cannot carry soon goes to every member on a stream, and is repeated
-//!   until it arrived (see `Cluster::broadcast`). Only records that were new are passed on.
-//! * A suspicion of a higher incarnation begins a new suspicion, since the member refuted the old
+//! * A record replaces the queued one of the same name, and the records of one tick share one
+//!   message. Records that packets cannot carry soon go to every member on a stream, with retries
+//!   until they arrive (see `Cluster::broadcast`). Only records that were new are relayed.
+//! * A suspicion of a higher incarnation starts a new suspicion, since the member refuted the old
 //!   one.
 //! * A member that returns at a new address is accepted once its old address fails a probe, and
 //!   does not settle before that (see `address` and `rejoin`).
-//! * Peers are dialled side by side, not one after the other.
-//! * Strangers, relays, streams, queues and log lines are bounded (see [`crate::limits`]).
+//! * Peers are dialled concurrently, not one after the other.
+//! * Members, relays, streams, queues and log lines are bounded (see [`crate::limits`]).
 
 mod address;
 mod advertise;
 mod bulk;
+mod digest;
 mod exchange;
 mod formula;
 mod gossip;
@@ -43,14 +44,13 @@ mod peers;
 mod probe;
 mod queue;
 mod rejoin;
-mod rest;
 mod settle;
 mod state;
-mod sums;
 mod suspicion;
 #[cfg(test)]
 mod tests;
 mod tls;
+mod transfer;
 mod types;
 
 use alloc::{
@@ -63,18 +63,18 @@ use core::net::SocketAddr;
 
 use self::{
     address::AddressCheck,
-    bulk::{Bulk, Written},
+    bulk::{Bulk, EncodedBatch},
     exchange::{Dial, Exchange},
     formula::Health,
     gossip::RecordName,
-    member::{MemberId, Name, Table, below_span},
+    member::{MemberId, Name, Table, random_duration},
     peers::Peers,
     probe::{Probe, Relay},
     queue::Queue,
     rejoin::Rejoin,
-    rest::Rest,
     settle::Settle,
     tls::Pipes,
+    transfer::Transfers,
 };
 pub use self::{
     advertise::{Advertised, advertised, local_addresses, own_addresses},
@@ -95,25 +95,25 @@ use crate::{
     wire::memberlist::{Alive, VSN},
 };
 
-/// How often the queue of records is cut to its bound.
+/// How often the record queue is pruned to its limit.
 const PRUNE_INTERVAL: core::time::Duration = core::time::Duration::from_secs(15 * 60);
 
-/// What the cluster waits for. Timers of one instant fire in this order: see the module's docs.
+/// The cluster's timers. Timers of the same instant fire in this order: see the module's docs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 enum Timer {
-    /// A relay has to tell that it got no answer.
+    /// A relay sends its nack.
     Nack(u32),
     /// A relay stops waiting.
     RelayEnd(u32),
-    /// The direct probe got no answer: ask others.
+    /// The direct probe timed out: probe indirectly.
     ProbeDirect,
     /// The probe is over.
     ProbeEnd,
     /// The probes of two addresses with one name are over.
     AddressCheck(MemberId),
-    /// A suspected member has not spoken up.
+    /// A suspected member has not refuted in time.
     Suspicion(MemberId),
-    /// A stream takes too long.
+    /// A stream timed out.
     Stream(StreamId),
     /// The next probe.
     Probe,
@@ -121,31 +121,31 @@ enum Timer {
     Gossip,
     /// The next full exchange.
     PushPull,
-    /// A stream of records that failed is tried again.
+    /// A failed record stream is retried.
     Bulk,
-    /// A piece of a state is asked for or brought.
-    Rest,
+    /// The next chunk of a large state is requested or pushed.
+    Chunk,
     /// The peers' names are resolved again.
     Refresh,
     /// Names without addresses are resolved again.
     ResolveAgain,
-    /// The time for resolving at start is over.
+    /// The timeout for resolving names at startup.
     ResolveEnd,
     /// Failed peers are tried again.
     Reconnect,
     /// Peers that failed long ago are forgotten.
     Forget,
-    /// The queue of records is cut.
+    /// The record queue is pruned.
     Prune,
-    /// The members are counted.
+    /// The next check of whether gossip has settled.
     SettlePoll,
-    /// The wait for agreement is over.
+    /// The settle timeout.
     SettleEnd,
-    /// The wait for the leave message is over.
+    /// The timeout for broadcasting the leave message.
     LeaveEnd,
 }
 
-/// How far leaving is.
+/// The progress of leaving the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Leaving {
     No,
@@ -153,7 +153,7 @@ enum Leaving {
     Done,
 }
 
-/// One node's part in the cluster.
+/// One node's gossip state machine.
 #[derive(Debug)]
 pub struct Cluster {
     settings: Settings,
@@ -170,33 +170,33 @@ pub struct Cluster {
     incarnation: u32,
     next_seq: u32,
     health: Health,
-    /// Membership messages, named by whom they speak of.
-    news: Queue<Name>,
+    /// Membership messages, keyed by the member they are about.
+    membership: Queue<Name>,
     records: Queue<RecordName>,
     bulk: Bulk,
-    /// The last stream of records that was written, while some are open.
-    written: Option<Written>,
-    /// Gossip ticks in a row that left own records unsent.
+    /// The last encoded record stream, cached while record streams are open.
+    encoded_batch: Option<EncodedBatch>,
+    /// Consecutive gossip ticks that left local records unsent.
     held_ticks: u32,
-    /// Gossip ticks lie on a grid from here.
+    /// Gossip ticks occur at multiples of the gossip interval after this instant.
     gossip_origin: Instant,
     probe: Option<Probe>,
     probe_missed: bool,
     relays: BTreeMap<u32, Relay>,
     address_checks: BTreeMap<MemberId, AddressCheck>,
     exchanges: BTreeMap<StreamId, Exchange>,
-    /// The most bytes of a message that are read as they come.
+    /// The maximum size in bytes of a message that is decoded inline.
     inline_max: usize,
-    /// Streams with more, which wait to be read elsewhere, and the computation that reads one.
+    /// Streams with larger messages, which wait to be decoded on a worker.
     unread: VecDeque<StreamId>,
     reading: Option<WorkId>,
     dials: VecDeque<Dial>,
-    rest: Rest,
-    /// When a peer was last answered with the state.
-    answered: Option<Instant>,
+    transfers: Transfers,
+    /// When the state was last sent in response to a peer.
+    responded_at: Option<Instant>,
     /// Whether there was ever another member.
     met_others: bool,
-    /// When the last one went, or was given up.
+    /// When another member last left or was declared dead.
     lost: Option<Instant>,
     next_stream: Counter,
     peers: Peers,
@@ -205,12 +205,13 @@ pub struct Cluster {
     rejoin: Rejoin,
     leaving: Leaving,
     stats: Stats,
-    told: BTreeSet<String>,
+    logged_topics: BTreeSet<String>,
 }
 
 impl Cluster {
-    /// Makes a node that is its own only member. It answers from now on, and looks for others once
-    /// [`join`](Self::join) is called. The settings should pass [`Settings::check`].
+    /// Creates a cluster whose only member is this node. It responds to peers from now on, and
+    /// contacts them once [`join`](Self::join) is called. The settings should pass
+    /// [`Settings::check`].
     pub fn new(now: Now, mut settings: Settings, mut rng: Rng) -> Self {
         if settings.name.is_empty() {
             settings.name = ulid(now, &mut rng);
@@ -236,12 +237,12 @@ impl Cluster {
             incarnation: 1,
             next_seq: 0,
             health: Health::default(),
-            news: Queue::new(),
+            membership: Queue::new(),
             records: Queue::new(),
             bulk: Bulk::default(),
-            written: None,
+            encoded_batch: None,
             held_ticks: 0,
-            gossip_origin: at + below_span(&mut rng, settings.gossip_interval),
+            gossip_origin: at + random_duration(&mut rng, settings.gossip_interval),
             probe: None,
             probe_missed: false,
             relays: BTreeMap::new(),
@@ -251,8 +252,8 @@ impl Cluster {
             unread: VecDeque::new(),
             reading: None,
             dials: VecDeque::new(),
-            rest: Rest::default(),
-            answered: None,
+            transfers: Transfers::default(),
+            responded_at: None,
             met_others: false,
             lost: None,
             next_stream: Counter::default(),
@@ -262,7 +263,7 @@ impl Cluster {
             rejoin: Rejoin::default(),
             leaving: Leaving::No,
             stats: Stats { secured: settings.tls.then(Secured::default), ..Stats::default() },
-            told: BTreeSet::new(),
+            logged_topics: BTreeSet::new(),
             settings,
             rng,
         };
@@ -274,7 +275,7 @@ impl Cluster {
         let now = self.now;
         let me = self.me;
         self.accept_alive(now, me, alive);
-        let first = below_span(&mut self.rng, self.settings.probe_interval);
+        let first = random_duration(&mut self.rng, self.settings.probe_interval);
         self.arm_every(Timer::Probe, now + first, self.settings.probe_interval);
         self.arm_push_pull(true);
         self.timers.set(Timer::Prune, now + PRUNE_INTERVAL);
@@ -282,21 +283,21 @@ impl Cluster {
         self.finish(now);
     }
 
-    /// Takes a packet. Poll afterwards.
+    /// Handles a packet. Poll afterwards.
     pub fn on_datagram(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
         self.now = now;
-        self.take_packet(now, from, bytes);
+        self.handle_packet(now, from, bytes);
         self.finish(now);
     }
 
-    /// Takes news of a stream. Poll afterwards.
+    /// Handles a stream event. Poll afterwards.
     pub fn on_stream(&mut self, now: Instant, id: StreamId, event: StreamEvent) {
         self.now = now;
-        self.take_stream_event(now, id, event);
+        self.handle_stream_event(now, id, event);
         self.finish(now);
     }
 
-    /// Takes the addresses of a name that [`Effect::Resolve`] asked for. Poll afterwards.
+    /// Handles the result of an [`Effect::Resolve`]. Poll afterwards.
     pub fn on_resolved(
         &mut self,
         now: Instant,
@@ -304,36 +305,36 @@ impl Cluster {
         result: Result<Vec<core::net::IpAddr>, String>,
     ) {
         self.now = now;
-        self.take_resolved(now, id, result);
+        self.handle_resolved(now, id, result);
         self.finish(now);
     }
 
-    /// Takes the full state that [`Effect::WantState`] asked for: the records of each key, one
-    /// after the other. Poll afterwards.
+    /// Sends the full state that [`Effect::WantState`] requested: the concatenated records of each
+    /// key. Poll afterwards.
     pub fn provide_state(&mut self, now: Instant, id: StreamId, state: &[(&'static str, Vec<u8>)]) {
         self.now = now;
         self.send_state(now, id, state);
         self.finish(now);
     }
 
-    /// Says which of all records [`Effect::WantState`] asks for; `None` when nobody waits for them
-    /// any more. [`Wanted::give`] chooses them, on any thread, for
+    /// Returns the selection of records that [`Effect::WantState`] requests, or `None` if the
+    /// stream has ended. [`Wanted::give`] selects them, on any thread, for
     /// [`give_state`](Self::give_state).
     ///
-    /// Unlike [`provide_state`](Self::provide_state), this gives each peer what it lacks and as
-    /// much as it takes, and the rest afterwards.
+    /// Unlike [`provide_state`](Self::provide_state), this sends each peer only the records it
+    /// lacks, up to the size it accepts, and the remainder later.
     pub fn wanted(&self, id: StreamId) -> Option<Wanted> {
         self.state_wanted(id)
     }
 
-    /// Takes the records that were [`wanted`](Self::wanted). Poll afterwards.
+    /// Sends the records that were [`wanted`](Self::wanted). Poll afterwards.
     pub fn give_state(&mut self, now: Instant, given: Given) {
         self.now = now;
-        self.send_given(now, given);
+        self.send_selection(now, given);
         self.finish(now);
     }
 
-    /// Handles what is due. Poll afterwards.
+    /// Fires the timers that are due. Poll afterwards.
     pub fn on_timeout(&mut self, now: Instant) {
         self.now = now;
         while let Some((at, timer)) = self.timers.pop_due(now) {
@@ -358,7 +359,7 @@ impl Cluster {
             Timer::Gossip => self.gossip(now),
             Timer::PushPull => self.push_pull(now),
             Timer::Bulk => self.send_bulk(now),
-            Timer::Rest => self.pursue_rest(now),
+            Timer::Chunk => self.advance_transfers(now),
             Timer::Refresh => self.refresh(now),
             Timer::ResolveAgain => self.resolve_again(now),
             Timer::ResolveEnd => self.end_resolving(now),
@@ -380,18 +381,18 @@ impl Cluster {
         self.effects.pop_front()
     }
 
-    /// Returns when [`on_timeout`](Self::on_timeout) wants to be called.
+    /// Returns when [`on_timeout`](Self::on_timeout) must be called next.
     pub fn deadline(&self) -> Option<Deadline> {
         self.timers.next_at().map(|at| Deadline { at, reason: Reason::Cluster })
     }
 
-    /// Tells the others that this node leaves; [`Effect::Departed`] says when they know, or that
-    /// `timeout` passed before. The node goes on answering. Poll afterwards.
+    /// Announces that this node leaves; [`Effect::Departed`] reports that the announcement was
+    /// sent, or that `timeout` passed first. The node keeps responding. Poll afterwards.
     ///
-    /// Records that still wait go out as well, so that who takes over knows what was notified last;
-    /// Alertmanager loses them.
+    /// Queued records are sent as well, so that the member that takes over knows the last
+    /// notifications; Alertmanager loses them.
     ///
-    /// With nobody left to tell it is over at once; Alertmanager waits for the whole time.
+    /// If no other member is left, this completes at once; Alertmanager waits for the full timeout.
     pub fn leave(&mut self, now: Instant, timeout: core::time::Duration) {
         self.now = now;
         if self.leaving != Leaving::No {
@@ -403,13 +404,12 @@ impl Cluster {
         self.finish(now);
     }
 
-    /// Counts the streams of a state from zero on, instead of from its first one.
+    /// Registers a state's key, so that its stream counters exist at zero before the first stream.
     pub fn add_state(&mut self, key: &'static str) {
         self.stats.oversized.entry(key).or_default();
     }
 
-    /// Counts records that their owner could not use, and tells the log about the first. Poll
-    /// afterwards.
+    /// Counts records that the caller rejected, and logs the first rejection. Poll afterwards.
     pub fn refuse_records(&mut self, err: String) {
         self.stats.refused.increase();
         self.log_once("records".into(), Event::GossipRecordRefused { err });
@@ -420,7 +420,7 @@ impl Cluster {
         &self.name
     }
 
-    /// Returns the members that are there, by name; the suspected and this node included.
+    /// Returns the live members, sorted by name, including suspected ones and this node.
     pub fn members(&self) -> impl Iterator<Item = Peer> {
         self.members
             .by_name()
@@ -428,34 +428,35 @@ impl Cluster {
             .map(|(_, member)| Peer { name: member.name.clone(), address: member.addr })
     }
 
-    /// Returns how many members are there, this node included.
+    /// Returns the number of live members, including this node.
     pub fn member_count(&self) -> usize {
         self.members.live()
     }
 
-    /// Tells whether there is, was or is to be anybody else. Who failed may come back.
+    /// Returns whether peers are configured or another member was ever seen. A failed member may
+    /// return.
     pub fn has_company(&self) -> bool {
         self.met_others || !self.settings.peers.is_empty()
     }
 
-    /// Tells whether others are here and all of them stayed since a time.
+    /// Returns whether there are other live members, and none has left or failed since `since`.
     pub fn have_stayed(&self, since: Instant) -> bool {
         self.has_others() && self.lost.is_none_or(|lost| lost < since)
     }
 
-    /// Returns this node's place among the members in the order of their names, from 0; their
-    /// number when this node has left.
+    /// Returns this node's zero-based index among the live members sorted by name, or their number
+    /// if this node has left.
     pub fn position(&self) -> usize {
-        let mut place = 0;
+        let mut index = 0;
         for (id, member) in self.members.by_name() {
             if member.is_live() {
                 if id == self.me {
-                    return place;
+                    return index;
                 }
-                place += 1;
+                index += 1;
             }
         }
-        place
+        index
     }
 
     /// Returns how many peers failed, left or were never reached, and are still tried.
@@ -463,7 +464,7 @@ impl Cluster {
         self.peers.failed()
     }
 
-    /// Returns where these peers were.
+    /// Returns the addresses of the [failed peers](Self::failed_peers).
     pub fn failed_addresses(&self) -> Vec<SocketAddr> {
         self.peers.failed_addresses()
     }
@@ -478,12 +479,12 @@ impl Cluster {
         self.settle.status()
     }
 
-    /// Tells whether notifications may be sent.
+    /// Returns whether notifications may be sent.
     pub fn is_settled(&self) -> bool {
         self.status() == Status::Ready
     }
 
-    /// Tells whether this node waits for state of the others, or has yet to ask them for it.
+    /// Returns whether this node waits for its peers' state, or has yet to request it.
     pub fn awaits_state(&self) -> bool {
         if self.is_settled() {
             return false;
@@ -491,9 +492,9 @@ impl Cluster {
         !self.peers.were_tried() || !self.has_state() || self.rejoin.is_pending()
     }
 
-    /// Returns how many members have, or had when they left, state that this node has not got yet.
+    /// Returns how many members have, or had when they left, state that this node has not received.
     pub fn states_missing(&self) -> usize {
-        self.rest.missing()
+        self.transfers.missing()
     }
 
     /// Returns how many records wait to be gossiped.
@@ -501,34 +502,35 @@ impl Cluster {
         self.records.len() + self.bulk.len()
     }
 
-    /// Returns the numbers for metrics.
+    /// Returns the counters for metrics.
     pub fn stats(&self) -> &Stats {
         &self.stats
     }
 
-    /// Brings the state in order after an input: arms what the input made necessary.
+    /// Finishes handling an input: arms the gossip timer if needed, and completes a pending leave.
     fn finish(&mut self, now: Instant) {
-        let is_idle = self.news.is_empty() && self.records.is_empty() && !self.bulk.has_work();
+        let is_idle =
+            self.membership.is_empty() && self.records.is_empty() && !self.bulk.has_work();
         if !is_idle && self.members.len() > 1 && self.timers.get(Timer::Gossip).is_none() {
             self.arm_every(Timer::Gossip, self.gossip_origin, self.settings.gossip_interval);
         }
         if self.leaving == Leaving::Waiting {
-            let is_told = !self.news.contains(&self.name) && self.is_flushed();
-            if is_told || self.members.live() == 0 {
+            let is_announced = !self.membership.contains(&self.name) && self.is_flushed();
+            if is_announced || self.members.live() == 0 {
                 self.depart(true);
             }
         }
         self.now = now;
     }
 
-    fn depart(&mut self, is_told: bool) {
+    fn depart(&mut self, is_announced: bool) {
         if self.leaving == Leaving::Waiting {
             self.leaving = Leaving::Done;
             self.timers.clear(Timer::LeaveEnd);
-            if !is_told {
+            if !is_announced {
                 self.log(Event::LeaveTimedOut {});
             }
-            self.effects.push_back(Effect::Departed(is_told));
+            self.effects.push_back(Effect::Departed(is_announced));
         }
     }
 
@@ -551,12 +553,12 @@ impl Cluster {
 
     /// Logs an event unless one of the same topic was logged in the last minutes.
     fn log_once(&mut self, topic: String, event: Event) {
-        if self.told.len() < GOSSIP_NAMES_TOLD_MAX && self.told.insert(topic) {
+        if self.logged_topics.len() < GOSSIP_NAMES_TOLD_MAX && self.logged_topics.insert(topic) {
             self.log(event);
         }
     }
 
-    /// Counts refused bytes, and tells about the first of their sender.
+    /// Counts a rejected message, and logs the first one from each sender.
     fn refuse(&mut self, from: SocketAddr, error: &dyn core::fmt::Display) {
         self.stats.refused.increase();
         let event = Event::GossipRefused { address: from.to_string(), err: error.to_string() };
@@ -568,8 +570,8 @@ impl Cluster {
     }
 }
 
-/// Makes a name that sorts by the time it was made, so that the node that runs longest comes first:
-/// 48 bits of milliseconds and 80 random ones in Crockford's base 32.
+/// Generates a name that sorts by creation time, so that the oldest node comes first: 48 bits of
+/// milliseconds and 80 random bits in Crockford's base 32.
 fn ulid(now: Now, rng: &mut Rng) -> String {
     const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
     let millis = u128::from((now.wall.as_nanos().max(0) as u64) / 1_000_000);

@@ -1,4 +1,4 @@
-//! What the node reports to the log: typed events without secrets.
+//! Log events: typed, and free of secrets.
 //!
 //! The table behind [`Event`] declares each event once: its fields, level, component and message.
 //! A runtime writes the ones at or above its level with [`write_logfmt`] or [`write_json`].
@@ -18,19 +18,19 @@ pub use self::{
 };
 use crate::time::Timestamp;
 
-/// How much an event matters.
+/// The severity of an event.
 #[derive(
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub enum Level {
-    /// Detail for whoever looks for a fault.
+    /// Detail for troubleshooting.
     Debug,
-    /// The normal course of things.
+    /// Normal operation.
     #[default]
     Info,
     /// Something that may need attention.
     Warn,
-    /// Something failed that should not.
+    /// An unexpected failure.
     Error,
 }
 
@@ -56,7 +56,7 @@ pub enum Format {
     Json,
 }
 
-/// A part with state on disk.
+/// A component with state on disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     /// The alert store.
@@ -81,7 +81,7 @@ impl Part {
     }
 }
 
-/// Why the process ends.
+/// The signal that shuts down the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Signal {
     /// SIGINT, as from a terminal.
@@ -99,14 +99,14 @@ impl Signal {
     }
 }
 
-/// What happened to a silence.
+/// A kind of change to a silence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SilenceChange {
-    /// It is new.
+    /// The silence was created.
     Create,
-    /// It was changed in place.
+    /// The silence was updated in place.
     Update,
-    /// It was ended.
+    /// The silence was expired.
     Expire,
 }
 
@@ -215,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn values_are_quoted_when_they_must() {
+    fn values_are_quoted_if_necessary() {
         for (text, shown) in [
             ("", "\"\""),
             ("a\\b", "a\\b"),

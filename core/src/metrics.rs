@@ -1,8 +1,8 @@
 //! Counters as plain fields, and the text format Prometheus reads.
 //!
 //! [`Metrics`] belongs to the node, and every view carries a copy. [`Traffic`] belongs to the
-//! runtime's HTTP side, behind a lock. [`Process`] is what only the runtime knows. A scrape puts
-//! the three on one [`Page`].
+//! runtime's HTTP server, behind a lock. [`Process`] holds figures that only the runtime can read.
+//! A scrape collects all three on one [`Page`].
 
 mod build;
 mod collect;
@@ -32,7 +32,7 @@ pub use self::{
 };
 use crate::{limits::METRIC_LABEL_VALUES_MAX, time::Timestamp};
 
-/// The label value that takes everything beyond [`METRIC_LABEL_VALUES_MAX`].
+/// The label value that aggregates all values beyond [`METRIC_LABEL_VALUES_MAX`].
 const OVERFLOW: &str = "__overflow__";
 
 /// Which optional labels are on (features `*-in-metrics`).
@@ -53,18 +53,18 @@ pub struct AlertStates {
     pub active: u64,
     /// Silenced or inhibited.
     pub suppressed: u64,
-    /// Not yet looked at.
+    /// Not yet evaluated.
     pub unprocessed: u64,
 }
 
-/// What the silences report.
+/// Metrics of the silences.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Silences {
-    /// Silences that will begin.
+    /// Silences that have not started.
     pub pending: u64,
-    /// Silences that mute.
+    /// Active silences.
     pub active: u64,
-    /// Silences that have ended and are still kept.
+    /// Expired silences that are still retained.
     pub expired: u64,
     /// Silences in the state.
     pub state_size: u64,
@@ -72,21 +72,21 @@ pub struct Silences {
     pub matcher_index_size: u64,
     /// Entries of the index by version.
     pub version_index_size: u64,
-    /// Entries that garbage collection could not judge.
+    /// Entries that garbage collection failed to process.
     pub gc_errors: Counter,
     /// Silences whose matchers did not compile when they were indexed.
     pub compile_errors_index: Counter,
     /// Silences whose matchers did not compile when they were loaded.
     pub compile_errors_load: Counter,
-    /// Silences that queries looked at.
+    /// Silences that queries scanned.
     pub scanned: Counter,
     /// Silences that queries skipped because they knew them already.
     pub skipped: Counter,
-    /// What silences and the notification log have in common.
+    /// The metrics that silences have in common with the notification log.
     pub store: Store,
 }
 
-/// What a store with a file reports.
+/// Metrics of a persistent store.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Store {
     gc: Summary,
@@ -126,8 +126,8 @@ impl Store {
         }
     }
 
-    /// Records queries that found what there is, in no time that a deterministic machine could
-    /// tell.
+    /// Records successful queries with a duration of zero, since the deterministic core cannot
+    /// measure one.
     pub fn record_queries(&mut self, count: u64) {
         self.queries.add(count);
         self.query_seconds.observe_zeros(count);
@@ -152,13 +152,13 @@ impl Store {
         }
     }
 
-    /// Records a message that was passed on to peers.
+    /// Records a message that was relayed to peers.
     pub fn record_propagated(&mut self) {
         self.propagated.increase();
     }
 }
 
-/// What the node counts.
+/// The node's metrics.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Metrics {
     detail: Detail,
@@ -204,7 +204,7 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    /// Makes metrics at zero. Nothing is known of a configuration yet.
+    /// Creates metrics at zero, with no configuration loaded yet.
     pub fn new(detail: Detail) -> Self {
         Self {
             detail,
@@ -276,7 +276,7 @@ impl Metrics {
         self.subscriber_writes.add(count);
     }
 
-    /// Sets the most alerts one name may have. 0 means no limit.
+    /// Sets the maximum number of alerts per alertname. 0 means no limit.
     pub fn set_alert_limit(&mut self, limit: u64) {
         self.alert_limit = limit;
     }
@@ -299,9 +299,8 @@ impl Metrics {
         self.alerts = Some(alerts);
     }
 
-    /// Records a configuration that came into force: its hash (see
-    /// [`crate::hash::config_hash`]), when, and what it holds: receivers that routes use, their
-    /// integrations, and inhibition rules.
+    /// Records an applied configuration: its hash (see [`crate::hash::config_hash`]), the time, and
+    /// its numbers of receivers that routes use, of their integrations, and of inhibition rules.
     pub fn record_reload(
         &mut self,
         hash: u64,
@@ -318,17 +317,17 @@ impl Metrics {
         self.inhibition_rules = inhibition_rules;
     }
 
-    /// Sets how many templates of the configuration in force are certain to fail.
+    /// Sets how many templates of the active configuration are certain to fail.
     pub fn set_broken_templates(&mut self, count: u64) {
         self.broken_templates = count;
     }
 
-    /// Returns when the configuration in force was loaded.
+    /// Returns when the active configuration was loaded.
     pub const fn reloaded_at(&self) -> Option<Timestamp> {
         self.reload_ok_at
     }
 
-    /// Tells whether the last attempt to load the configuration failed.
+    /// Returns whether the last attempt to load the configuration failed.
     pub const fn has_failed_to_reload(&self) -> bool {
         !self.reload_ok && self.reload_ok_at.is_some()
     }
@@ -343,7 +342,7 @@ impl Metrics {
         self.groups = groups;
     }
 
-    /// Records alerts that were routed to their groups, in no time that could be told.
+    /// Records alerts that were routed to their groups, with a duration of zero.
     pub fn record_processed_many(&mut self, count: u64) {
         self.processing.count += count;
     }
@@ -360,7 +359,7 @@ impl Metrics {
         self.group_limit_reached.increase();
     }
 
-    /// Records an answer that nobody waited for.
+    /// Records an I/O result for a cancelled or unknown request.
     pub fn record_ignored_input(&mut self) {
         self.ignored_inputs.increase();
     }
@@ -370,7 +369,7 @@ impl Metrics {
         self.cluster_enabled = on;
     }
 
-    /// Appends the text of these metrics alone. A scrape that shows more gathers a [`Page`].
+    /// Appends these metrics in the text format. To include others, collect them on a [`Page`].
     pub fn write_text(&self, out: &mut String) {
         let mut page = Page::new();
         self.collect(&mut page);

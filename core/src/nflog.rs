@@ -1,9 +1,9 @@
-//! The notification log: what each integration was last told about each group.
+//! The notification log: the last notification of each group to each integration.
 //!
-//! [`log`] keeps one record per group and integration, merges the records of peers and forgets
-//! them when they expire; [`dedup`] compares a record with a group and says whether, and why, to
-//! notify; [`belief`] knows of which alerts that record is unsure, and [`intent`] what the record
-//! will be if a notification is cut off.
+//! [`log`] keeps one entry per group and integration, merges the entries of peers and removes
+//! expired ones. [`dedup`] compares an entry with a group and decides whether, and why, to notify.
+//! [`belief`] tracks the alerts whose state at the receiver is unconfirmed, and [`intent`] holds
+//! the entry that applies if a notification is interrupted.
 
 pub mod belief;
 pub mod dedup;

@@ -1,18 +1,18 @@
-//! What survives a restart: checkpoints, the journal of what changed since, and when they are
-//! written.
+//! Persistence: checkpoints, the journal of changes since the last one, and their scheduling.
 //!
-//! A change is [`Record`]ed in the [`Journal`]; at the maintenance interval a [`Checkpoint`] holds
-//! everything, and the journal begins a new file. [`recover`] puts the two together again, in this
-//! order of events, none of which can lose anything if it is the last:
+//! A change is [`Record`]ed in the [`Journal`]. At the maintenance interval a [`Checkpoint`] saves
+//! the full state, and the journal starts a new file. [`recover`] combines the two. A checkpoint
+//! takes these steps, and a crash after any of them loses nothing:
 //!
 //! 1. The snapshot is taken; from here on changes go to a new journal file, number n.
-//! 2. The checkpoint, which says that only the files from n on add to it, replaces the old one.
+//! 2. The checkpoint, which records that only the files from n on apply to it, replaces the old
+//!    one.
 //! 3. The journal files before n are removed. One that is left over is removed at the next start.
 //!
-//! A checkpoint is one file: eight fixed bytes, a format version, the length and the CRC-32 of the
+//! A checkpoint is one file: eight magic bytes, a format version, the length and the CRC-32 of the
 //! body, and the body, a postcard-encoded [`Saved`]. It replaces its predecessor by an atomic
-//! rename, so a file that does not check out was damaged from outside and is never silently taken
-//! for empty.
+//! rename, so a file that fails validation was corrupted externally and is never silently treated
+//! as empty.
 
 mod block;
 mod changes;
@@ -50,13 +50,13 @@ pub const TOKENS_FILE: &str = "campana.tokens";
 
 /// The first bytes of every checkpoint.
 const MAGIC: &[u8; 8] = b"campana\n";
-/// Raised whenever an older program could not read the body.
+/// Incremented whenever an older version could not read the body.
 const VERSION: u32 = 2;
 /// The format before there was a journal.
 const VERSION_WITHOUT_JOURNAL: u32 = 1;
 /// Bytes before the body: magic, version, body length, CRC-32.
 const HEADER: usize = 8 + 4 + 8 + 4;
-/// About how much a record of the body takes.
+/// The estimated size of a record in the body.
 const RECORD_BYTES: usize = 512;
 
 /// The state that a checkpoint holds.
@@ -70,40 +70,40 @@ pub struct Saved {
     pub nflog: Vec<(nflog::Key, nflog::Entry)>,
     /// When groups flush next.
     pub groups: Vec<(GroupMark, GroupState)>,
-    /// The first journal file that adds to this state; at start, the one to begin.
+    /// The first journal file that applies on top of this state; at startup, the one to create.
     pub journal: u64,
-    /// How the receivers were. It stands behind the rest, where earlier versions do not look.
+    /// The health of the receivers. It is encoded after the rest, where earlier versions ignore it.
     #[serde(skip)]
     pub health: Vec<health::Kept>,
-    /// The files of history that are there; `None` if none is to be kept.
+    /// The existing history files; `None` if history is disabled.
     #[serde(skip)]
     pub history: Option<Vec<HistoryFile>>,
-    /// The journal file before that one, or 0.
+    /// The journal file that precedes `journal`, or 0.
     #[serde(skip)]
     pub follows: u64,
     /// The oldest journal file that this state was read from.
     #[serde(skip)]
     pub oldest: u64,
-    /// Whether a journal was read, so that a checkpoint is wanted soon.
+    /// Whether a journal was replayed, so that a checkpoint is due soon.
     #[serde(skip)]
     pub is_replayed: bool,
 }
 
-/// A file of [history](crate::history), as it is found at the start.
+/// A [history](crate::history) file found at startup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HistoryFile {
     /// Its number.
     pub number: u64,
-    /// How many bytes it has.
+    /// Its size in bytes.
     pub bytes: u64,
     /// When it began, in microseconds since 1970.
     pub began: i64,
 }
 
-/// What a checkpoint held before there was a journal.
-type Old = (Vec<Alert>, Vec<silence::Silence>, Vec<(nflog::Key, nflog::Entry)>);
+/// The body of a checkpoint from before there was a journal.
+type SavedV1 = (Vec<Alert>, Vec<silence::Silence>, Vec<(nflog::Key, nflog::Entry)>);
 
-/// The state to write, shared with the node that goes on.
+/// A snapshot of the state to write, which shares its data with the running node.
 #[derive(Clone, Debug)]
 pub struct Image {
     /// The alert store.
@@ -112,13 +112,13 @@ pub struct Image {
     pub silences: Arc<silence::Table>,
     /// The notification log.
     pub nflog: nflog::Log,
-    /// Records that stand for those of the log: of what is being told.
+    /// The intents of notifications in progress, which replace the log's entries of the same keys.
     pub intents: Sorted<nflog::Key, nflog::Intent>,
     /// When groups flush next.
     pub groups: Vec<(GroupMark, GroupState)>,
-    /// How the receivers are.
+    /// The health of the receivers.
     pub health: health::Table,
-    /// The first journal file that adds to this.
+    /// The first journal file that applies on top of this state.
     pub journal: u64,
 }
 
@@ -134,11 +134,11 @@ impl Image {
         if !begun.is_empty() {
             records.sort_unstable_by_key(|(key, _)| *key);
         }
-        Lent::new(&alerts, &silences, records, &groups, journal).encode(&health::kept(&health))
+        SavedRef::new(&alerts, &silences, records, &groups, journal).encode(&health::kept(&health))
     }
 }
 
-/// The state to write, with a log of its own.
+/// The state to write, with its own copy of the notification log.
 #[derive(Clone, Debug)]
 pub struct Checkpoint {
     /// The alert store.
@@ -149,7 +149,7 @@ pub struct Checkpoint {
     pub nflog: Vec<(nflog::Key, nflog::Entry)>,
     /// When groups flush next.
     pub groups: Vec<(GroupMark, GroupState)>,
-    /// The first journal file that adds to this.
+    /// The first journal file that applies on top of this state.
     pub journal: u64,
 }
 
@@ -158,7 +158,7 @@ impl Checkpoint {
     pub fn encode(self) -> Vec<u8> {
         let Self { alerts, silences, nflog, groups, journal } = self;
         let records = nflog.iter().map(|(key, entry)| (key, entry)).collect();
-        Lent::new(&alerts, &silences, records, &groups, journal).encode(&[])
+        SavedRef::new(&alerts, &silences, records, &groups, journal).encode(&[])
     }
 }
 
@@ -168,9 +168,10 @@ pub fn encode(saved: &Saved) -> Vec<u8> {
     file(saved, records, &saved.health)
 }
 
-/// Encodes a file of a state with so many records, which serializes as [`Saved`] does.
+/// Encodes a checkpoint file. `state` serializes like [`Saved`] and has about `records` records.
 fn file(state: &impl Serialize, records: usize, health: &[health::Kept]) -> Vec<u8> {
-    // Where a large buffer grows, the allocator may copy it while others wait for memory.
+    // Preallocate: the allocator may copy a large buffer that grows while other threads wait for
+    // memory.
     let mut file = Vec::with_capacity(HEADER + records * RECORD_BYTES);
     file.resize(HEADER, 0);
     file = postcard::to_extend(state, file).expect("plain data encodes");
@@ -186,9 +187,9 @@ fn file(state: &impl Serialize, records: usize, health: &[health::Kept]) -> Vec<
     file
 }
 
-/// The state that a checkpoint holds, where it lies.
+/// A borrowed form of the state that a checkpoint holds.
 #[derive(Serialize)]
-struct Lent<'a> {
+struct SavedRef<'a> {
     alerts: Vec<&'a Alert>,
     silences: Vec<&'a silence::Silence>,
     nflog: Vec<(&'a nflog::Key, &'a nflog::Entry)>,
@@ -196,7 +197,7 @@ struct Lent<'a> {
     journal: u64,
 }
 
-impl<'a> Lent<'a> {
+impl<'a> SavedRef<'a> {
     fn new(
         alerts: &'a Snapshot<Entry>,
         silences: &'a silence::Table,
@@ -208,7 +209,7 @@ impl<'a> Lent<'a> {
         all_alerts.extend(alerts.iter().map(|(_, entry)| &entry.alert));
         let mut all_silences = Vec::with_capacity(silences.len());
         all_silences.extend(silences.iter().map(|silence| &**silence));
-        // In an order of its own, so that the same state gives the same bytes.
+        // Sorted, so that the same state gives the same bytes.
         all_silences.sort_by_key(|silence| &silence.id);
         Self { alerts: all_alerts, silences: all_silences, nflog, groups, journal }
     }
@@ -219,7 +220,7 @@ impl<'a> Lent<'a> {
     }
 }
 
-/// Returns the format of a checkpoint that a newer program wrote.
+/// Returns the format version of a checkpoint, if it is newer than the supported one.
 fn newer_version(file: &[u8]) -> Option<u32> {
     let version = file.strip_prefix(MAGIC)?.first_chunk()?;
     Some(u32::from_le_bytes(*version)).filter(|version| *version > VERSION)
@@ -228,8 +229,8 @@ fn newer_version(file: &[u8]) -> Option<u32> {
 /// Decodes a checkpoint file.
 ///
 /// # Errors
-/// What is wrong with the file, in words: not a checkpoint, from a newer version, cut short, or
-/// damaged.
+/// A message that describes the problem: not a checkpoint, from a newer version, truncated, or
+/// corrupt.
 pub fn decode(file: &[u8]) -> Result<Saved, String> {
     let Some((header, body)) = file.split_at_checked(HEADER) else {
         return Err(format!(
@@ -246,7 +247,7 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
     };
     let version = number(&rest[..4]);
     let length = number(&rest[4..12]);
-    let sum = number(&rest[12..]);
+    let checksum = number(&rest[12..]);
     if ![VERSION, VERSION_WITHOUT_JOURNAL].map(u64::from).contains(&version) {
         return Err(format!(
             "unsupported format version {version}; this version of campana reads {VERSION}"
@@ -255,17 +256,17 @@ pub fn decode(file: &[u8]) -> Result<Saved, String> {
     if body.len() as u64 != length {
         return Err(format!("the file is truncated: {} of {length} bytes are present", body.len()));
     }
-    if u64::from(crc32fast::hash(body)) != sum {
+    if u64::from(crc32fast::hash(body)) != checksum {
         return Err("checksum mismatch: the file is corrupt".into());
     }
     let saved = if version == u64::from(VERSION) {
         postcard::take_from_bytes(body).map(|(saved, rest)| {
-            // A later version may write more there, or something else.
+            // A later version may write more or different data there.
             let health = postcard::from_bytes(rest).unwrap_or_default();
             Saved { health, ..saved }
         })
     } else {
-        postcard::from_bytes::<Old>(body).map(|(alerts, silences, nflog)| Saved {
+        postcard::from_bytes::<SavedV1>(body).map(|(alerts, silences, nflog)| Saved {
             alerts,
             silences,
             nflog,

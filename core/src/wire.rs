@@ -1,4 +1,4 @@
-//! Byte formats: what campana shares with files, with peers and with the programs of both.
+//! Wire and file formats that campana shares with peers and other software.
 
 pub mod gossip;
 pub mod http2;

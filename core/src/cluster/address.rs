@@ -10,7 +10,7 @@ use core::net::SocketAddr;
 
 use super::{
     Cluster, Leaving, Timer,
-    exchange::Why,
+    exchange::SyncReason,
     member::{MemberId, Name},
 };
 use crate::{
@@ -98,7 +98,7 @@ impl Cluster {
         let Some(member) = member.filter(|m| m.addr == known.addr && m.state != NodeState::Left)
         else {
             // The known address was released during the check.
-            return self.hear_alive(now, alive);
+            return self.on_gossiped_alive(now, alive);
         };
         let peer = member.name.clone();
         if known.has_responded {
@@ -117,7 +117,7 @@ impl Cluster {
         self.log(Event::PeerMoved { peer, address: other.addr.to_string(), previous });
         if self.leaving == Leaving::No {
             // Everything gossiped since the member started went to its previous address.
-            self.dial(now, other.addr, Why::Return);
+            self.dial(now, other.addr, SyncReason::Return);
         }
     }
 

@@ -1,25 +1,25 @@
-//! The address that peers are told.
+//! The address that is advertised to peers.
 
 use alloc::string::{String, ToString as _};
 use core::net::{IpAddr, SocketAddr};
 
 use super::types::{is_unroutable, split_host_port};
 
-/// What [`advertised`] found.
+/// The result of [`advertised`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Advertised {
-    /// The address to tell peers.
+    /// The address to advertise.
     pub address: SocketAddr,
-    /// Whether peers elsewhere are configured that cannot reach this address.
+    /// Whether peers on other hosts are configured that cannot reach this address.
     pub is_unroutable: bool,
 }
 
-/// Finds the address to tell peers: the one given; else a specific bind address; else the host's
-/// private address, or where `allow_public` says so, its public one. Where only a port is given
-/// (`:9094`), the address is found as without it.
+/// Chooses the address to advertise: `given`; else a specific bind address; else the host's private
+/// address or, with `allow_public`, its public one. If only a port is given (`:9094`), the IP
+/// address is chosen as if nothing were given.
 ///
-/// `bind` carries the port that is really bound. `private` and `public` are what the host has, if
-/// anything. Without any the unspecified address itself is told, as Alertmanager does.
+/// `bind` carries the port that is actually bound. `private` and `public` are the host's addresses,
+/// if any. Without either, the unspecified address itself is advertised, as in Alertmanager.
 ///
 /// # Errors
 /// The given address is not `IP:port`.
@@ -52,8 +52,8 @@ pub fn advertised(
     Ok(Advertised { address, is_unroutable })
 }
 
-/// Tells whether a configured peer is on another host: an address that is not a loopback one, or a
-/// name other than `localhost`.
+/// Returns whether a configured peer is on another host: an address that is not a loopback one, or
+/// a name other than `localhost`.
 pub(super) fn is_elsewhere(peer: &str) -> bool {
     let host = split_host_port(peer).map_or(peer, |(host, _)| host);
     match host.parse::<IpAddr>() {
@@ -62,8 +62,8 @@ pub(super) fn is_elsewhere(peer: &str) -> bool {
     }
 }
 
-/// Picks the host's private and public address out of those it has, the best first; either may be
-/// missing. Private are those of RFC 1918, 4193 and 6598.
+/// Picks the first private and the first public address from the host's addresses, which are in
+/// order of preference. Private addresses are those of RFC 1918, 4193 and 6598.
 pub fn own_addresses(own: impl IntoIterator<Item = IpAddr>) -> (Option<IpAddr>, Option<IpAddr>) {
     let mut private = None;
     let mut public = None;
@@ -77,7 +77,7 @@ pub fn own_addresses(own: impl IntoIterator<Item = IpAddr>) -> (Option<IpAddr>, 
     (private, public)
 }
 
-/// Reads the IPv4 addresses that are the host's own out of Linux's `/proc/net/fib_trie`.
+/// Parses the host's own IPv4 addresses from Linux's `/proc/net/fib_trie`.
 pub fn local_addresses(trie: &str) -> impl Iterator<Item = IpAddr> {
     let mut last = None;
     trie.lines().filter_map(move |line| {
@@ -128,7 +128,7 @@ Main:
 ";
 
     #[test]
-    fn own_addresses_are_told_apart() {
+    fn own_addresses_are_classified() {
         let read = |text: &str| text.parse::<IpAddr>().expect("an address");
         let local: alloc::vec::Vec<_> = local_addresses(TRIE).collect();
         assert_eq!(local, [read("10.0.0.7"), read("127.0.0.1")]);
@@ -163,7 +163,7 @@ Main:
     }
 
     #[test]
-    fn unroutable_addresses_are_told() {
+    fn unroutable_addresses_are_reported() {
         let bind = SocketAddr::from(([127, 0, 0, 1], 1));
         for (peer, warned) in [("a:1", true), ("localhost:1", false), ("127.0.0.9:1", false)] {
             let found = advertised(None, bind, None, None, false, &[peer.to_string()]);

@@ -1,10 +1,9 @@
-//! Records on their way to every member by stream: one log for each key, and in it a place for each
-//! member.
+//! Records to send to every member by stream: one log per key, with a cursor per member.
 //!
-//! A member gets one stream at a time for each key. While it is under way more records gather, and
-//! the next stream takes them all, up to a bound: a slow member gets fewer and larger streams and
-//! holds up nobody else. What failed is sent again while the member is there. A log that grows too
-//! long loses its oldest records, which full exchanges bring later.
+//! A member gets one stream at a time for each key. More records accumulate while it is in flight,
+//! and the next stream carries them all, up to a limit: a slow member gets fewer and larger streams
+//! and delays no other member. A failed stream is retried while the member is live. A log that
+//! grows too long drops its oldest records, which full exchanges deliver later.
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -19,10 +18,11 @@ use crate::{
     time::Instant,
 };
 
-/// How long a member whose stream failed is left alone.
+/// The delay before a failed stream is retried.
 const RETRY: Duration = Duration::from_secs(1);
 
-/// What a record costs beside its bytes, so that many small ones are bounded as well.
+/// The size charged per record in addition to its bytes, so that many small records are bounded
+/// too.
 const RECORD_OVERHEAD: usize = 64;
 
 /// The records of every key.
@@ -32,16 +32,16 @@ pub(super) struct Bulk(BTreeMap<&'static str, Log>);
 /// A record's name and its bytes.
 type Record = (Arc<[u8]>, Arc<[u8]>);
 
-/// Records in the order they came. Places are counted from the first record ever.
+/// Records in arrival order. Indexes count from the first record ever added.
 #[derive(Debug, Default)]
 struct Log {
-    /// The place of the first record that is kept.
+    /// The index of the first retained record.
     base: u64,
-    /// `None` where a newer record replaced it.
+    /// `None` for a record that a newer one replaced.
     records: VecDeque<Option<Record>>,
-    places: BTreeMap<Arc<[u8]>, u64>,
+    indexes: BTreeMap<Arc<[u8]>, u64>,
     bytes: usize,
-    /// The members that still miss records, and from where on.
+    /// The cursors of the members that still lack records.
     members: BTreeMap<MemberId, Cursor>,
 }
 
@@ -61,28 +61,28 @@ pub(super) struct Batch {
     upto: u64,
 }
 
-/// A batch as its stream has it, for the members that get the same: compressing it is most of the
-/// work.
+/// An encoded batch, reused for members that get the same records, because compression is most of
+/// the work.
 #[derive(Debug)]
-pub(super) struct Written {
+pub(super) struct EncodedBatch {
     pub(super) key: &'static str,
     pub(super) data: Arc<[u8]>,
-    /// Bytes of the part before it was compressed.
+    /// The size of the part before compression.
     pub(super) part_bytes: usize,
     pub(super) bytes: Vec<u8>,
 }
 
-/// How the stream of a batch went.
+/// The result of sending a batch.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Outcome {
     key: &'static str,
     member: MemberId,
-    /// Where the member is now, if the records arrived.
+    /// The member's new cursor position, if the records arrived.
     upto: Option<u64>,
 }
 
 impl Batch {
-    /// Says whether the batch arrived.
+    /// Returns the batch's outcome.
     pub(super) fn outcome(&self, has_arrived: bool) -> Outcome {
         Outcome { key: self.key, member: self.member, upto: has_arrived.then_some(self.upto) }
     }
@@ -107,7 +107,7 @@ impl Bulk {
             });
         }
         log.bytes += bytes.len() + RECORD_OVERHEAD;
-        log.places.insert(name.1.clone(), end);
+        log.indexes.insert(name.1.clone(), end);
         log.records.push_back(Some((name.1, bytes)));
         let mut dropped = 0;
         while log.bytes > GOSSIP_BULK_BYTES_MAX {
@@ -117,16 +117,16 @@ impl Bulk {
         dropped
     }
 
-    /// Drops a record, as when a newer one travels another way.
+    /// Drops a record, for example when a newer version is sent by packet.
     pub(super) fn remove(&mut self, (key, record): &RecordName) {
         let Some(log) = self.0.get_mut(key) else { return };
-        let Some(place) = log.places.remove(record) else { return };
-        let slot = &mut log.records[(place - log.base) as usize];
-        let (_, bytes) = slot.take().expect("a named record is there");
+        let Some(index) = log.indexes.remove(record) else { return };
+        let slot = &mut log.records[(index - log.base) as usize];
+        let (_, bytes) = slot.take().expect("an indexed record exists");
         log.bytes -= bytes.len() + RECORD_OVERHEAD;
     }
 
-    /// Takes the next batch for a member that has no stream under way: the member furthest behind.
+    /// Takes the next batch, for the member furthest behind that has no stream in flight.
     pub(super) fn next(&mut self, now: Instant) -> Option<Batch> {
         let (&key, log) = self.0.iter_mut().find(|(_, log)| log.idle(now).is_some())?;
         let member = log.idle(now).expect("just found");
@@ -143,7 +143,7 @@ impl Bulk {
             upto += 1;
         }
         if data.is_empty() {
-            // Everything it missed was replaced: it has nothing to wait for.
+            // All records that the member lacked were replaced, so there is nothing to send.
             log.members.remove(&member);
             log.trim();
             return self.next(now);
@@ -152,7 +152,7 @@ impl Bulk {
         Some(Batch { key, member, data: data.into(), upto })
     }
 
-    /// Takes the outcome of a batch.
+    /// Records the outcome of a batch.
     pub(super) fn end(&mut self, now: Instant, outcome: Outcome) {
         let Some(log) = self.0.get_mut(outcome.key) else { return };
         let base = log.base;
@@ -161,7 +161,7 @@ impl Bulk {
         cursor.is_busy = false;
         cursor.retry_at = None;
         match outcome.upto {
-            // The log may have lost more than the member got.
+            // The log may have dropped records beyond those that the member received.
             Some(upto) => cursor.next = upto.max(base),
             None => cursor.retry_at = Some(now + RETRY),
         }
@@ -171,13 +171,13 @@ impl Bulk {
         log.trim();
     }
 
-    /// Returns when the first member that failed may be tried again.
+    /// Returns the time of the earliest retry.
     pub(super) fn next_retry(&self) -> Option<Instant> {
         let cursors = self.0.values().flat_map(|log| log.members.values());
         cursors.filter(|cursor| !cursor.is_busy).filter_map(|cursor| cursor.retry_at).min()
     }
 
-    /// Forgets a member that is no longer there.
+    /// Forgets a member that is no longer live.
     pub(super) fn forget(&mut self, member: MemberId) {
         for log in self.0.values_mut() {
             log.members.remove(&member);
@@ -185,16 +185,17 @@ impl Bulk {
         }
     }
 
-    /// Tells whether some member waits for records and has no stream under way, or failed before.
+    /// Returns whether a member lacks records and has neither a stream in flight nor a retry
+    /// scheduled.
     pub(super) fn has_work(&self) -> bool {
         self.0.values().any(|log| {
             log.members.values().any(|cursor| !cursor.is_busy && cursor.retry_at.is_none())
         })
     }
 
-    /// Returns how many records are on their way.
+    /// Returns how many records have yet to reach every member.
     pub(super) fn len(&self) -> usize {
-        self.0.values().map(|log| log.places.len()).sum()
+        self.0.values().map(|log| log.indexes.len()).sum()
     }
 }
 
@@ -211,7 +212,7 @@ impl Log {
             .map(|(&member, _)| member)
     }
 
-    /// Drops the oldest place; returns whether a record was there.
+    /// Drops the oldest slot; returns whether it held a record.
     fn pop(&mut self) -> bool {
         let Some(record) = self.records.pop_front() else { return false };
         self.base += 1;
@@ -220,13 +221,13 @@ impl Log {
             cursor.next = cursor.next.max(base);
         }
         if let Some((name, bytes)) = &record {
-            self.places.remove(name);
+            self.indexes.remove(name);
             self.bytes -= bytes.len() + RECORD_OVERHEAD;
         }
         record.is_some()
     }
 
-    /// Drops what every member has.
+    /// Drops the records that every member has received.
     fn trim(&mut self) {
         let end = self.end();
         let needed = self.members.values().map(|cursor| cursor.next).min().unwrap_or(end);

@@ -1,19 +1,19 @@
-//! Streams: full exchanges, TCP pings and records too large or too many for packets (reference
-//! B.7). One message each way, then the stream ends.
+//! Streams: full exchanges, TCP pings, and records too large or too many for packets. A stream
+//! carries at most one message each way and then ends.
 
 use alloc::{string::String, vec::Vec};
 use core::net::SocketAddr;
 
 use super::{
     Cluster, Effect, Leaving, StreamCommand, StreamEvent, Timer,
-    bulk::{Batch, Written},
+    bulk::{Batch, EncodedBatch},
+    digest::Digest,
     formula::push_pull_interval,
-    inbound::{Inbound, Message, Outcome, Parts, Read, Theirs, Unread},
-    member::{MemberId, Name, below_span},
+    inbound::{Inbound, Message, Outcome, Parts, PeerState, Read, Unread},
+    member::{MemberId, Name, random_duration},
     part,
-    rest::{Heard, Told},
-    state::{Form, Given, Wanted},
-    sums::Sums,
+    state::{Given, StateMessage, Wanted},
+    transfer::{InboundSync, OutboundSync},
     types::Source,
 };
 use crate::{
@@ -33,39 +33,40 @@ use crate::{
     },
 };
 
-/// As many bytes of an answer show that a peer was giving its state, and no stranger some error.
+/// A response larger than this shows that a peer was sending its state, rather than an unrelated
+/// server sending an error.
 const STATE_BEGUN_BYTES: usize = 64 << 10;
 
-/// Writes the stream of a batch.
-fn write(label: &[u8], batch: &Batch) -> Written {
+/// Encodes the stream of a batch.
+fn write(label: &[u8], batch: &Batch) -> EncodedBatch {
     let message = part::encode(batch.key, &batch.data);
     let part_bytes = message.len();
     let bytes = encode_stream(label, &StreamMessage::User(message));
-    Written { key: batch.key, data: batch.data.clone(), part_bytes, bytes }
+    EncodedBatch { key: batch.key, data: batch.data.clone(), part_bytes, bytes }
 }
 
-/// Why a full exchange is made.
+/// The reason for a full exchange.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Why {
-    /// A known peer, at start.
+pub(super) enum SyncReason {
+    /// A configured peer, at startup.
     Join,
-    /// A peer whose name resolves to an address that is no member's.
+    /// A peer's name resolves to an address that no member has.
     Refresh,
     /// A peer that failed.
     Reconnect,
-    /// A member that failed and came back by itself.
+    /// A member that failed and returned on its own.
     Return,
-    /// Every so often, with a random member or one that has yet to accept this node's address.
+    /// Periodically, with a random member or one that has yet to accept this node's address.
     Periodic,
-    /// A member has more than it could give at once.
-    Rest,
+    /// A member has more state than fits into one exchange.
+    Chunk,
 }
 
-/// A full exchange that is to be made.
+/// A queued full exchange.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Dial {
     pub(super) to: SocketAddr,
-    pub(super) why: Why,
+    pub(super) reason: SyncReason,
 }
 
 /// A stream that is open, or being opened.
@@ -74,34 +75,34 @@ pub(super) struct Exchange {
     pub(super) peer: SocketAddr,
     began: Instant,
     inbound: Inbound,
-    /// Whether the peer began to give its state.
+    /// Whether the peer began to send its state.
     has_begun: bool,
-    /// Whether our state, or a piece of it, was written.
-    is_given: bool,
-    /// There is more of our state than the peer was given, after this place.
+    /// Whether the local state, or a chunk of it, was written.
+    is_state_sent: bool,
+    /// The cursor after which the local state continues, if the peer got only part of it.
     next: Option<Place>,
     pub(super) kind: Kind,
 }
 
 #[derive(Debug)]
 pub(super) enum Kind {
-    /// A peer opened it with TLS, and it carries packets unless it turns out to be a stream. Holds
-    /// the bytes of a frame that is not complete.
+    /// An inbound TLS connection, which carries packets unless it turns out to be a stream. Holds
+    /// the bytes of an incomplete frame.
     Framed(Vec<u8>),
-    /// It carries packets of ours.
+    /// An outbound TLS connection for packets.
     Pipe,
-    /// A peer opened it and has not said everything.
+    /// An inbound stream whose request is not complete yet.
     Served,
-    /// A peer gave its state and waits for ours.
-    Answering(Theirs),
-    /// A full exchange of ours.
-    Sync(Why),
-    /// A TCP ping of ours, with its number and the name of its target.
+    /// An inbound stream whose peer sent its state and waits for the local one.
+    Responding(PeerState),
+    /// An outbound full exchange.
+    Sync(SyncReason),
+    /// An outbound TCP ping, with its sequence number and the name of its target.
     Ping(u32, Name),
-    /// Records of ours.
+    /// An outbound batch of records.
     Records(Batch),
-    /// A piece of our state, for a member that does not ask for it.
-    Feed(MemberId),
+    /// A chunk of the local state, pushed to a member that does not request chunks.
+    ChunkPush(MemberId),
 }
 
 impl Exchange {
@@ -111,24 +112,24 @@ impl Exchange {
             began,
             inbound: Inbound::new(reader),
             has_begun: false,
-            is_given: false,
+            is_state_sent: false,
             next: None,
             kind,
         }
     }
 
-    /// Tells whether the peer has done its part when it closes the stream without a word.
+    /// Returns whether the peer may close the stream without a response.
     const fn may_close(&self) -> bool {
         match self.kind {
             Kind::Records(_) | Kind::Framed(_) => true,
-            Kind::Feed(_) => self.is_given,
+            Kind::ChunkPush(_) => self.is_state_sent,
             _ => false,
         }
     }
 }
 
 impl Cluster {
-    pub(super) fn take_stream_event(&mut self, now: Instant, id: StreamId, event: StreamEvent) {
+    pub(super) fn handle_stream_event(&mut self, now: Instant, id: StreamId, event: StreamEvent) {
         if let StreamEvent::Accepted { from } = event {
             return self.accept(now, id, from);
         }
@@ -142,17 +143,17 @@ impl Cluster {
                 self.on_connected(id);
             }
             StreamEvent::Data(bytes) if matches!(exchange.kind, Kind::Framed(_)) => {
-                self.take_frames(now, id, &bytes);
+                self.handle_frames(now, id, &bytes);
             }
             StreamEvent::Data(bytes) => {
                 let outcome = exchange.inbound.push(&bytes, self.inline_max);
-                self.take_outcome(now, id, outcome);
+                self.handle_outcome(now, id, outcome);
             }
             StreamEvent::Closed | StreamEvent::Failed(_) if exchange.inbound.is_behind() => {
                 exchange.inbound.end.get_or_insert(event);
             }
-            // The receiver of records closes when it has read them: that is their receipt. Who
-            // sends packets may stop at any time.
+            // The receiver of records acknowledges them by closing the stream. A sender of packets
+            // may close at any time.
             StreamEvent::Closed if exchange.may_close() => self.end_exchange(now, id, Ok(())),
             StreamEvent::Closed => self.end_exchange(
                 now,
@@ -166,12 +167,12 @@ impl Cluster {
         }
     }
 
-    /// Leaves messages of more bytes than this to [`next_unread`](Self::next_unread).
+    /// Leaves messages larger than `bytes` to [`next_unread`](Self::next_unread).
     pub(crate) fn set_inline_max(&mut self, bytes: usize) {
         self.inline_max = bytes;
     }
 
-    /// Takes what is to be read elsewhere next, unless something is being read.
+    /// Takes the next input to decode on a worker, unless one is being decoded.
     pub(crate) fn next_unread(&mut self, ids: &mut Counter) -> Option<(WorkId, Unread)> {
         while self.reading.is_none() {
             let id = self.unread.pop_front()?;
@@ -182,7 +183,7 @@ impl Cluster {
         None
     }
 
-    /// Takes what was read elsewhere. Poll afterwards.
+    /// Handles the result of decoding on a worker. Poll afterwards.
     pub(crate) fn on_read(&mut self, now: Instant, read: Read) {
         self.now = now;
         self.reading = None;
@@ -190,20 +191,21 @@ impl Cluster {
         if let Some(exchange) = self.exchanges.get_mut(&id) {
             let end = exchange.inbound.end.take();
             let outcome = exchange.inbound.take_back(read);
-            self.take_outcome(now, id, outcome);
+            self.handle_outcome(now, id, outcome);
             if let Some(end) = end {
-                self.take_stream_event(now, id, end);
+                self.handle_stream_event(now, id, end);
             }
         }
         self.finish(now);
     }
 
-    /// Tells whether a computation that panicked was reading. Its stream is left to time out.
+    /// Handles a worker task that panicked; returns whether it was decoding a stream. That stream
+    /// is left to time out.
     pub(crate) fn on_read_lost(&mut self, work: WorkId) -> bool {
         self.reading.take_if(|reading| *reading == work).is_some()
     }
 
-    fn take_outcome(&mut self, now: Instant, id: StreamId, outcome: Outcome) {
+    fn handle_outcome(&mut self, now: Instant, id: StreamId, outcome: Outcome) {
         match outcome {
             None => self.hold(now, id),
             Some(Ok(message)) => self.on_stream_message(now, id, message),
@@ -211,7 +213,7 @@ impl Cluster {
         }
     }
 
-    /// Keeps what a peer has sent until the rest is there, unless too much is kept already.
+    /// Buffers an incomplete message, or ends its stream if the total buffer limit is exceeded.
     fn hold(&mut self, now: Instant, id: StreamId) {
         let held: usize = self.exchanges.values().map(|exchange| exchange.inbound.held()).sum();
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
@@ -241,7 +243,7 @@ impl Cluster {
         self.exchanges.insert(id, Exchange::new(now, from, reader, kind));
     }
 
-    /// Opens a stream; it ends with the TCP timeout unless something ends it before.
+    /// Opens a stream, which ends at the TCP timeout at the latest.
     pub(super) fn open(&mut self, now: Instant, to: SocketAddr, kind: Kind) -> StreamId {
         let id = StreamId(self.next_stream.next());
         self.timers.set(Timer::Stream(id), now + self.settings.tcp_timeout);
@@ -269,19 +271,19 @@ impl Cluster {
     fn on_connected(&mut self, id: StreamId) {
         let Some(exchange) = self.exchanges.get(&id) else { return };
         let message = match &exchange.kind {
-            Kind::Framed(_) | Kind::Pipe | Kind::Served | Kind::Answering(_) => return,
-            Kind::Sync(_) | Kind::Feed(_) => {
+            Kind::Framed(_) | Kind::Pipe | Kind::Served | Kind::Responding(_) => return,
+            Kind::Sync(_) | Kind::ChunkPush(_) => {
                 return self.want_state(id);
             }
             Kind::Ping(seq, name) => StreamMessage::Ping(self.ping(*seq, name)),
             Kind::Records(batch) => {
-                let written = match self.written.take() {
+                let encoded_batch = match self.encoded_batch.take() {
                     Some(same) if same.key == batch.key && same.data == batch.data => same,
                     _ => write(self.settings.label.as_bytes(), batch),
                 };
-                self.stats.updates_sent.add(written.part_bytes);
-                self.command(id, StreamCommand::Write(written.bytes.clone()));
-                self.written = Some(written);
+                self.stats.updates_sent.add(encoded_batch.part_bytes);
+                self.command(id, StreamCommand::Write(encoded_batch.bytes.clone()));
+                self.encoded_batch = Some(encoded_batch);
                 return;
             }
         };
@@ -308,18 +310,18 @@ impl Cluster {
                 Ok(())
             }
             (Kind::Served, Message::State(theirs)) => {
-                exchange.kind = Kind::Answering(theirs);
-                let is_answering = |e: &&Exchange| matches!(e.kind, Kind::Answering(_));
-                if self.exchanges.values().filter(is_answering).count() <= GOSSIP_ANSWERS_MAX {
+                exchange.kind = Kind::Responding(theirs);
+                let is_responding = |e: &&Exchange| matches!(e.kind, Kind::Responding(_));
+                if self.exchanges.values().filter(is_responding).count() <= GOSSIP_ANSWERS_MAX {
                     return self.want_state(id);
                 }
                 self.stats.limited.increase();
                 Err("too many concurrent state exchanges".into())
             }
-            (Kind::Sync(why), Message::State(theirs)) => {
-                let why = *why;
+            (Kind::Sync(reason), Message::State(theirs)) => {
+                let reason = *reason;
                 let next = exchange.next;
-                self.merge_answer(now, Told { peer, why, next }, theirs)
+                self.merge_response(now, OutboundSync { peer, reason, next }, theirs)
             }
             (Kind::Ping(seq, _), Message::Other(StreamMessage::Ack(ack))) if *seq == ack.seq_no => {
                 self.on_tcp_ack(ack.seq_no);
@@ -331,8 +333,8 @@ impl Cluster {
         self.end_exchange(now, id, result);
     }
 
-    /// Tells the peer what could not be read, as Alertmanager does, unless it is of another
-    /// cluster.
+    /// Reports a decoding error to the peer, as Alertmanager does, unless the peer belongs to
+    /// another cluster.
     fn on_stream_error(&mut self, now: Instant, id: StreamId, error: &StreamError) {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
         exchange.has_begun |= error.is_too_large();
@@ -344,64 +346,74 @@ impl Cluster {
         self.end_exchange(now, id, Err(alloc::format!("{error}")));
     }
 
-    /// Says what a stream is to carry of the whole state; `None` when it has ended.
+    /// Returns the selection of the state that a stream must carry; `None` if the stream has ended.
     pub(super) fn state_wanted(&self, id: StreamId) -> Option<Wanted> {
         let exchange = self.exchanges.get(&id)?;
         let nodes = self.push_nodes();
         let mut theirs = None;
         let mut after = Place::default();
         let form = match &exchange.kind {
-            Kind::Sync(why) => match self.rest.asked_after(exchange.peer) {
-                Some(place) if *why == Why::Rest => {
-                    after = place;
-                    Form::Ask { nodes }
+            Kind::Sync(reason) => match self.transfers.requested_after(exchange.peer) {
+                Some(cursor) if *reason == SyncReason::Chunk => {
+                    after = cursor;
+                    StateMessage::ChunkRequest { nodes }
                 }
                 _ => {
-                    let asks = self.member_at(exchange.peer).is_some_and(|(_, m)| m.asks);
-                    Form::Tell { join: *why != Why::Periodic, nodes, asks }
+                    let requests_chunks =
+                        self.member_at(exchange.peer).is_some_and(|(_, m)| m.requests_chunks);
+                    StateMessage::Request {
+                        join: *reason != SyncReason::Periodic,
+                        nodes,
+                        requests_chunks,
+                    }
                 }
             },
-            Kind::Answering(Theirs { whole: peer, .. }) => {
+            Kind::Responding(PeerState { push_pull: peer, .. }) => {
                 let outline = Outline::find(&peer.user_state).ok().flatten();
                 if let Some(outline) = outline {
-                    theirs = Sums::decode(outline.sums);
+                    theirs = Digest::decode(outline.sums);
                     let member = self.members.id(outline.from).and_then(|id| self.members.get(id));
-                    let is_asked = member.is_some_and(|it| self.rest.is_asked(it.addr));
+                    let is_requested =
+                        member.is_some_and(|it| self.transfers.is_requested(it.addr));
                     after = match outline.after {
-                        Some(place) => place,
-                        None if is_asked => Place::LAST,
+                        Some(cursor) => cursor,
+                        None if is_requested => Place::LAST,
                         None => Place::default(),
                     };
                 }
-                Form::Answer { join: peer.join, nodes, asks: outline.is_some() }
+                StateMessage::Response {
+                    join: peer.join,
+                    nodes,
+                    requests_chunks: outline.is_some(),
+                }
             }
-            Kind::Feed(member) => {
-                after = self.rest.fed_to(*member)?;
-                Form::Feed
+            Kind::ChunkPush(member) => {
+                after = self.transfers.pushed_to(*member)?;
+                StateMessage::ChunkPush
             }
             _ => return None,
         };
         let label = match form {
-            Form::Answer { .. } => Vec::new(),
+            StateMessage::Response { .. } => Vec::new(),
             _ => self.label().to_vec(),
         };
         let from = String::from(&*self.name);
         Some(Wanted { stream: id, form, label, from, theirs, after })
     }
 
-    /// Sends what was chosen of the state.
-    pub(super) fn send_given(&mut self, now: Instant, given: Given) {
+    /// Sends the selected records of the state.
+    pub(super) fn send_selection(&mut self, now: Instant, given: Given) {
         let Given { stream, bytes, state_bytes, next, differs, too_large } = given;
         for (key, record, len) in too_large {
-            self.tell_too_large(key, record, len);
+            self.log_too_large(key, record, len);
         }
         let Some(exchange) = self.exchanges.get_mut(&stream) else { return };
         exchange.next = next;
-        exchange.is_given = true;
-        if matches!(exchange.kind, Kind::Answering(_)) {
-            self.answered = Some(now);
+        exchange.is_state_sent = true;
+        if matches!(exchange.kind, Kind::Responding(_)) {
+            self.responded_at = Some(now);
         }
-        if matches!(exchange.kind, Kind::Feed(_)) {
+        if matches!(exchange.kind, Kind::ChunkPush(_)) {
             if bytes.is_empty() {
                 return self.end_exchange(now, stream, Ok(()));
             }
@@ -410,11 +422,11 @@ impl Cluster {
             self.stats.full_states_sent.add(state_bytes);
         }
         self.command(stream, StreamCommand::Write(bytes));
-        self.finish_answer(now, stream, differs);
+        self.finish_response(now, stream, differs);
     }
 
-    /// Sends the records of each key as the state that an exchange waits for, whatever the peer
-    /// has.
+    /// Sends all records of each key on an exchange that waits for the state, regardless of which
+    /// ones the peer has.
     pub(super) fn send_state(
         &mut self,
         now: Instant,
@@ -422,29 +434,29 @@ impl Cluster {
         state: &[(&'static str, Vec<u8>)],
     ) {
         let Some(exchange) = self.exchanges.get(&id) else { return };
-        let (join, answers) = match &exchange.kind {
-            Kind::Sync(why) => (*why != Why::Periodic, false),
-            Kind::Answering(theirs) => (theirs.whole.join, true),
+        let (join, is_response) = match &exchange.kind {
+            Kind::Sync(reason) => (*reason != SyncReason::Periodic, false),
+            Kind::Responding(theirs) => (theirs.push_pull.join, true),
             _ => return,
         };
         let user_state = part::encode_full(state);
         self.stats.full_states_sent.add(user_state.len());
         let ours = StreamMessage::PushPull(PushPull { join, nodes: self.push_nodes(), user_state });
-        let label = if answers { &[] } else { self.label() };
+        let label = if is_response { &[] } else { self.label() };
         let bytes = encode_stream(label, &ours);
         self.command(id, StreamCommand::Write(bytes));
-        self.finish_answer(now, id, false);
+        self.finish_response(now, id, false);
     }
 
-    /// Merges the state of a peer that has its answer. Who was called answers before it merges, so
-    /// that both sides give what they had before.
-    fn finish_answer(&mut self, now: Instant, id: StreamId, differs: bool) {
+    /// Merges a peer's state after the response was sent. The responder sends before it merges, so
+    /// that both sides send the state they had before the exchange.
+    fn finish_response(&mut self, now: Instant, id: StreamId, differs: bool) {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
         let peer = exchange.peer;
         let next = exchange.next;
         match core::mem::replace(&mut exchange.kind, Kind::Served) {
-            Kind::Answering(theirs) => {
-                let result = self.merge_question(now, Heard { peer, next, differs }, theirs);
+            Kind::Responding(theirs) => {
+                let result = self.merge_request(now, InboundSync { peer, next, differs }, theirs);
                 self.end_exchange(now, id, result);
             }
             kind => exchange.kind = kind,
@@ -463,7 +475,7 @@ impl Cluster {
         self.members.iter().map(|(_, member)| node(member)).collect()
     }
 
-    /// Merges a member's whole state, or what it gives of it.
+    /// Merges a member's full state, or a chunk of it.
     pub(super) fn merge_full(
         &mut self,
         now: Instant,
@@ -484,31 +496,31 @@ impl Cluster {
         Ok(())
     }
 
-    /// Ends a stream and settles what it was for.
+    /// Ends a stream and handles its result according to its kind.
     pub(super) fn end_exchange(&mut self, now: Instant, id: StreamId, result: Result<(), String>) {
         let Some(exchange) = self.drop_exchange(id) else { return };
         let peer = exchange.peer;
         let has_begun = exchange.has_begun;
         let next = exchange.next;
         if matches!(exchange.kind, Kind::Pipe) {
-            self.hold_pipe(now, peer);
+            self.back_off_pipe(now, peer);
         }
         match (exchange.kind, result) {
             (Kind::Pipe | Kind::Ping(..), _) => {}
-            (Kind::Framed(_) | Kind::Served | Kind::Answering(_), Ok(())) => {}
-            (Kind::Framed(_) | Kind::Served | Kind::Answering(_), Err(error)) => {
+            (Kind::Framed(_) | Kind::Served | Kind::Responding(_), Ok(())) => {}
+            (Kind::Framed(_) | Kind::Served | Kind::Responding(_), Err(error)) => {
                 self.refuse(peer, &error);
             }
-            (Kind::Sync(why), result) => {
+            (Kind::Sync(reason), result) => {
                 if let Err(error) = &result
-                    && (has_begun || why == Why::Rest)
+                    && (has_begun || reason == SyncReason::Chunk)
                 {
-                    self.miss_state(now, peer, why, error);
+                    self.fail_transfer(now, peer, reason, error);
                 }
-                self.end_sync(now, Dial { to: peer, why }, result);
+                self.end_sync(now, Dial { to: peer, reason }, result);
                 self.start_dials(now);
             }
-            (Kind::Feed(member), result) => self.end_feed(now, member, next, result),
+            (Kind::ChunkPush(member), result) => self.end_push(now, member, next, result),
             (Kind::Records(batch), result) => {
                 let key = batch.key;
                 let took = now.since(exchange.began);
@@ -527,7 +539,7 @@ impl Cluster {
         }
     }
 
-    /// Closes a stream whatever it was for.
+    /// Closes a stream without handling its result.
     pub(super) fn drop_exchange(&mut self, id: StreamId) -> Option<Exchange> {
         let exchange = self.exchanges.remove(&id)?;
         self.timers.clear(Timer::Stream(id));
@@ -539,7 +551,7 @@ impl Cluster {
         Some(exchange)
     }
 
-    /// Opens streams to members that miss records, as many at once as is allowed.
+    /// Opens streams to members that lack records, up to the concurrency limit.
     pub(super) fn send_bulk(&mut self, now: Instant) {
         let is_records = |e: &&Exchange| matches!(e.kind, Kind::Records(_));
         let mut open = self.exchanges.values().filter(is_records).count();
@@ -556,42 +568,43 @@ impl Cluster {
             open += 1;
         }
         if open == 0 {
-            self.written = None;
+            self.encoded_batch = None;
         }
-        // With every place taken the next stream that ends comes here again.
+        // At the concurrency limit no timer is needed: the next stream that ends calls this again.
         match self.bulk.next_retry().filter(|_| open < GOSSIP_BULK_STREAMS_MAX) {
             Some(at) => self.timers.set(Timer::Bulk, at),
             None => drop(self.timers.clear(Timer::Bulk)),
         }
     }
 
-    /// Asks for a full exchange with an address, unless one is waiting or under way.
-    pub(super) fn dial(&mut self, now: Instant, to: SocketAddr, why: Why) {
+    /// Queues a full exchange with an address, unless one is queued or in progress.
+    pub(super) fn dial(&mut self, now: Instant, to: SocketAddr, reason: SyncReason) {
         let is_known = self.dials.iter().any(|dial| dial.to == to)
             || self
                 .exchanges
                 .values()
                 .any(|exchange| exchange.peer == to && matches!(exchange.kind, Kind::Sync(_)));
         if !is_known {
-            self.dials.push_back(Dial { to, why });
+            self.dials.push_back(Dial { to, reason });
             self.start_dials(now);
         }
     }
 
-    /// Tells whether an exchange of the first round waits or is under way.
+    /// Returns whether an exchange of the initial join is queued or in progress.
     pub(super) fn is_joining(&self) -> bool {
-        self.dials.iter().any(|dial| dial.why == Why::Join)
-            || self.exchanges.values().any(|e| matches!(e.kind, Kind::Sync(Why::Join)))
+        self.dials.iter().any(|dial| dial.reason == SyncReason::Join)
+            || self.exchanges.values().any(|e| matches!(e.kind, Kind::Sync(SyncReason::Join)))
     }
 
     fn start_dials(&mut self, now: Instant) {
         let is_sync = |e: &&Exchange| matches!(e.kind, Kind::Sync(_));
         while self.exchanges.values().filter(is_sync).count() < GOSSIP_DIALS_MAX
-            && let Some(Dial { to, why }) = self.dials.pop_front()
+            && let Some(Dial { to, reason }) = self.dials.pop_front()
         {
-            // It may have come back while this waited, as all do when a partition heals.
-            if why != Why::Reconnect || self.peers.is_missing(to) {
-                self.open(now, to, Kind::Sync(why));
+            // The peer may have returned while this dial was queued, as all do when a partition
+            // heals.
+            if reason != SyncReason::Reconnect || self.peers.is_missing(to) {
+                self.open(now, to, Kind::Sync(reason));
             }
         }
     }
@@ -601,18 +614,20 @@ impl Cluster {
         self.arm_push_pull(false);
         let me = self.me;
         let chosen = self.members.random(&mut self.rng, 1, |id, member| {
-            id != me && member.state == NodeState::Alive && !self.rest.is_asked(member.addr)
+            id != me
+                && member.state == NodeState::Alive
+                && !self.transfers.is_requested(member.addr)
         });
         let member = chosen.first().and_then(|&id| self.members.get(id));
         if let Some(to) = member.map(|member| member.addr)
             && self.leaving == Leaving::No
         {
-            self.dial(now, to, Why::Periodic);
+            self.dial(now, to, SyncReason::Periodic);
         }
     }
 
-    /// Arms the next full exchange; the first is put off by a random part of the interval, so that
-    /// nodes started together do not exchange together.
+    /// Arms the next full exchange. The first is delayed by a random fraction of the interval, so
+    /// that nodes started together do not exchange at the same time.
     pub(super) fn arm_push_pull(&mut self, is_first: bool) {
         let interval = self.settings.push_pull_interval;
         if interval.is_zero() {
@@ -620,7 +635,7 @@ impl Cluster {
         }
         let mut at = self.now + push_pull_interval(interval, self.members.len());
         if is_first {
-            at = at + below_span(&mut self.rng, interval);
+            at = at + random_duration(&mut self.rng, interval);
         }
         self.timers.set(Timer::PushPull, at);
     }

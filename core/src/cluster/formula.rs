@@ -1,13 +1,13 @@
 //! The formulas of SWIM with Lifeguard as hashicorp/memberlist computes them.
 //!
-//! Logarithms of counts are computed on integers where only their ceiling matters, so no rounding
-//! error can move a limit; the rest uses a logarithm of our own, since `core` has none.
+//! Logarithms of counts are computed on integers if only their ceiling matters, so no rounding
+//! error can move a limit. The others use a local implementation, since `core` has none.
 
 use core::time::Duration;
 
-/// Times a probe interval that an accused member has at least, as memberlist's `SuspicionMult`.
+/// The minimum suspicion timeout in probe intervals: memberlist's `SuspicionMult`.
 pub(super) const SUSPICION_MULT: u32 = 4;
-/// How much longer than the least a suspicion may last: `SuspicionMaxTimeoutMult`.
+/// The ratio of the maximum suspicion timeout to the minimum: `SuspicionMaxTimeoutMult`.
 pub(super) const SUSPICION_MAX_MULT: u32 = 6;
 /// Multiplier of the transmit limit of membership messages: `RetransmitMult`.
 pub(super) const RETRANSMIT_MULT: u32 = 4;
@@ -15,9 +15,9 @@ pub(super) const RETRANSMIT_MULT: u32 = 4;
 pub(super) const INDIRECT_CHECKS: usize = 3;
 /// One more than the worst health score: `AwarenessMaxMultiplier`.
 pub(super) const AWARENESS_MAX: u32 = 8;
-/// How long the dead are still gossiped to, and kept: `GossipToTheDeadTime`.
+/// How long dead members are kept and still receive gossip: `GossipToTheDeadTime`.
 pub(super) const DEAD_TIME: Duration = Duration::from_secs(30);
-/// Members up to which full exchanges keep their interval: `pushPullScaleThreshold`.
+/// The cluster size up to which the full exchange interval is not scaled: `pushPullScaleThreshold`.
 const PUSH_PULL_THRESHOLD: usize = 32;
 
 /// Returns how often a message is sent: `mult * ceil(log10(n + 1))`, so for a multiplier of 4 it is
@@ -42,8 +42,8 @@ pub(super) fn push_pull_interval(interval: Duration, members: usize) -> Duration
     interval * (log2 - PUSH_PULL_THRESHOLD.trailing_zeros() + 1)
 }
 
-/// Returns the least time of a suspicion among `members` known members:
-/// `SuspicionMult * max(1, log10(n)) * interval`, the scale cut to three decimals.
+/// Returns the minimum suspicion timeout among `members` known members:
+/// `SuspicionMult * max(1, log10(n)) * interval`, with the scale truncated to three decimals.
 ///
 /// The scale at exact powers of ten is exact here; Go's logarithm of 1,000 falls just below 3,
 /// which makes its suspicion 0.03 % shorter there.
@@ -53,15 +53,15 @@ pub(super) fn suspicion_min(members: usize, interval: Duration) -> Duration {
     interval.saturating_mul(SUSPICION_MULT).saturating_mul(thousandths) / 1000
 }
 
-/// Returns how many confirmations shorten a suspicion to its least: `SuspicionMult - 2`, or none
-/// where fewer other members than that could confirm.
+/// Returns how many confirmations shorten a suspicion to its minimum: `SuspicionMult - 2`, or none
+/// if fewer other members than that could confirm.
 pub(super) fn confirmations_wanted(members: usize) -> u32 {
     let wanted = SUSPICION_MULT - 2;
     if members < 2 + wanted as usize { 0 } else { wanted }
 }
 
-/// Returns how long a suspicion lasts in all after `count` of `wanted` confirmations:
-/// `max - (max - min) * ln(c + 1) / ln(k + 1)`, cut to milliseconds and at least `min`
+/// Returns the total suspicion timeout after `count` of `wanted` confirmations:
+/// `max - (max - min) * ln(c + 1) / ln(k + 1)`, truncated to milliseconds and at least `min`
 /// (Lifeguard section IV-B).
 pub(super) fn suspicion_timeout(count: u32, wanted: u32, min: Duration, max: Duration) -> Duration {
     if wanted == 0 || count >= wanted {
@@ -93,7 +93,7 @@ fn ln(x: f64) -> f64 {
     2.0 * sum + exponent as f64 * core::f64::consts::LN_2
 }
 
-/// How well this node keeps up, as it finds by its own probes: Lifeguard's local health.
+/// Lifeguard's local health: how well this node keeps up, judging by its own probes.
 ///
 /// 0 is healthy; the score stays between 0 and 7 and stretches the probe interval (not the probe
 /// timeout, unlike the paper).
@@ -111,9 +111,9 @@ impl Health {
         self.0
     }
 
-    /// Stretches a span by the score.
-    pub(super) fn scale(self, span: Duration) -> Duration {
-        span * (self.0 + 1)
+    /// Scales a duration by the score.
+    pub(super) fn scale(self, duration: Duration) -> Duration {
+        duration * (self.0 + 1)
     }
 }
 
@@ -124,7 +124,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn transmits_follow_the_digits() {
+    fn the_transmit_limit_grows_logarithmically() {
         for (n, limit) in [(0, 0), (1, 4), (9, 4), (10, 8), (99, 8), (100, 12), (999, 12)] {
             assert_eq!(transmit_limit(RETRANSMIT_MULT, n), limit, "{n}");
         }

@@ -1,4 +1,4 @@
-//! Packets: what comes in, what goes out, and what rides along.
+//! Packets: receiving, sending and piggybacking.
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
@@ -31,19 +31,19 @@ pub(super) type RecordName = (&'static str, Arc<[u8]>);
 /// Records whose message is larger than this travel on streams: half a packet.
 const OVERSIZE: usize = GOSSIP_PACKET_BYTES / 2;
 
-/// How many gossip ticks own records may need for their first way out by packet. What waits beyond
-/// goes to every member on a stream, so that a storm of records does not delay what comes after.
+/// The backlog of unsent local records that packets may carry, in gossip ticks. A larger backlog
+/// goes to every member on a stream, so that a burst of records does not delay later ones.
 const BACKLOG_TICKS: usize = 2;
 
-/// How many ticks own records may be kept back by news of members, which go first. What waits
-/// longer goes on streams as well: strangers that come and go in thousands must not silence a
-/// member.
+/// How many ticks local records may be held back by membership messages, which have priority. After
+/// that they go on streams as well: thousands of members that join and leave must not stop a
+/// member's records.
 const HELD_TICKS_MAX: u32 = 5;
 
-/// How long a peer that was given the state takes to become a member at most, as a rule.
+/// The usual upper bound on the time from sending the state to a peer until it is a member.
 const JOINS_WITHIN: Duration = Duration::from_secs(5);
 
-/// What one target got, to be sent to the next without encoding it again.
+/// The packets sent to one target, reused for the next one to avoid encoding them again.
 struct Encoded {
     parts: Vec<Vec<u8>>,
     checksum: bool,
@@ -51,21 +51,21 @@ struct Encoded {
 }
 
 impl Cluster {
-    /// Gossips a record of the state `key` to every member. `record` names it: a newer one of the
-    /// same name replaces the one that still waits. Poll afterwards.
+    /// Gossips a record of the state `key` to every member. `record` is its name: it replaces a
+    /// queued record of the same name. Poll afterwards.
     ///
-    /// Small records go out with the packets of the next tick, several to a message; large ones,
-    /// and small ones beyond two ticks' worth of packets or kept back for a second, go to every
-    /// member on streams: one at a time for each member and key, repeated until it arrives, with
-    /// everything that has gathered meanwhile. With nobody there to hear it the record is dropped:
-    /// whoever comes gets the full state.
+    /// Small records go out with the packets of the next tick, several per message. Large ones, and
+    /// small ones beyond two ticks' worth of packets or held back for a second, go to every member
+    /// on streams: one stream at a time per member and key, retried until it arrives, with all
+    /// records that have accumulated meanwhile. Without other members the record is dropped,
+    /// because a member that joins gets the full state.
     pub fn broadcast(&mut self, now: Instant, key: &'static str, record: &[u8], bytes: Vec<u8>) {
         self.now = now;
-        if !self.has_others() && !self.is_joined() {
+        if !self.has_others() && !self.has_joining_peer() {
             return;
         }
         if bytes.len() > MESH_RECORD_BYTES_MAX + LENGTH_BYTES {
-            return self.tell_too_large(key, String::from_utf8_lossy(record).into(), bytes.len());
+            return self.log_too_large(key, String::from_utf8_lossy(record).into(), bytes.len());
         }
         let name: RecordName = (key, record.into());
         self.bulk.remove(&name);
@@ -78,11 +78,12 @@ impl Cluster {
         self.finish(now);
     }
 
-    /// Passes on a record that was new in what [`Effect::Merge`] brought. Poll afterwards.
+    /// Relays a record of an [`Effect::Merge`] that was new to this node. Poll afterwards.
     ///
-    /// What came on a stream reaches everybody without it: see [`supersede`](Self::supersede).
-    /// Relayed records wait behind own ones and travel in packets only; what does not fit there, or
-    /// would fill the queue, is left to the next full exchange.
+    /// A record that arrived on a stream reaches every member without relaying: see
+    /// [`supersede`](Self::supersede). Relayed records are queued behind local ones and are sent in
+    /// packets only. One that does not fit into a packet or the queue is left to the next full
+    /// exchange.
     pub fn relay(
         &mut self,
         now: Instant,
@@ -98,7 +99,7 @@ impl Cluster {
             Source::Stream => 0,
         };
         let name: RecordName = (key, record.into());
-        // What is known to be older must not go out after what replaced it.
+        // An older version must not be sent after the record that replaced it.
         self.bulk.remove(&name);
         self.records.remove(&name);
         let fits = part::overhead(key) + bytes.len() <= OVERSIZE;
@@ -108,7 +109,7 @@ impl Cluster {
         self.finish(now);
     }
 
-    /// Drops a record that still waits, since a newer one came that needs no passing on. Poll
+    /// Drops a queued record, because a newer version arrived that needs no relaying. Poll
     /// afterwards.
     pub fn supersede(&mut self, now: Instant, key: &'static str, record: &[u8]) {
         self.now = now;
@@ -121,27 +122,27 @@ impl Cluster {
         self.finish(now);
     }
 
-    /// Tells whether there is anybody else.
+    /// Returns whether there is another live member.
     pub(super) fn has_others(&self) -> bool {
         let me = self.members.get(self.me).is_some_and(super::member::Member::is_live);
         self.members.live() > usize::from(me)
     }
 
-    /// Tells whether a peer has just got the state and may be known as a member in a moment: what
-    /// comes up in between is in nothing that it was given.
-    fn is_joined(&self) -> bool {
+    /// Returns whether a peer has just received the state and may be about to become a member.
+    /// Records created in between are missing from the state that it received.
+    fn has_joining_peer(&self) -> bool {
         let moment = self.settings.gossip_interval * HELD_TICKS_MAX;
-        self.answered.is_some_and(|at| self.now.since(at) <= moment.max(JOINS_WITHIN))
+        self.responded_at.is_some_and(|at| self.now.since(at) <= moment.max(JOINS_WITHIN))
     }
 
-    /// Tells whether every record that was broadcast has left this node.
+    /// Returns whether every record that was broadcast has left this node.
     pub(super) fn is_flushed(&self) -> bool {
         self.records.fresh_bytes() == 0 && self.bulk.len() == 0
     }
 
-    /// One gossip tick: the same choice of records to up to `fanout` random members that are there,
-    /// or died in the last 30 s, so that they can refute. Where the members are few, records go to
-    /// all of them: who is left out by chance would wait for somebody's relay.
+    /// Runs one gossip tick: sends the same records to up to `fanout` random members that are live,
+    /// or died in the last 30 s, so that they can refute. In a small cluster, records go to all
+    /// members, because one that the random choice skips would have to wait for a relay.
     pub(super) fn gossip(&mut self, now: Instant) {
         let room = packet_room(self.label());
         let backlog = self.records.fresh_bytes();
@@ -167,10 +168,10 @@ impl Cluster {
                 }
         });
         let has_targets = !targets.is_empty();
-        // Compressing is most of the work, and the targets mostly get the same.
+        // Compression is most of the work, and the targets usually get the same parts.
         let mut last: Option<Encoded> = None;
         for id in targets {
-            let parts = self.draw(room);
+            let parts = self.pick(room);
             if parts.is_empty() {
                 break;
             }
@@ -191,7 +192,7 @@ impl Cluster {
             if has_targets && self.records.fresh_bytes() > 0 { self.held_ticks + 1 } else { 0 };
     }
 
-    /// Sends parts to a member that is known, with a checksum if it understands it.
+    /// Sends parts to a known member, with a checksum if it supports one.
     pub(super) fn send_to_member(&mut self, id: MemberId, parts: &[Vec<u8>]) {
         let Some(member) = self.members.get(id) else { return };
         let to = member.addr;
@@ -202,13 +203,13 @@ impl Cluster {
         }
     }
 
-    /// Sends a message to an address, and with it what gossip fits into the packet. For records
-    /// that is a gift and does not count, or those that rode along with answers to one member would
-    /// never leave for the others.
+    /// Sends a message to an address, piggybacking as much gossip as fits into the packet. This
+    /// does not count as a transmission of the records; otherwise responses to one member could use
+    /// up a record's transmissions before it is sent to the others.
     pub(super) fn send_message(&mut self, to: SocketAddr, message: &Message) {
         let mut parts = Vec::from([encoded(message)]);
         let room = packet_room(self.label()).saturating_sub(parts[0].len() + PART_OVERHEAD);
-        parts.extend(self.draw(room));
+        parts.extend(self.pick(room));
         self.records.put_back();
         self.settle_queues();
         let packets: Vec<_> = packets(self.label(), &parts, false).collect();
@@ -217,22 +218,23 @@ impl Cluster {
         }
     }
 
-    /// Picks what goes into a packet: membership first, then records, those of one key in one
-    /// message.
-    fn draw(&mut self, mut room: usize) -> Vec<Vec<u8>> {
+    /// Picks the contents of a packet: membership messages first, then records, with one message
+    /// per key.
+    fn pick(&mut self, mut room: usize) -> Vec<Vec<u8>> {
         let cost = |len: usize| len + PART_OVERHEAD;
-        let (news_limit, record_limit) = self.transmit_limits();
-        let news = self.news.draw(room, news_limit, |_, len, _| cost(len));
-        let mut parts: Vec<Vec<u8>> = news.into_iter().map(|(_, bytes)| bytes.to_vec()).collect();
+        let (membership_limit, record_limit) = self.transmit_limits();
+        let membership = self.membership.pick(room, membership_limit, |_, len, _| cost(len));
+        let mut parts: Vec<Vec<u8>> =
+            membership.into_iter().map(|(_, bytes)| bytes.to_vec()).collect();
         room -= parts.iter().map(|part| cost(part.len())).sum::<usize>();
         let mut groups: Vec<(&'static str, Vec<u8>)> = Vec::new();
         let mut open: Vec<&'static str> = Vec::new();
-        let records = self.records.draw(room, record_limit, |&(key, _), len, free| {
+        let records = self.records.pick(room, record_limit, |&(key, _), len, free| {
             if open.contains(&key) {
                 return len;
             }
             let cost = cost(1 + part::overhead(key) + len);
-            // Only what is taken opens a message.
+            // Only a record that fits starts a message.
             if cost <= free {
                 open.push(key);
             }
@@ -253,19 +255,19 @@ impl Cluster {
     }
 
     fn settle_queues(&mut self) {
-        let (news_limit, record_limit) = self.transmit_limits();
-        self.news.settle(news_limit);
+        let (membership_limit, record_limit) = self.transmit_limits();
+        self.membership.settle(membership_limit);
         self.records.settle(record_limit);
     }
 
-    /// Tells whether there are so few members that records go to all.
+    /// Returns whether there are so few members that records go to all.
     fn is_small(&self) -> bool {
         self.members.live() <= GOSSIP_TELLS_ALL_MAX
     }
 
-    /// Returns how often news and records are sent. Where records go to all members of a small
-    /// cluster, own ones go to each of them as often, so that neither loss nor members who died,
-    /// and are told for a while, leave one out.
+    /// Returns the transmit limits of membership messages and of records. In a small cluster, local
+    /// records are sent that many times to each member, so that no member misses one because of
+    /// packet loss or because dead members still receive gossip for a while.
     fn transmit_limits(&self) -> (Limits, Limits) {
         let fanout = u32::try_from(self.fanout).unwrap_or(u32::MAX);
         let known = self.members.len();
@@ -288,7 +290,7 @@ impl Cluster {
         }
     }
 
-    pub(super) fn take_packet(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
+    pub(super) fn handle_packet(&mut self, now: Instant, from: SocketAddr, bytes: &[u8]) {
         let mut messages = Vec::new();
         if let Err(error) = decode_packet(self.settings.label.as_bytes(), bytes, &mut messages) {
             self.refuse(from, &error);
@@ -300,14 +302,14 @@ impl Cluster {
                 Message::Ack(ack) => self.on_ack(now, ack.seq_no),
                 Message::Nack(nack) => self.on_nack(nack.seq_no),
                 Message::Suspect(suspect) => self.on_suspect(now, &suspect),
-                Message::Alive(alive) => self.hear_alive(now, alive),
+                Message::Alive(alive) => self.on_gossiped_alive(now, alive),
                 Message::Dead(dead) => self.on_dead(now, &dead),
                 Message::User(bytes) => self.on_update(from, &bytes, Source::Packet),
             }
         }
     }
 
-    /// Takes records of one key.
+    /// Handles a message with records of one key.
     pub(super) fn on_update(&mut self, from: SocketAddr, bytes: &[u8], source: Source) {
         self.stats.updates_received.add(bytes.len());
         match part::decode(bytes) {

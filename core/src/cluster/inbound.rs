@@ -1,7 +1,7 @@
-//! What a stream brings, until it is a message.
+//! Buffering and decoding of a stream's inbound message.
 //!
-//! A state may have many megabytes. To put them together and unpack them takes a tenth of a second,
-//! so the owner of the cluster may have it done on another thread, one stream at a time.
+//! A state may be many megabytes. Reassembling and decompressing it takes a tenth of a second, so
+//! the caller may do that on another thread, one stream at a time.
 
 use alloc::{string::String, vec::Vec};
 
@@ -14,52 +14,52 @@ use crate::{
     },
 };
 
-/// Bytes that wait are kept in pieces of about this size: none of them is long to move.
-const PIECE_BYTES: usize = 64 << 10;
+/// Undecoded bytes are buffered in chunks of about this size, so that no reallocation takes long.
+const CHUNK_BYTES: usize = 64 << 10;
 
 /// The message of a stream.
 #[derive(Debug)]
 pub(super) enum Message {
-    State(Theirs),
+    State(PeerState),
     Other(StreamMessage),
 }
 
 /// A peer's state.
 #[derive(Debug)]
-pub(super) struct Theirs {
-    pub(super) whole: PushPull,
+pub(super) struct PeerState {
+    pub(super) push_pull: PushPull,
     pub(super) parts: Parts,
 }
 
-/// The records of a state by their keys, or what is wrong with it.
+/// The records of a state by key, or the decoding error.
 pub(super) type Parts = Result<Vec<(String, Vec<u8>)>, ProtobufError>;
 
-/// What reading came to; `None` if more has to come.
+/// The result of decoding; `None` if more bytes are needed.
 pub(super) type Outcome = Option<Result<Message, StreamError>>;
 
 /// The incoming side of a stream.
 #[derive(Debug)]
 pub(super) struct Inbound {
-    /// `None` while it reads elsewhere.
+    /// `None` while it is decoding on a worker.
     reader: Option<StreamReader>,
-    /// What it has not been given, and how many bytes that is.
-    pieces: Vec<Vec<u8>>,
+    /// The bytes not yet passed to the reader; `unread` is their total length.
+    chunks: Vec<Vec<u8>>,
     unread: usize,
-    /// All bytes of the message so far.
+    /// The number of bytes of the message received so far.
     held: usize,
-    /// How the stream ended while what came before was not read yet.
+    /// The event that ended the stream while earlier bytes were still undecoded.
     pub(super) end: Option<StreamEvent>,
 }
 
-/// Bytes of a stream, to be read on any thread.
+/// Undecoded bytes of a stream, which can be decoded on any thread.
 #[derive(Debug)]
 pub struct Unread {
     stream: StreamId,
     reader: StreamReader,
-    pieces: Vec<Vec<u8>>,
+    chunks: Vec<Vec<u8>>,
 }
 
-/// What became of [`Unread`] bytes.
+/// The result of decoding [`Unread`] bytes.
 #[derive(Debug)]
 pub struct Read {
     pub(super) stream: StreamId,
@@ -69,10 +69,11 @@ pub struct Read {
 
 impl Inbound {
     pub(super) const fn new(reader: StreamReader) -> Self {
-        Self { reader: Some(reader), pieces: Vec::new(), unread: 0, held: 0, end: None }
+        Self { reader: Some(reader), chunks: Vec::new(), unread: 0, held: 0, end: None }
     }
 
-    /// Takes the next bytes. They are read at once while the message has no more than `inline_max`.
+    /// Adds received bytes. They are decoded inline while the message is at most `inline_max`
+    /// bytes.
     pub(super) fn push(&mut self, bytes: &[u8], inline_max: usize) -> Outcome {
         if self.reader.as_ref().is_some_and(StreamReader::is_done) {
             return None;
@@ -86,43 +87,43 @@ impl Inbound {
             return self.settle(outcome);
         }
         self.unread += bytes.len();
-        match self.pieces.last_mut().filter(|last| last.len() + bytes.len() <= PIECE_BYTES) {
+        match self.chunks.last_mut().filter(|last| last.len() + bytes.len() <= CHUNK_BYTES) {
             Some(last) => last.extend_from_slice(bytes),
-            None => self.pieces.push(bytes.to_vec()),
+            None => self.chunks.push(bytes.to_vec()),
         }
         None
     }
 
-    /// Returns how many bytes are held of a message that is not complete.
+    /// Returns the number of bytes buffered for an incomplete message.
     pub(super) const fn held(&self) -> usize {
         self.held
     }
 
-    /// Tells whether what has come may be a message, and that is still to be found out.
+    /// Returns whether the undecoded bytes may complete the message, or are being decoded.
     pub(super) fn is_behind(&self) -> bool {
         self.reader.as_ref().is_none_or(|reader| self.unread >= reader.missing().max(1))
     }
 
-    /// Gives away what is to be read, if that is worth it.
+    /// Hands out the reader and the undecoded bytes, if they may complete the message.
     pub(super) fn lend(&mut self, stream: StreamId) -> Option<Unread> {
         if !self.is_behind() {
             return None;
         }
         let reader = self.reader.take()?;
         self.unread = 0;
-        Some(Unread { stream, reader, pieces: core::mem::take(&mut self.pieces) })
+        Some(Unread { stream, reader, chunks: core::mem::take(&mut self.chunks) })
     }
 
-    /// Takes back what was lent.
+    /// Takes back the reader that [`lend`](Self::lend) handed out.
     pub(super) fn take_back(&mut self, read: Read) -> Outcome {
         self.reader = Some(read.reader);
         self.settle(read.outcome)
     }
 
-    /// Forgets what follows a message.
+    /// Discards any bytes that follow a complete message.
     fn settle(&mut self, outcome: Outcome) -> Outcome {
         if outcome.is_some() {
-            self.pieces.clear();
+            self.chunks.clear();
             (self.unread, self.held) = (0, 0);
         }
         outcome
@@ -130,19 +131,19 @@ impl Inbound {
 }
 
 impl Unread {
-    /// Reads them.
+    /// Decodes the bytes.
     pub(crate) fn read(self) -> Read {
-        let Self { stream, mut reader, pieces } = self;
-        reader.reserve(pieces.iter().map(Vec::len).sum());
-        let outcome = pieces.into_iter().find_map(|piece| read(&mut reader, &piece));
+        let Self { stream, mut reader, chunks } = self;
+        reader.reserve(chunks.iter().map(Vec::len).sum());
+        let outcome = chunks.into_iter().find_map(|chunk| read(&mut reader, &chunk));
         Read { stream, reader, outcome }
     }
 }
 
 fn read(reader: &mut StreamReader, bytes: &[u8]) -> Outcome {
     Some(reader.push(bytes)?.map(|message| match message {
-        StreamMessage::PushPull(whole) => {
-            Message::State(Theirs { parts: part::decode_full(&whole.user_state), whole })
+        StreamMessage::PushPull(push_pull) => {
+            Message::State(PeerState { parts: part::decode_full(&push_pull.user_state), push_pull })
         }
         other => Message::Other(other),
     }))
@@ -157,11 +158,11 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_state_is_the_same_wherever_and_whenever_it_is_read(
+        fn inline_and_deferred_decoding_agree(
             records in proptest::collection::vec(any::<u8>(), 1..3000),
             is_packed: bool,
             inline_max in 0..4000_usize,
-            piece in 1..700_usize,
+            chunk in 1..700_usize,
             lateness in 1..5_usize,
         ) {
             let user_state = part::encode_full(&[("nfl", records.clone())]);
@@ -169,12 +170,12 @@ mod tests {
             let encode = if is_packed { encode_stream } else { encode_stream_plainly };
             let bytes = encode(b"label", &StreamMessage::PushPull(state));
             let mut inbound = Inbound::new(StreamReader::new(b"label"));
-            let mut pieces = bytes.chunks(piece);
+            let mut chunks = bytes.chunks(chunk);
             let mut outcomes = Vec::new();
-            while pieces.len() > 0 || inbound.is_behind() {
+            while chunks.len() > 0 || inbound.is_behind() {
                 let lent = inbound.lend(StreamId(1));
-                for piece in pieces.by_ref().take(lateness) {
-                    let outcome = inbound.push(piece, inline_max);
+                for chunk in chunks.by_ref().take(lateness) {
+                    let outcome = inbound.push(chunk, inline_max);
                     prop_assert!(outcome.is_none() || bytes.len() <= inline_max);
                     outcomes.extend(outcome);
                 }

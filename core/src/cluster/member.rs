@@ -11,14 +11,14 @@ use crate::{
     wire::memberlist::{Alive, NodeState, Vsn},
 };
 
-/// A name, shared by whatever speaks of the member.
+/// A member's name, shared by everything that refers to the member.
 pub(super) type Name = Arc<str>;
 
-/// A member's number in this node; never used twice.
+/// A member's local ID; never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) struct MemberId(pub(super) u32);
 
-/// What is known of a member.
+/// The local view of a member.
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     pub(super) name: Name,
@@ -27,8 +27,8 @@ pub(super) struct Member {
     pub(super) vsn: Vsn,
     pub(super) incarnation: u32,
     pub(super) state: NodeState,
-    /// Whether it asks for what it lacks of a state, as campana's members do.
-    pub(super) asks: bool,
+    /// Whether the member requests the chunks of state that it lacks, as campana does.
+    pub(super) requests_chunks: bool,
     /// When the state last changed.
     pub(super) changed: Instant,
     /// Runs while the state is suspect.
@@ -38,12 +38,12 @@ pub(super) struct Member {
 }
 
 impl Member {
-    /// Tells whether it is neither dead nor gone. The suspected count as there.
+    /// Returns whether the member is alive or suspected.
     pub(super) fn is_live(&self) -> bool {
         matches!(self.state, NodeState::Alive | NodeState::Suspect)
     }
 
-    /// Returns the greatest protocol version it speaks; 3 has TCP pings, 4 nacks, 5 checksums.
+    /// Returns the member's maximum protocol version; 3 adds TCP pings, 4 nacks, 5 checksums.
     pub(super) fn protocol(&self) -> u8 {
         self.vsn[1]
     }
@@ -65,12 +65,12 @@ pub(super) struct Table {
 }
 
 impl Table {
-    /// Returns how many members are known, those dead and not yet forgotten included.
+    /// Returns the number of known members, including dead ones not yet forgotten.
     pub(super) fn len(&self) -> usize {
         self.order.len()
     }
 
-    /// Returns how many members are there, the suspected included.
+    /// Returns the number of live members, including suspected ones.
     pub(super) fn live(&self) -> usize {
         self.live
     }
@@ -80,12 +80,12 @@ impl Table {
         self.ids.get(name).copied()
     }
 
-    /// Returns a member that may have been forgotten.
+    /// Returns a member, unless it was forgotten.
     pub(super) fn get(&self, id: MemberId) -> Option<&Member> {
         self.members.get(&id)
     }
 
-    /// Returns a member that may have been forgotten, for change of all but its state.
+    /// Returns a member, unless it was forgotten. Change its state only with `set_state`.
     pub(super) fn get_mut(&mut self, id: MemberId) -> Option<&mut Member> {
         self.members.get_mut(&id)
     }
@@ -103,8 +103,8 @@ impl Table {
         }
     }
 
-    /// Adds a member, as dead with incarnation 0 until its first message is taken, at a random
-    /// place of the order.
+    /// Adds a member at a random position in the probe order. It is dead with incarnation 0 until
+    /// its first message is applied.
     pub(super) fn insert(&mut self, now: Instant, rng: &mut Rng, alive: &Alive) -> MemberId {
         self.last_id += 1;
         let id = MemberId(self.last_id);
@@ -117,24 +117,24 @@ impl Table {
             vsn: alive.vsn,
             incarnation: 0,
             state: NodeState::Dead,
-            asks: false,
+            requests_chunks: false,
             changed: now,
             suspicion: None,
             rival: None,
         };
         self.members.insert(id, member);
-        let place = below(rng, self.order.len() + 1);
+        let index = below(rng, self.order.len() + 1);
         self.order.push(id);
         let last = self.order.len() - 1;
-        self.order.swap(place, last);
+        self.order.swap(index, last);
         id
     }
 
-    /// Returns the next member to probe: round-robin over the order, without `me` and the dead. At
-    /// the end the dead for longer than `dead_time` are forgotten and the order is shuffled.
+    /// Returns the next member to probe, round-robin, skipping `me` and dead members. At the end of
+    /// a round, members dead for longer than `dead_time` are forgotten and the order is shuffled.
     ///
-    /// The wrap takes one of as many allowed steps as there are members, so that tiny clusters skip
-    /// some ticks, as Alertmanager's do (0.57 probes a tick for 2 members).
+    /// A call takes at most one step per member and wrapping around counts as a step, so tiny
+    /// clusters skip some ticks, as Alertmanager's do (0.57 probes per tick for 2 members).
     pub(super) fn next_probe(
         &mut self,
         now: Instant,
@@ -178,8 +178,8 @@ impl Table {
 
     /// Chooses up to `k` different members that `wanted` accepts.
     ///
-    /// In small clusters (fewer than `3 k` members) everyone is looked at; else up to `3 n` random
-    /// draws are made (version 0.6).
+    /// In small clusters (fewer than `3 k` members) every member is considered; otherwise up to
+    /// `3 n` random draws are made (as in memberlist 0.6).
     pub(super) fn random(
         &self,
         rng: &mut Rng,
@@ -208,18 +208,18 @@ impl Table {
         chosen
     }
 
-    /// Walks the members in the order of their names.
+    /// Iterates over the members in name order.
     pub(super) fn by_name(&self) -> impl Iterator<Item = (MemberId, &Member)> {
         self.ids.values().filter_map(|&id| Some((id, self.members.get(&id)?)))
     }
 
-    /// Walks the members in the order of probing.
+    /// Iterates over the members in probe order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (MemberId, &Member)> + Clone {
         self.order.iter().filter_map(|&id| Some((id, self.members.get(&id)?)))
     }
 }
 
-/// Draws a number below `n`, or 0 when `n` is 0.
+/// Returns a random number below `n`, or 0 if `n` is 0.
 pub(super) fn below(rng: &mut Rng, n: usize) -> usize {
     // The high half of the product is below n; its bias is below n / 2^64.
     ((u128::from(rng.next_u64()) * n as u128) >> 64) as usize
@@ -231,9 +231,9 @@ fn shuffle<T>(rng: &mut Rng, list: &mut [T]) {
     }
 }
 
-/// Draws a span below `span`.
-pub(super) fn below_span(rng: &mut Rng, span: Duration) -> Duration {
-    let nanos = usize::try_from(span.as_nanos()).unwrap_or(usize::MAX);
+/// Returns a random duration below `duration`.
+pub(super) fn random_duration(rng: &mut Rng, duration: Duration) -> Duration {
+    let nanos = usize::try_from(duration.as_nanos()).unwrap_or(usize::MAX);
     Duration::from_nanos(below(rng, nanos) as u64)
 }
 
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_waits_longer_than_two_rounds() {
+    fn every_member_is_probed_within_two_rounds() {
         let mut rng = Rng::new(Seed::from_number(2), Stream::Cluster);
         let (mut table, ids) = table(20, &mut rng);
         let mut last: BTreeMap<MemberId, usize> = BTreeMap::new();
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn the_dead_are_forgotten_after_their_time() {
+    fn dead_members_are_forgotten_after_the_dead_time() {
         let mut rng = Rng::new(Seed::from_number(3), Stream::Cluster);
         let (mut table, ids) = table(5, &mut rng);
         table.set_state(Instant::from_nanos(0), ids[1], NodeState::Dead);

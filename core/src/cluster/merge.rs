@@ -1,14 +1,14 @@
-//! What is believed of members: alive, suspect, dead and left, and who wins.
+//! Member states (alive, suspect, dead, left) and the precedence of messages about them.
 //!
-//! Of two messages about a member the higher incarnation counts. At the same incarnation suspect
-//! beats alive, and dead beats both; only the member itself raises its incarnation, by refuting.
+//! Of two messages about a member, the higher incarnation wins. At the same incarnation suspect
+//! beats alive, and dead beats both. Only the member itself raises its incarnation, by refuting.
 
 use alloc::{string::ToString as _, vec::Vec};
 use core::time::Duration;
 
 use super::{
     Cluster, Effect, Leaving, Peer, Timer,
-    exchange::Why,
+    exchange::SyncReason,
     formula::confirmations_wanted,
     gossip::encoded,
     member::{MemberId, Name},
@@ -24,15 +24,16 @@ use crate::{
 };
 
 impl Cluster {
-    /// Takes the news that a member is there. Who comes back this way, and not in a full exchange,
-    /// missed what was said meanwhile, and so did the others of what it said: the first of those
-    /// who stayed makes an exchange with it, and what is new goes on from there.
-    pub(super) fn hear_alive(&mut self, now: Instant, alive: Alive) {
+    /// Handles a gossiped alive message. A member that returns this way, rather than in a full
+    /// exchange, has missed the gossip of the meantime, and the others have missed its gossip. So
+    /// the first of the remaining members makes a full exchange with it, and relays the new
+    /// records.
+    pub(super) fn on_gossiped_alive(&mut self, now: Instant, alive: Alive) {
         let address = alive.addr;
         let is_mine = self.peers.is_missing(address) && self.position() == 0;
         self.on_alive(now, alive);
         if is_mine && self.leaving == Leaving::No && !self.peers.is_missing(address) {
-            self.dial(now, address, Why::Return);
+            self.dial(now, address, SyncReason::Return);
         }
     }
 
@@ -41,7 +42,7 @@ impl Cluster {
             return;
         }
         let [least, greatest, ..] = alive.vsn;
-        // Zeros also stand for fewer than six versions, which Alertmanager refuses.
+        // Zeros also mean that fewer than six versions were sent, which Alertmanager rejects.
         if least == 0 || least > greatest || alive.node.is_empty() {
             return;
         }
@@ -79,7 +80,7 @@ impl Cluster {
         }
     }
 
-    /// Believes an alive message, and passes it on.
+    /// Applies an alive message, and gossips it.
     pub(super) fn accept_alive(&mut self, now: Instant, id: MemberId, alive: Alive) {
         self.clear_suspicion(id);
         let bytes = encoded(&Message::Alive(alive.clone()));
@@ -91,7 +92,7 @@ impl Cluster {
         (member.addr, member.vsn) = (alive.addr, alive.vsn);
         member.rival.take_if(|rival| rival.addr == alive.addr);
         let peer = Peer { name: member.name.clone(), address: member.addr };
-        self.news.push(peer.name.clone(), bytes.into(), Class::Own);
+        self.membership.push(peer.name.clone(), bytes.into(), Class::Own);
         if is_new_state {
             self.members.set_state(now, id, NodeState::Alive);
         }
@@ -124,13 +125,13 @@ impl Cluster {
                 if suspicion.confirm(&suspect.from) {
                     let ends = suspicion.ends();
                     self.timers.set(Timer::Suspicion(id), ends.max(now));
-                    self.tell(name, &Message::Suspect(suspect.clone()));
+                    self.queue_membership(name, &Message::Suspect(suspect.clone()));
                 }
             }
             (_, NodeState::Alive) if id == self.me => self.refute(now, suspect.incarnation),
             (_, NodeState::Alive | NodeState::Suspect) => {
                 let interval = match self.settings.probe_interval {
-                    // Others probe, and may be wrong: it gets the usual time to speak up.
+                    // Other members probe and may be wrong, so allow the default time to refute.
                     Duration::ZERO => Duration::from_secs(1),
                     interval => interval,
                 };
@@ -142,14 +143,14 @@ impl Cluster {
                 member.incarnation = suspect.incarnation;
                 self.stats.suspected.increase();
                 self.members.set_state(now, id, NodeState::Suspect);
-                self.tell(name, &Message::Suspect(suspect.clone()));
+                self.queue_membership(name, &Message::Suspect(suspect.clone()));
                 self.recheck_address(now, id);
             }
             (_, NodeState::Dead | NodeState::Left) => {}
         }
     }
 
-    /// The suspected member has not spoken up in time: it is dead.
+    /// Declares a suspected member dead because it has not refuted in time.
     pub(super) fn end_suspicion(&mut self, now: Instant, id: MemberId) {
         let Some(member) = self.members.get(id) else { return };
         if member.state != NodeState::Suspect {
@@ -178,13 +179,13 @@ impl Cluster {
         if id == self.me && self.leaving == Leaving::No {
             return self.refute(now, dead.incarnation);
         }
-        self.tell(name, &Message::Dead(dead.clone()));
+        self.queue_membership(name, &Message::Dead(dead.clone()));
         self.members.get_mut(id).expect("seen above").incarnation = dead.incarnation;
         let state = if dead.from == dead.node { NodeState::Left } else { NodeState::Dead };
         self.lose_member(now, id, state);
     }
 
-    /// Marks a live member as dead or left, and drops what was queued for it.
+    /// Marks a live member as dead or left, and drops the records queued for it.
     pub(super) fn lose_member(&mut self, now: Instant, id: MemberId, state: NodeState) {
         let member = self.members.get(id).expect("the caller saw it");
         let name = member.name.clone();
@@ -194,23 +195,23 @@ impl Cluster {
         if id != self.me {
             self.lost = Some(now);
             self.bulk.forget(id);
-            self.forget_rest(now, id, address);
+            self.forget_transfers(now, id, address);
             self.peers.on_left(now, address);
         }
         self.log(Event::PeerLeft { peer: name.clone(), address: address.to_string() });
         self.effects.push_back(Effect::Left(Peer { name, address }));
     }
 
-    /// Says that this node leaves.
+    /// Announces that this node leaves.
     pub(super) fn announce_leave(&mut self, now: Instant) {
         let name = self.name.to_string();
         let dead = Dead { incarnation: self.incarnation, node: name.clone(), from: name };
         self.on_dead(now, &dead);
     }
 
-    /// Contradicts what was said of this node, above the incarnation it was said of.
+    /// Refutes a message about this node with an incarnation above `accused`.
     ///
-    /// At the greatest incarnation nothing can be contradicted any more; Alertmanager would wrap.
+    /// At the maximum incarnation nothing can be refuted any more; Alertmanager would wrap around.
     pub(super) fn refute(&mut self, _now: Instant, accused: u32) {
         self.incarnation = self.incarnation.max(accused).saturating_add(1);
         self.health.apply(1);
@@ -223,12 +224,12 @@ impl Cluster {
             meta: member.meta.clone(),
             vsn: member.vsn,
         };
-        self.tell(self.name.clone(), &Message::Alive(alive));
+        self.queue_membership(self.name.clone(), &Message::Alive(alive));
     }
 
-    /// Takes the members of a full exchange; returns why they are refused.
+    /// Merges the member list of a full exchange, or returns why it is rejected.
     ///
-    /// Death by hearsay is only a suspicion, so that the member can refute it.
+    /// A member that the peer lists as dead is only suspected, so that it can refute.
     pub(super) fn merge_nodes(
         &mut self,
         now: Instant,
@@ -253,13 +254,14 @@ impl Cluster {
         Ok(())
     }
 
-    /// Checks that every member, theirs and ours and the dead among them, speaks versions that all
-    /// those alive understand.
+    /// Checks that every member, remote or local and including dead ones, uses versions that all
+    /// alive members support.
     fn verify_versions(&self, nodes: &[PushNode]) -> Result<(), &'static str> {
         let theirs = nodes.iter().map(|node| (node.state, &node.vsn));
         let ours = self.members.iter().map(|(_, member)| (member.state, &member.vsn));
         let all = || theirs.clone().chain(ours.clone());
-        // Least and greatest of the protocol, then of the delegate, then the current ones.
+        // The version ranges of the protocol and the delegate, which must contain the current
+        // versions.
         let mut protocol = (0, u8::MAX);
         let mut delegate = (0, u8::MAX);
         for (_, vsn) in all().filter(|(state, vsn)| *state == NodeState::Alive && vsn[1] > 0) {
@@ -277,9 +279,9 @@ impl Cluster {
         }
     }
 
-    /// Queues a message about a member, in place of the one that waits about the same.
-    fn tell(&mut self, about: Name, message: &Message) {
-        self.news.push(about, encoded(message).into(), Class::Own);
+    /// Queues a message about a member, replacing any queued message about the same member.
+    fn queue_membership(&mut self, about: Name, message: &Message) {
+        self.membership.push(about, encoded(message).into(), Class::Own);
     }
 
     fn clear_suspicion(&mut self, id: MemberId) {

@@ -7,7 +7,7 @@ use crate::wire::{
     protobuf::ProtobufError,
 };
 
-/// Returns what a part takes beside its records, as long as those fit a packet.
+/// Returns the encoding overhead of a part whose records fit into a packet.
 pub(super) const fn overhead(key: &str) -> usize {
     // Tag and length of the key, tag and a length of up to three bytes of the records.
     1 + 1 + key.len() + 1 + 3
@@ -33,7 +33,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<(String, Vec<u8>), ProtobufError> {
     Part::decode(bytes).map(|part| (part.key.into(), part.data.to_vec()))
 }
 
-/// Decodes a full state; one damaged part spoils it.
+/// Decodes a full state; one malformed part fails all of it.
 pub(super) fn decode_full(bytes: &[u8]) -> Result<Vec<(String, Vec<u8>)>, ProtobufError> {
     full_state(bytes).map(|part| part.map(|part| (part.key.into(), part.data.to_vec()))).collect()
 }
@@ -46,7 +46,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn parts_take_no_more_than_said(data in proptest::collection::vec(any::<u8>(), 0..1400)) {
+        fn overhead_is_an_upper_bound(data in proptest::collection::vec(any::<u8>(), 0..1400)) {
             let part = encode("nfl", &data);
             prop_assert!(part.len() <= overhead("nfl") + data.len());
             prop_assert_eq!(decode(&part), Ok(("nfl".into(), data)));

@@ -1,5 +1,4 @@
-//! The layer above membership: finding peers by their configured names, and again when they are
-//! lost.
+//! Peer discovery: resolving and joining the configured peers, and reconnecting to lost ones.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -14,7 +13,7 @@ use core::{
 use super::{
     Cluster, Effect, Leaving, Timer,
     advertise::is_elsewhere,
-    exchange::{Dial, Why},
+    exchange::{Dial, SyncReason},
     types::{is_unroutable, split_host_port},
 };
 use crate::{
@@ -26,20 +25,20 @@ use crate::{
 
 /// How often the peers' names are resolved again; Alertmanager has no flag for it.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(15);
-/// How soon a name without addresses is resolved again at start.
+/// The retry interval at startup for a name that resolves to no addresses.
 const EMPTY_RETRY: Duration = Duration::from_secs(2);
-/// How often peers that failed long ago are looked for.
+/// How often peers that failed long ago are removed.
 pub(super) const FORGET_INTERVAL: Duration = Duration::from_secs(5 * 60);
 
-/// How far the first search for peers is.
+/// The progress of the initial join.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum First {
+enum JoinPhase {
     /// It has not begun.
     Waiting,
-    /// Names are resolved, peers are called.
+    /// Names are being resolved and peers dialled.
     Running,
-    /// Every peer was reached or not.
-    Over,
+    /// Every peer was tried.
+    Done,
 }
 
 /// The configured peers, and those that are missing.
@@ -52,10 +51,10 @@ pub(super) struct Peers {
     /// Missing peers, and since when.
     failed: BTreeMap<SocketAddr, Instant>,
     next_id: Counter,
-    first: First,
-    /// Peers reached in the first search.
+    join_phase: JoinPhase,
+    /// The number of peers reached in the initial join.
     reached: usize,
-    /// Why the last one was not.
+    /// The last error in resolving or reaching a peer.
     last_error: String,
     resolve_ends: Instant,
 }
@@ -63,11 +62,11 @@ pub(super) struct Peers {
 #[derive(Clone, Copy, Debug)]
 struct Lookup {
     peer: usize,
-    why: Why,
+    reason: SyncReason,
 }
 
 impl Peers {
-    /// Takes the configured peers; those that are not `host:port` are left out, see
+    /// Parses the configured peers, skipping those that are not `host:port`; see
     /// [`Settings::check`](super::Settings::check).
     pub(super) fn new(peers: &[String]) -> Self {
         let split = |peer: &String| {
@@ -79,21 +78,21 @@ impl Peers {
             empty: BTreeSet::new(),
             failed: BTreeMap::new(),
             next_id: Counter::default(),
-            first: First::Waiting,
+            join_phase: JoinPhase::Waiting,
             reached: 0,
             last_error: String::new(),
             resolve_ends: Instant::default(),
         }
     }
 
-    /// Returns where the peers were that failed and are still tried.
+    /// Returns the addresses of failed peers that are still retried.
     pub(super) fn failed_addresses(&self) -> Vec<SocketAddr> {
         self.failed.keys().copied().collect()
     }
 
-    /// Tells whether each configured peer was reached, or not, in the first round.
+    /// Returns whether the initial join has tried every configured peer.
     pub(super) fn were_tried(&self) -> bool {
-        self.first == First::Over
+        self.join_phase == JoinPhase::Done
     }
 
     pub(super) fn failed(&self) -> usize {
@@ -109,7 +108,7 @@ impl Peers {
         self.failed.remove(&addr);
     }
 
-    /// Remembers a missing peer; of too many, the one that is missing longest is forgotten.
+    /// Records a missing peer. Above the limit, the one that has been missing longest is forgotten.
     pub(super) fn on_left(&mut self, now: Instant, addr: SocketAddr) {
         self.failed.insert(addr, now);
         if self.failed.len() > GOSSIP_FAILED_PEERS_MAX {
@@ -120,17 +119,17 @@ impl Peers {
 }
 
 impl Cluster {
-    /// Looks for the configured peers and, once each was reached or not, waits for the cluster to
-    /// settle. Poll afterwards.
+    /// Joins the configured peers and, once each was tried, waits for the cluster to settle. Poll
+    /// afterwards.
     ///
-    /// Every peer counts as failed until it is a member. What cannot be reached is tried again:
-    /// failed peers every `reconnect_interval`, and the names' addresses every 15 s.
+    /// Every peer counts as failed until it is a member. Failed peers are retried every
+    /// `reconnect_interval`, and names are resolved again every 15 s.
     pub fn join(&mut self, now: Instant) {
         self.now = now;
-        if self.peers.first != First::Waiting {
+        if self.peers.join_phase != JoinPhase::Waiting {
             return;
         }
-        self.peers.first = First::Running;
+        self.peers.join_phase = JoinPhase::Running;
         let advertise = self.settings.advertise;
         if is_unroutable(advertise.ip()) && self.settings.peers.iter().any(|p| is_elsewhere(p)) {
             self.log(Event::AdvertiseUnroutable { address: advertise.to_string() });
@@ -140,18 +139,18 @@ impl Cluster {
         self.timers.set(Timer::Refresh, now + REFRESH_INTERVAL);
         self.arm_reconnect(now);
         for peer in 0..self.peers.known.len() {
-            self.look_up(now, Lookup { peer, why: Why::Join });
+            self.look_up(now, Lookup { peer, reason: SyncReason::Join });
         }
         self.check_joined(now);
         self.finish(now);
     }
 
-    /// Finds a peer's addresses: at once if the host is one.
+    /// Resolves a peer's addresses, immediately if the host is an IP address.
     fn look_up(&mut self, now: Instant, lookup: Lookup) {
         let (host, port) = &self.peers.known[lookup.peer];
         if let Ok(ip) = host.parse::<IpAddr>() {
             let addr = SocketAddr::new(ip, *port);
-            return self.found(now, addr, lookup.why);
+            return self.found(now, addr, lookup.reason);
         }
         if self.peers.lookups.values().any(|other| other.peer == lookup.peer) {
             return;
@@ -162,26 +161,30 @@ impl Cluster {
         self.effects.push_back(Effect::Resolve(id, host));
     }
 
-    pub(super) fn take_resolved(
+    pub(super) fn handle_resolved(
         &mut self,
         now: Instant,
         id: ResolveId,
         result: Result<Vec<IpAddr>, String>,
     ) {
-        let Some(Lookup { peer, why }) = self.peers.lookups.remove(&id) else { return };
+        let Some(Lookup { peer, reason }) = self.peers.lookups.remove(&id) else { return };
         let (host, port) = self.peers.known[peer].clone();
         match result {
-            Ok(ips) if ips.is_empty() && why == Why::Join && now < self.peers.resolve_ends => {
+            Ok(ips)
+                if ips.is_empty()
+                    && reason == SyncReason::Join
+                    && now < self.peers.resolve_ends =>
+            {
                 self.peers.empty.insert(peer);
                 self.timers.set(Timer::ResolveAgain, now + EMPTY_RETRY);
             }
             Ok(ips) => {
                 for ip in ips {
-                    self.found(now, SocketAddr::new(ip.to_canonical(), port), why);
+                    self.found(now, SocketAddr::new(ip.to_canonical(), port), reason);
                 }
             }
             Err(err) => {
-                if why == Why::Refresh {
+                if reason == SyncReason::Refresh {
                     self.stats.refresh_joins_failed.increase();
                 }
                 self.peers.last_error.clone_from(&err);
@@ -195,43 +198,43 @@ impl Cluster {
 
     pub(super) fn resolve_again(&mut self, now: Instant) {
         for peer in core::mem::take(&mut self.peers.empty) {
-            self.look_up(now, Lookup { peer, why: Why::Join });
+            self.look_up(now, Lookup { peer, reason: SyncReason::Join });
         }
     }
 
-    /// The time for resolving at start is over: what is missing is left to the refresh.
+    /// Ends name resolution at startup; unresolved names are left to the periodic refresh.
     pub(super) fn end_resolving(&mut self, now: Instant) {
         self.peers.empty.clear();
         self.timers.clear(Timer::ResolveAgain);
-        // Answers that are still to come are late for the first round and as good as a refresh.
+        // Outstanding results are too late for the initial join, so they count as a refresh.
         for lookup in self.peers.lookups.values_mut() {
-            lookup.why = Why::Refresh;
+            lookup.reason = SyncReason::Refresh;
         }
         self.check_joined(now);
     }
 
-    /// Takes an address of a configured peer.
-    fn found(&mut self, now: Instant, addr: SocketAddr, why: Why) {
-        let is_here = self.members.iter().any(|(_, m)| m.is_live() && m.addr == addr);
-        if addr == self.settings.advertise || (is_here && why == Why::Refresh) {
+    /// Handles a resolved address of a configured peer.
+    fn found(&mut self, now: Instant, addr: SocketAddr, reason: SyncReason) {
+        let is_member = self.members.iter().any(|(_, m)| m.is_live() && m.addr == addr);
+        if addr == self.settings.advertise || (is_member && reason == SyncReason::Refresh) {
             return;
         }
-        if !is_here && why == Why::Join {
+        if !is_member && reason == SyncReason::Join {
             self.peers.on_left(now, addr);
         }
-        self.dial(now, addr, why);
+        self.dial(now, addr, reason);
     }
 
-    /// Takes how a full exchange went.
+    /// Handles the result of a full exchange.
     pub(super) fn end_sync(&mut self, now: Instant, dial: Dial, result: Result<(), String>) {
         let is_ok = result.is_ok();
-        match dial.why {
-            Why::Join => self.peers.reached += usize::from(is_ok),
-            Why::Refresh if is_ok => self.stats.refresh_joins.increase(),
-            Why::Refresh => self.stats.refresh_joins_failed.increase(),
-            Why::Reconnect if is_ok => self.stats.reconnections.increase(),
-            Why::Reconnect => self.stats.reconnections_failed.increase(),
-            Why::Return | Why::Periodic | Why::Rest => {}
+        match dial.reason {
+            SyncReason::Join => self.peers.reached += usize::from(is_ok),
+            SyncReason::Refresh if is_ok => self.stats.refresh_joins.increase(),
+            SyncReason::Refresh => self.stats.refresh_joins_failed.increase(),
+            SyncReason::Reconnect if is_ok => self.stats.reconnections.increase(),
+            SyncReason::Reconnect => self.stats.reconnections_failed.increase(),
+            SyncReason::Return | SyncReason::Periodic | SyncReason::Chunk => {}
         }
         if let Err(err) = result {
             self.on_rejoin_failure(dial.to);
@@ -241,17 +244,17 @@ impl Cluster {
         self.check_joined(now);
     }
 
-    /// Ends the first round once nothing of it is left, and begins to settle.
+    /// Ends the initial join once nothing of it is outstanding, and starts settling.
     fn check_joined(&mut self, now: Instant) {
-        let joins = |lookup: &Lookup| lookup.why == Why::Join;
-        if self.peers.first != First::Running
+        let joins = |lookup: &Lookup| lookup.reason == SyncReason::Join;
+        if self.peers.join_phase != JoinPhase::Running
             || !self.peers.empty.is_empty()
             || self.peers.lookups.values().any(joins)
             || self.is_joining()
         {
             return;
         }
-        self.peers.first = First::Over;
+        self.peers.join_phase = JoinPhase::Done;
         self.timers.clear(Timer::ResolveEnd);
         if self.peers.reached == 0 && !self.peers.last_error.is_empty() {
             let err = self.peers.last_error.clone();
@@ -264,7 +267,7 @@ impl Cluster {
         self.timers.set(Timer::Refresh, now + REFRESH_INTERVAL);
         if self.leaving == Leaving::No {
             for peer in 0..self.peers.known.len() {
-                self.look_up(now, Lookup { peer, why: Why::Refresh });
+                self.look_up(now, Lookup { peer, reason: SyncReason::Refresh });
             }
         }
     }
@@ -274,7 +277,7 @@ impl Cluster {
         if self.leaving == Leaving::No {
             let failed: Vec<SocketAddr> = self.peers.failed.keys().copied().collect();
             for addr in failed {
-                self.dial(now, addr, Why::Reconnect);
+                self.dial(now, addr, SyncReason::Reconnect);
             }
         }
     }
@@ -286,10 +289,10 @@ impl Cluster {
         }
     }
 
-    /// Forgets peers that failed more than `reconnect_timeout` ago, and what was told to the log.
+    /// Forgets peers that failed more than `reconnect_timeout` ago, and resets log deduplication.
     pub(super) fn forget_peers(&mut self, now: Instant) {
         self.timers.set(Timer::Forget, now + FORGET_INTERVAL);
-        self.told.clear();
+        self.logged_topics.clear();
         let timeout = self.settings.reconnect_timeout;
         let is_over = |since: Instant| since + timeout < now;
         let over: Vec<SocketAddr> = self

@@ -1,5 +1,4 @@
-//! Failure detection: one probe at a time, directly, then through others and by TCP (reference
-//! B.8).
+//! Failure detection: one probe at a time, first directly, then through other members and by TCP.
 
 use alloc::{string::ToString as _, vec::Vec};
 use core::net::SocketAddr;
@@ -18,19 +17,19 @@ use crate::{
     wire::memberlist::{Ack, IndirectPing, Message, Nack, NodeState, Ping, Suspect},
 };
 
-/// The least protocol version with TCP pings.
+/// The minimum protocol version with TCP pings.
 const TCP_PING_PROTOCOL: u8 = 3;
-/// The least protocol version with nacks.
+/// The minimum protocol version with nacks.
 const NACK_PROTOCOL: u8 = 4;
 
-/// The probe under way.
+/// The probe in progress.
 #[derive(Debug)]
 pub(super) struct Probe {
     seq: u32,
     target: MemberId,
     name: Name,
     addr: SocketAddr,
-    /// The target's incarnation when the probe began: what a failure accuses.
+    /// The target's incarnation when the probe began, which is suspected if the probe fails.
     incarnation: u32,
     sent: Instant,
     ends: Instant,
@@ -38,21 +37,21 @@ pub(super) struct Probe {
     nacks_expected: i32,
     nacks: i32,
     tcp: Option<StreamId>,
-    has_tcp_answer: bool,
+    has_tcp_ack: bool,
 }
 
 /// A ping on behalf of another member.
 #[derive(Clone, Debug)]
 pub(super) struct Relay {
-    /// Where the answer goes.
+    /// The address to forward the ack to.
     to: SocketAddr,
-    /// The number the asking member gave it.
+    /// The sequence number of the requesting member.
     seq: u32,
 }
 
 impl Cluster {
-    /// Begins the next probe, unless one runs: then it begins when that one ends, as a tick waits
-    /// in Alertmanager's ticker.
+    /// Starts the next probe. If one is in progress, the next starts when it ends, like a pending
+    /// tick of Alertmanager's ticker.
     pub(super) fn start_probe(&mut self, now: Instant) {
         if self.probe.is_some() {
             self.probe_missed = true;
@@ -83,15 +82,14 @@ impl Cluster {
             nacks_expected: 0,
             nacks: 0,
             tcp: None,
-            has_tcp_answer: false,
+            has_tcp_ack: false,
         });
         self.timers.set(Timer::ProbeDirect, now + self.settings.probe_timeout);
         self.timers.set(Timer::ProbeEnd, ends);
         if state == NodeState::Alive || !lifeguard {
             self.send_message(addr, &ping);
         } else {
-            // Tell a suspect at once that it is one, so that it can refute: Lifeguard's buddy
-            // system.
+            // Lifeguard's buddy system: inform a suspected member at once, so that it can refute.
             let node = name.to_string();
             let from = self.name.to_string();
             let suspect = Message::Suspect(Suspect { incarnation, node, from });
@@ -99,7 +97,7 @@ impl Cluster {
         }
     }
 
-    /// The direct ping was not answered in time: asks up to three others, and by TCP.
+    /// Probes through up to three other members and by TCP, after the direct ping timed out.
     pub(super) fn probe_indirectly(&mut self, _now: Instant) {
         let Some(probe) = &mut self.probe else { return };
         probe.is_direct = false;
@@ -148,16 +146,16 @@ impl Cluster {
         expected
     }
 
-    /// Judges the probe that was not answered: the target is suspected, unless it answered by TCP.
-    /// Relays that did not even say "no answer" show that the fault may be here. The probe of an
-    /// address that its member has moved from says nothing.
+    /// Ends a probe that got no UDP ack: the target is suspected unless it responded by TCP.
+    /// Missing nacks from relays indicate that the fault may be local. The result is ignored if the
+    /// member has moved to another address.
     pub(super) fn end_probe(&mut self, now: Instant) {
         let Some(probe) = self.probe.take() else { return };
         self.timers.clear(Timer::ProbeDirect);
         if let Some(id) = probe.tcp {
             self.drop_exchange(id);
         }
-        if probe.has_tcp_answer {
+        if probe.has_tcp_ack {
             self.health.apply(-1);
             let peer = probe.name;
             let address = probe.addr.to_string();
@@ -182,7 +180,8 @@ impl Cluster {
         }
     }
 
-    /// Takes an answer: to our probe, directly or through a relay, or to a ping we relayed.
+    /// Handles an ack of the local probe, direct or through a relay, or of a ping relayed for
+    /// another member.
     pub(super) fn on_ack(&mut self, now: Instant, seq: u32) {
         if let Some(relay) = self.relays.remove(&seq) {
             self.timers.clear(Timer::Nack(seq));
@@ -205,7 +204,7 @@ impl Cluster {
         self.probe_next(now);
     }
 
-    /// Takes a relay's word that it got no answer either: the relay and our link to it are fine.
+    /// Handles a relay's nack: it got no ack either, but the relay and the link to it work.
     pub(super) fn on_nack(&mut self, seq: u32) {
         if let Some(probe) = &mut self.probe
             && probe.seq == seq
@@ -215,19 +214,19 @@ impl Cluster {
         }
     }
 
-    /// Takes the answer to a TCP ping. It counts when the probe ends, since an answer by UDP is
-    /// worth more.
+    /// Handles the ack of a TCP ping. It is applied when the probe ends, since a UDP ack is
+    /// preferred.
     pub(super) fn on_tcp_ack(&mut self, seq: u32) {
         self.on_address_ack(seq);
         if let Some(probe) = &mut self.probe
             && probe.seq == seq
         {
-            probe.has_tcp_answer = true;
+            probe.has_tcp_ack = true;
         }
     }
 
-    /// Answers a ping that is meant for this node; the answer goes to the address in the ping, or
-    /// else to where it came from.
+    /// Acks a ping addressed to this node, to the source address in the ping or else to the
+    /// packet's sender.
     pub(super) fn on_ping(&mut self, from: SocketAddr, ping: Ping) {
         if !self.is_me(&ping.node) {
             return self.refuse(from, &"ping addressed to another member name");
@@ -236,13 +235,13 @@ impl Cluster {
         self.send_message(ping.source.unwrap_or(from), &Message::Ack(ack));
     }
 
-    /// Tells whether a ping to `node` is for this one: by name, or for whoever listens.
+    /// Returns whether a ping to `node` is addressed to this node; an empty name matches any node.
     pub(super) fn is_me(&self, node: &str) -> bool {
         node.is_empty() || *node == *self.name
     }
 
-    /// Pings a member for another one. The answer is passed on until the probe timeout; the nack
-    /// goes out at 80 % of it.
+    /// Pings a member on behalf of another. An ack is forwarded until the probe timeout; the nack
+    /// is sent at 80 % of that timeout.
     pub(super) fn on_indirect_ping(&mut self, now: Instant, from: SocketAddr, ask: IndirectPing) {
         if self.relays.len() >= GOSSIP_RELAYS_MAX {
             self.stats.limited.increase();
@@ -265,7 +264,7 @@ impl Cluster {
         }
     }
 
-    /// Makes a ping from this node.
+    /// Creates a ping from this node.
     pub(super) fn ping(&self, seq: u32, node: &str) -> Ping {
         Ping {
             seq_no: seq,

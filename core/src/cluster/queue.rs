@@ -1,10 +1,10 @@
-//! What waits to be gossiped: each message is sent a limited number of times, the freshest first.
+//! The gossip queue: each message is sent a limited number of times, the least sent first.
 //!
 //! The order is memberlist's: fewest transmissions, then the longest message, then the newest; a
 //! packet takes from each tier the largest that still fits. Two things differ. A gossip tick sends
-//! the *same* choice to each of its targets, since transmissions are counted when the tick ends:
-//! then every target learns a record at the same time, where Alertmanager's separate draws leave a
-//! target to the next tick. And a message carries a class: relayed records wait behind one's own.
+//! the *same* messages to each of its targets, since transmissions are counted when the tick ends.
+//! So every target learns a record at the same time, whereas Alertmanager's selection per target
+//! leaves some to the next tick. And a message has a class: relayed records wait behind local ones.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -16,16 +16,16 @@ use core::{
     ops::Bound::{Included, Unbounded},
 };
 
-/// Whose message it is; own ones go first.
+/// The origin of a message; local ones are sent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Class {
-    /// Made here.
+    /// Created by this node.
     Own,
-    /// Learned from a peer and passed on.
+    /// Received from a peer and relayed.
     Relayed,
 }
 
-/// How often messages of each class are sent.
+/// The transmit limit of each class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Limits {
     pub(super) own: u32,
@@ -33,7 +33,7 @@ pub(super) struct Limits {
 }
 
 impl Limits {
-    /// The same for both.
+    /// Returns the same limit for both classes.
     pub(super) const fn both(limit: u32) -> Self {
         Self { own: limit, relayed: limit }
     }
@@ -46,7 +46,7 @@ impl Limits {
     }
 }
 
-/// The place in the order: class, transmissions, longest first, newest first.
+/// The sort key: class, transmissions, longest first, newest first.
 type Rank = (Class, u32, Reverse<usize>, Reverse<u64>);
 
 #[derive(Clone, Debug)]
@@ -55,7 +55,7 @@ struct Item<K> {
     bytes: Arc<[u8]>,
     class: Class,
     sent: u32,
-    drawn: u32,
+    picks: u32,
 }
 
 /// A queue of messages named by `K`; a new one replaces the queued one of the same name.
@@ -64,29 +64,29 @@ pub(super) struct Queue<K> {
     items: BTreeMap<u64, Item<K>>,
     order: BTreeSet<Rank>,
     names: BTreeMap<K, u64>,
-    drawn: Vec<u64>,
+    picks: Vec<u64>,
     fresh: usize,
     last_id: u64,
 }
 
 impl<K: Clone + Ord> Queue<K> {
-    /// Makes an empty queue.
+    /// Creates an empty queue.
     pub(super) fn new() -> Self {
         Self {
             items: BTreeMap::new(),
             order: BTreeSet::new(),
             names: BTreeMap::new(),
-            drawn: Vec::new(),
+            picks: Vec::new(),
             fresh: 0,
             last_id: 0,
         }
     }
 
-    /// Queues a message in place of the one of the same name.
+    /// Queues a message, replacing the one of the same name.
     pub(super) fn push(&mut self, name: K, bytes: Arc<[u8]>, class: Class) {
         self.remove(&name);
         self.last_id += 1;
-        let item = Item { name: name.clone(), bytes, class, sent: 0, drawn: 0 };
+        let item = Item { name: name.clone(), bytes, class, sent: 0, picks: 0 };
         self.names.insert(name, self.last_id);
         self.order.insert(rank(self.last_id, &item));
         self.fresh += fresh_bytes(&item);
@@ -102,12 +102,12 @@ impl<K: Clone + Ord> Queue<K> {
         true
     }
 
-    /// Returns the bytes of own messages that were not sent yet.
+    /// Returns the total size of the local messages that were never sent.
     pub(super) fn fresh_bytes(&self) -> usize {
         self.fresh
     }
 
-    /// Takes out every own message that was not sent yet.
+    /// Removes and returns the local messages that were never sent.
     pub(super) fn take_fresh(&mut self) -> Vec<(K, Arc<[u8]>)> {
         let end = (Class::Own, 1, Reverse(usize::MAX), Reverse(u64::MAX));
         let ids: Vec<u64> = self.order.range(..end).map(|rank| rank.3.0).collect();
@@ -121,31 +121,31 @@ impl<K: Clone + Ord> Queue<K> {
         names
     }
 
-    /// Picks messages for one packet with `free` bytes. `cost` is told a message's name, its length
-    /// and the bytes left, and says what it takes of them; what takes more is not picked.
+    /// Picks messages for one packet with `free` bytes. `cost` gets a message's name, its length
+    /// and the free bytes, and returns the bytes it needs; a message that needs more is skipped.
     ///
-    /// The transmissions count with the next [`settle`](Self::settle); until then the same messages
+    /// Transmissions are counted by the next [`settle`](Self::settle); until then the same messages
     /// are picked again, as far as `limits` allow.
-    pub(super) fn draw(
+    pub(super) fn pick(
         &mut self,
         mut free: usize,
         limits: Limits,
         mut cost: impl FnMut(&K, usize, usize) -> usize,
     ) -> Vec<(K, Arc<[u8]>)> {
         let mut picked = Vec::new();
-        let mut places = self.order.range::<Rank, _>(..);
-        while let Some(&(class, sent, Reverse(len), Reverse(id))) = places.next() {
+        let mut ranks = self.order.range::<Rank, _>(..);
+        while let Some(&(class, sent, Reverse(len), Reverse(id))) = ranks.next() {
             if len > free {
                 if free == 0 {
                     break;
                 }
-                // Too long for what is left: on to the largest of the tier that may fit.
+                // Too long for the free space: skip to the largest of the tier that may fit.
                 let from = (class, sent, Reverse(free), Reverse(u64::MAX));
-                places = self.order.range((Included(from), Unbounded));
+                ranks = self.order.range((Included(from), Unbounded));
                 continue;
             }
-            let item = self.items.get_mut(&id).expect("what is in order is there");
-            if item.sent + item.drawn >= limits.of(class) {
+            let item = self.items.get_mut(&id).expect("every ranked item exists");
+            if item.sent + item.picks >= limits.of(class) {
                 continue;
             }
             let takes = cost(&item.name, len, free);
@@ -153,36 +153,36 @@ impl<K: Clone + Ord> Queue<K> {
                 continue;
             }
             free -= takes;
-            if item.drawn == 0 {
-                self.drawn.push(id);
+            if item.picks == 0 {
+                self.picks.push(id);
             }
-            item.drawn += 1;
+            item.picks += 1;
             picked.push((item.name.clone(), item.bytes.clone()));
         }
         picked
     }
 
-    /// Forgets that anything was drawn.
+    /// Discards the picks since the last `settle` without counting them.
     pub(super) fn put_back(&mut self) {
-        for id in core::mem::take(&mut self.drawn) {
+        for id in core::mem::take(&mut self.picks) {
             if let Some(item) = self.items.get_mut(&id) {
-                item.drawn = 0;
+                item.picks = 0;
             }
         }
     }
 
-    /// Counts what was drawn, and drops what was sent as often as `limits` say.
+    /// Counts the picks as transmissions, and drops messages that have reached their limit.
     pub(super) fn settle(&mut self, limits: Limits) {
-        for id in core::mem::take(&mut self.drawn) {
+        for id in core::mem::take(&mut self.picks) {
             // It may have been replaced between the draw and now.
             let Some(item) = self.items.get_mut(&id) else { continue };
             self.order.remove(&rank(id, item));
             self.fresh -= fresh_bytes(item);
-            item.sent += item.drawn;
-            item.drawn = 0;
+            item.sent += item.picks;
+            item.picks = 0;
             if item.sent < limits.of(item.class) {
-                let place = rank(id, item);
-                self.order.insert(place);
+                let new_rank = rank(id, item);
+                self.order.insert(new_rank);
             } else {
                 let item = self.items.remove(&id).expect("it was just seen");
                 self.names.remove(&item.name);
@@ -202,17 +202,17 @@ impl<K: Clone + Ord> Queue<K> {
         before - self.items.len()
     }
 
-    /// Tells whether a message of this name waits.
+    /// Returns whether a message of this name is queued.
     pub(super) fn contains(&self, name: &K) -> bool {
         self.names.contains_key(name)
     }
 
-    /// Returns how many messages wait.
+    /// Returns the number of queued messages.
     pub(super) fn len(&self) -> usize {
         self.items.len()
     }
 
-    /// Tells whether nothing waits.
+    /// Returns whether the queue is empty.
     pub(super) fn is_empty(&self) -> bool {
         self.items.is_empty()
     }
@@ -234,9 +234,9 @@ mod tests {
 
     use super::*;
 
-    fn draw(queue: &mut Queue<u32>, free: usize) -> Vec<u32> {
+    fn pick(queue: &mut Queue<u32>, free: usize) -> Vec<u32> {
         queue
-            .draw(free, Limits::both(3), |_, len, _| len + 2)
+            .pick(free, Limits::both(3), |_, len, _| len + 2)
             .into_iter()
             .map(|(name, _)| name)
             .collect()
@@ -253,12 +253,12 @@ mod tests {
         queue.push(2, bytes(20), Class::Own);
         queue.push(3, bytes(10), Class::Own);
         queue.push(4, bytes(30), Class::Relayed);
-        assert_eq!(draw(&mut queue, 100), [2, 3, 1, 4]);
+        assert_eq!(pick(&mut queue, 100), [2, 3, 1, 4]);
         queue.settle(Limits::both(3));
         queue.push(5, bytes(1), Class::Own);
-        assert_eq!(draw(&mut queue, 25), [5, 2]);
+        assert_eq!(pick(&mut queue, 25), [5, 2]);
         queue.settle(Limits::both(3));
-        assert_eq!(draw(&mut queue, 25), [3, 1]);
+        assert_eq!(pick(&mut queue, 25), [3, 1]);
     }
 
     #[test]
@@ -267,12 +267,12 @@ mod tests {
         queue.push(1, bytes(10), Class::Own);
         queue.push(2, bytes(10), Class::Own);
         for _ in 0..2 {
-            assert_eq!(draw(&mut queue, 13), [2]);
+            assert_eq!(pick(&mut queue, 13), [2]);
         }
         queue.settle(Limits::both(3));
-        assert_eq!(draw(&mut queue, 13), [1]);
-        assert_eq!(draw(&mut queue, 24), [1, 2]);
-        assert_eq!(draw(&mut queue, 24), [1]);
+        assert_eq!(pick(&mut queue, 13), [1]);
+        assert_eq!(pick(&mut queue, 24), [1, 2]);
+        assert_eq!(pick(&mut queue, 24), [1]);
         queue.settle(Limits::both(3));
         assert!(queue.is_empty());
     }
@@ -293,7 +293,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packets_never_overflow_and_every_message_has_its_turn(
+        fn packets_never_overflow_and_every_message_is_sent(
             lens in proptest::collection::vec(1usize..60, 1..40), free in 62usize..200,
         ) {
             let mut queue = Queue::new();
@@ -303,7 +303,7 @@ mod tests {
             let mut seen = vec![0; lens.len()];
             let mut rounds = 0;
             while !queue.is_empty() {
-                let batch = queue.draw(free, Limits::both(3), |_, len, _| len + 2);
+                let batch = queue.pick(free, Limits::both(3), |_, len, _| len + 2);
                 prop_assert!(batch.iter().map(|(_, b)| b.len() + 2).sum::<usize>() <= free);
                 prop_assert!(!batch.is_empty());
                 for (i, _) in batch { seen[i] += 1; }

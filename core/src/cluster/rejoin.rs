@@ -1,13 +1,13 @@
 //! The wait of a node that starts under a name which its peers still know at another address.
 //!
-//! Such a peer answers full exchanges, but gossips new silences to the other address. So the node
+//! Such a peer serves full exchanges, but gossips new silences to the other address. So the node
 //! repeats the exchange at every settle poll, and settles only when each of these peers has listed
 //! it at its own address, or when the settle timeout has passed.
 
 use alloc::{collections::BTreeSet, string::ToString as _, vec::Vec};
 use core::net::SocketAddr;
 
-use super::{Cluster, exchange::Why};
+use super::{Cluster, exchange::SyncReason};
 use crate::{
     event::Event,
     limits::GOSSIP_MEMBERS_MAX,
@@ -78,7 +78,7 @@ impl Cluster {
     /// Repeats the full exchange with each pending peer. It announces this node's address again.
     pub(super) fn retry_rejoin(&mut self, now: Instant) {
         for peer in self.rejoin.pending.clone() {
-            self.dial(now, peer, Why::Periodic);
+            self.dial(now, peer, SyncReason::Periodic);
         }
     }
 

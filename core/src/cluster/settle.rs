@@ -1,21 +1,21 @@
-//! The wait at a start: members get time to find each other, and this node to get their state.
+//! Settling at startup: members get time to find each other, and this node to receive their state.
 //!
-//! While pieces of a state arrive the wait goes on beyond the settle timeout, which then counts
-//! from the last of them. A node that nobody gives the rest to notifies without: better twice than
-//! never.
+//! While chunks of a state arrive, the wait continues beyond the settle timeout, which then counts
+//! from the last chunk. A node that cannot get the remainder notifies without it: a duplicate
+//! notification is better than none.
 
 use core::time::Duration;
 
 use super::{Cluster, Effect, Status, Timer};
 use crate::{event::Event, limits::GOSSIP_STATE_WAIT_MAX, time::Instant};
 
-/// The number of polls after which Alertmanager settles at the earliest. It polls longer while the
-/// number of members changes; here the send leases prevent the duplicates that this would.
+/// The minimum number of polls before Alertmanager settles. It polls longer while the number of
+/// members changes; here the send leases prevent the duplicates that the longer wait avoids.
 const POLLS_MIN: u64 = 5;
 /// Gossip intervals between two polls.
 const POLL_INTERVALS: u32 = 10;
 
-/// How far settling is.
+/// The progress of settling.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Settle {
     is_ready: bool,
@@ -30,7 +30,7 @@ impl Settle {
 }
 
 impl Cluster {
-    /// Begins to poll every ten gossip intervals. Settling takes 10 s at the default, at least.
+    /// Starts polling every ten gossip intervals. With the defaults, settling takes at least 10 s.
     pub(super) fn start_settling(&mut self, now: Instant) {
         if self.settings.settle_timeout.is_zero() {
             self.time_out_rejoin();
@@ -61,11 +61,11 @@ impl Cluster {
         let elapsed = now.since(self.settle.began);
         let members = self.states_missing() as u64;
         if !self.has_state() {
-            let patient = match members {
+            let extended = match members {
                 0 => now + self.poll_interval(),
-                _ => self.rest.progress() + self.settings.settle_timeout,
+                _ => self.transfers.progress() + self.settings.settle_timeout,
             };
-            let ends = patient.min(self.settle.began + GOSSIP_STATE_WAIT_MAX);
+            let ends = extended.min(self.settle.began + GOSSIP_STATE_WAIT_MAX);
             if ends > now {
                 return self.timers.set(Timer::SettleEnd, ends);
             }
@@ -76,9 +76,9 @@ impl Cluster {
         self.end_settling();
     }
 
-    /// Tells whether nothing is known to be missing of what the other members have.
+    /// Returns whether no state of other members is known to be missing or unmerged.
     pub(super) fn has_state(&self) -> bool {
-        self.states_missing() == 0 && !self.rest.is_merging()
+        self.states_missing() == 0 && !self.transfers.is_merging()
     }
 
     fn end_settling(&mut self) {
@@ -89,7 +89,7 @@ impl Cluster {
     }
 
     fn poll_interval(&self) -> Duration {
-        // With gossip off the polls must not run without end.
+        // With a gossip interval of zero, polling must not become a busy loop.
         self.settings.gossip_interval.max(Duration::from_millis(1)) * POLL_INTERVALS
     }
 }

@@ -1,13 +1,12 @@
-//! Which records of the whole state a peer gets, and the message that takes them there.
+//! Selection and encoding of the records of the full state that a peer gets.
 //!
-//! Records travel in the order of what matters most, as many as there is room for, and a place in
-//! that order says where to go on. Who tells the sums of what it has gets only what it may lack.
-//! The choice and the message are a pure computation, so that the owner of the cluster can do it on
-//! any thread.
+//! Records are sent in priority order, as many as fit, and a cursor into that order marks where to
+//! resume. A peer that sends a digest of its records gets only those it may lack. Selection and
+//! encoding are a pure computation, so the caller can run them on any thread.
 
 use alloc::{string::String, vec::Vec};
 
-use super::{part, sums::Sums};
+use super::{digest::Digest, part};
 use crate::{
     id::StreamId,
     limits::{
@@ -21,157 +20,159 @@ use crate::{
     },
 };
 
-/// Bytes that the length before a record takes, where the record is about as large as it may be.
+/// The size of the length prefix of a record near the maximum size.
 pub(super) const LENGTH_BYTES: usize = 4;
 
-/// Records that are put in order at once: a piece has room for about so many small ones.
+/// The number of records sorted at a time: a chunk holds about this many small ones.
 const SORTED_AT_ONCE: usize = if cfg!(test) { 50 } else { 32 << 10 };
 
-/// A record of the whole state, as its owner keeps it.
+/// A record of the full state, as the caller stores it.
 pub trait Record {
     /// Appends the record, with its length.
     fn encode(&self, out: &mut Vec<u8>);
 
-    /// Returns what people call it.
+    /// Returns the record's name for log messages.
     fn name(&self) -> String;
 }
 
-/// A record, and what decides whether and when it travels.
+/// A record, with the metadata that decides whether and when it is sent.
 #[derive(Clone, Copy, Debug)]
 pub struct Listed<R> {
     /// The key of its state.
     pub key: &'static str,
-    /// How much it matters; 0 travels first.
+    /// Its priority; 0 is sent first.
     pub rank: u8,
     /// The hash of its name, the same on every member.
     pub name: u64,
-    /// The hash of its content, the same wherever the record is the same.
+    /// The hash of its content, the same on every member that has this version.
     pub version: u64,
-    /// When it last changed: of one rank the newest travel first.
+    /// When it last changed; within a rank the newest is sent first.
     pub changed_at: Timestamp,
     /// The record.
     pub record: R,
 }
 
 impl<R> Listed<R> {
-    fn place(&self) -> Place {
-        // Timestamps count from a moment in their middle.
+    fn cursor(&self) -> Place {
+        // Timestamps are signed; flipping the sign bit preserves their order.
         let since_first = self.changed_at.as_nanos().cast_unsigned() ^ (1 << 63);
         Place { rank: self.rank, age: u64::MAX - since_first, name: self.name }
     }
 }
 
-/// What a stream is to carry of the whole state.
+/// The selection of the full state that a stream must carry.
 #[derive(Clone, Debug)]
 pub struct Wanted {
     pub(super) stream: StreamId,
-    pub(super) form: Form,
-    /// The cluster's label, where this side opened the stream.
+    pub(super) form: StateMessage,
+    /// The cluster's label, if this side opened the stream.
     pub(super) label: Vec<u8>,
     /// This node's name.
     pub(super) from: String,
-    /// What the peer has, if it said so.
-    pub(super) theirs: Option<Sums>,
-    /// The peer has, or does not want, what comes up to here.
+    /// The digest of the peer's records, if it sent one.
+    pub(super) theirs: Option<Digest>,
+    /// Records up to this cursor are skipped: the peer has them or does not want them.
     pub(super) after: Place,
 }
 
-/// How a state travels.
+/// The kind of message that carries a state.
 #[derive(Clone, Debug)]
-pub(super) enum Form {
-    /// This node's side of an exchange that it began. A peer that is known to ask for what it lacks
-    /// is given everything or nothing.
-    Tell { join: bool, nodes: Vec<PushNode>, asks: bool },
-    /// The question for what a peer has after the place.
-    Ask { nodes: Vec<PushNode> },
-    /// The answer to a peer, which may ask for more or not.
-    Answer { join: bool, nodes: Vec<PushNode>, asks: bool },
-    /// A piece for a peer that does not ask, with records of one key.
-    Feed,
+pub(super) enum StateMessage {
+    /// The request of an exchange that this node initiated. A peer that is known to request chunks
+    /// gets all records or none.
+    Request { join: bool, nodes: Vec<PushNode>, requests_chunks: bool },
+    /// A request for the peer's records after the cursor.
+    ChunkRequest { nodes: Vec<PushNode> },
+    /// The response to a peer, which may or may not request further chunks.
+    Response { join: bool, nodes: Vec<PushNode>, requests_chunks: bool },
+    /// A chunk with records of one key, pushed to a peer that does not request chunks.
+    ChunkPush,
 }
 
-/// What [`Wanted::give`] chose, as a stream takes it.
+/// The records that [`Wanted::give`] selected, encoded for a stream.
 #[derive(Clone, Debug)]
 pub struct Given {
     pub(super) stream: StreamId,
-    /// The whole stream; empty if there is nothing to bring.
+    /// The whole stream; empty if there is nothing to push.
     pub(super) bytes: Vec<u8>,
-    /// Bytes of the state in it.
+    /// The size of the state in the stream, in bytes.
     pub(super) state_bytes: usize,
-    /// There is more, after this place.
+    /// The cursor to resume from, if records remain.
     pub(super) next: Option<Place>,
-    /// Whether the peer has not quite the same records.
+    /// Whether the peer's records differ from the local ones.
     pub(super) differs: bool,
-    /// Records that no peer would take, with their sizes.
+    /// Records that are too large for any peer, with their sizes.
     pub(super) too_large: Vec<(&'static str, String, usize)>,
 }
 
-/// The records that were chosen.
+/// The selected records.
 #[derive(Debug, Default)]
-struct Chosen {
+struct Selection {
     parts: Vec<(&'static str, Vec<u8>)>,
     next: Option<Place>,
     too_large: Vec<(&'static str, String, usize)>,
 }
 
 impl Wanted {
-    /// Chooses from all records of the states `keys`, and makes the message.
+    /// Selects from all records of the states `keys`, and encodes the message.
     pub fn give<R: Record>(self, keys: &[&'static str], mut records: Vec<Listed<R>>) -> Given {
         let sums = self.sums(&records);
-        let room = self.room(records.len());
+        let budget = self.budget(records.len());
         let mut differs = false;
         if let Some(theirs) = &self.theirs {
-            let mut ours = theirs.like();
+            let mut ours = theirs.empty_like();
             records.iter().for_each(|record| ours.add(record.name, record.version));
             differs = ours != *theirs;
             records.retain(|record| ours.differ_at(theirs, record.name));
         }
-        if matches!(self.form, Form::Ask { .. }) {
+        if matches!(self.form, StateMessage::ChunkRequest { .. }) {
             records.clear();
         }
-        records.retain(|record| record.place() > self.after);
-        let mut chosen = self.choose(keys, &mut records, room);
-        if matches!(self.form, Form::Tell { asks: true, .. }) && chosen.next.is_some() {
+        records.retain(|record| record.cursor() > self.after);
+        let mut chosen = self.choose(keys, &mut records, budget);
+        if matches!(self.form, StateMessage::Request { requests_chunks: true, .. })
+            && chosen.next.is_some()
+        {
             chosen.parts.iter_mut().for_each(|(_, data)| data.clear());
             chosen.next = Some(Place::default());
         }
         let (state_bytes, bytes) = self.message(&chosen, sums);
         let Self { stream, .. } = self;
-        let Chosen { next, too_large, .. } = chosen;
+        let Selection { next, too_large, .. } = chosen;
         Given { stream, bytes, state_bytes, next, differs, too_large }
     }
 
-    /// Returns the sums of the records, where the peer is to answer with what they lack.
+    /// Returns the encoded digest of the records if this is a request, so that the peer can respond
+    /// with the missing ones.
     fn sums<R>(&self, records: &[Listed<R>]) -> Vec<u8> {
-        if !matches!(self.form, Form::Tell { .. } | Form::Ask { .. }) {
+        if !matches!(self.form, StateMessage::Request { .. } | StateMessage::ChunkRequest { .. }) {
             return Vec::new();
         }
-        let mut sums = Sums::for_records(records.len());
+        let mut sums = Digest::for_records(records.len());
         records.iter().for_each(|record| sums.add(record.name, record.version));
         sums.encode()
     }
 
-    /// Returns how many bytes of a state with so many records travel at once.
-    fn room(&self, records: usize) -> usize {
+    /// Returns the byte budget of one message for a state with this many records.
+    fn budget(&self, records: usize) -> usize {
         match self.form {
-            Form::Tell { asks: false, .. } | Form::Answer { asks: false, .. } => {
-                GOSSIP_STATE_SENT_MAX
-            }
-            Form::Feed => GOSSIP_BULK_MESSAGE_BYTES,
-            Form::Tell { .. } | Form::Ask { .. } => GOSSIP_PIECE_BYTES,
-            Form::Answer { .. } => (records * GOSSIP_PIECE_BYTES_PER_RECORD)
+            StateMessage::Request { requests_chunks: false, .. }
+            | StateMessage::Response { requests_chunks: false, .. } => GOSSIP_STATE_SENT_MAX,
+            StateMessage::ChunkPush => GOSSIP_BULK_MESSAGE_BYTES,
+            StateMessage::Request { .. } | StateMessage::ChunkRequest { .. } => GOSSIP_PIECE_BYTES,
+            StateMessage::Response { .. } => (records * GOSSIP_PIECE_BYTES_PER_RECORD)
                 .clamp(GOSSIP_PIECE_BYTES, GOSSIP_PIECE_BYTES_MAX),
         }
     }
 
-    /// Encodes as many records as there is room for, in their order.
+    /// Encodes records in priority order until the budget is used up.
     fn choose<R: Record>(
         &self,
         keys: &[&'static str],
         records: &mut [Listed<R>],
-        room: usize,
-    ) -> Chosen {
-        let mut chosen = Chosen::default();
+        budget: usize,
+    ) -> Selection {
+        let mut chosen = Selection::default();
         chosen.parts.extend(keys.iter().map(|&key| (key, Vec::new())));
         let mut last = self.after;
         let mut bytes = 0;
@@ -185,26 +186,28 @@ impl Wanted {
             if len > MESH_RECORD_BYTES_MAX + LENGTH_BYTES {
                 data.truncate(start);
                 chosen.too_large.push((*key, listed.record.name(), len));
-                last = listed.place();
+                last = listed.cursor();
                 continue;
             }
             let is_other = last_key.is_some_and(|last| last != *key);
-            if (bytes > 0 && bytes + len > room) || (is_other && matches!(self.form, Form::Feed)) {
+            if (bytes > 0 && bytes + len > budget)
+                || (is_other && matches!(self.form, StateMessage::ChunkPush))
+            {
                 data.truncate(start);
                 chosen.next = Some(last);
                 break;
             }
             bytes += len;
-            last = listed.place();
+            last = listed.cursor();
             last_key = Some(*key);
         }
         chosen
     }
 
-    /// Makes the stream's bytes; returns before them how many the state has.
-    fn message(&self, chosen: &Chosen, sums: Vec<u8>) -> (usize, Vec<u8>) {
-        let (join, nodes, is_told) = match &self.form {
-            Form::Feed => {
+    /// Returns the size of the state and the encoded stream.
+    fn message(&self, chosen: &Selection, sums: Vec<u8>) -> (usize, Vec<u8>) {
+        let (join, nodes, has_outline) = match &self.form {
+            StateMessage::ChunkPush => {
                 let Some((key, data)) = chosen.parts.iter().find(|(_, data)| !data.is_empty())
                 else {
                     return (0, Vec::new());
@@ -212,38 +215,43 @@ impl Wanted {
                 let message = part::encode(key, data);
                 return (message.len(), encode_stream(&self.label, &StreamMessage::User(message)));
             }
-            Form::Tell { join, nodes, .. } => (*join, nodes, true),
-            Form::Ask { nodes } => (false, nodes, true),
-            Form::Answer { join, nodes, asks } => (*join, nodes, *asks),
+            StateMessage::Request { join, nodes, .. } => (*join, nodes, true),
+            StateMessage::ChunkRequest { nodes } => (false, nodes, true),
+            StateMessage::Response { join, nodes, requests_chunks } => {
+                (*join, nodes, *requests_chunks)
+            }
         };
         let mut user_state = part::encode_full(&chosen.parts);
-        if is_told {
-            let after = matches!(self.form, Form::Ask { .. }).then_some(self.after);
+        if has_outline {
+            let after =
+                matches!(self.form, StateMessage::ChunkRequest { .. }).then_some(self.after);
             let outline = Outline { from: &self.from, sums: &sums, after, next: chosen.next };
             outline.encode(&mut user_state);
         }
         let state_bytes = user_state.len();
         let message = PushPull { join, nodes: nodes.clone(), user_state };
-        // Members that ask for piece after piece are spared the unpacking, also of the sums, which
-        // do not become smaller.
+        // Members that request chunks are spared decompression, including that of the digest, which
+        // does not compress.
         let encode = match self.form {
-            Form::Tell { asks: true, .. } | Form::Ask { .. } | Form::Answer { asks: true, .. } => {
-                encode_stream_plainly
-            }
-            Form::Tell { .. } | Form::Answer { .. } | Form::Feed => encode_stream,
+            StateMessage::Request { requests_chunks: true, .. }
+            | StateMessage::ChunkRequest { .. }
+            | StateMessage::Response { requests_chunks: true, .. } => encode_stream_plainly,
+            StateMessage::Request { .. }
+            | StateMessage::Response { .. }
+            | StateMessage::ChunkPush => encode_stream,
         };
         (state_bytes, encode(&self.label, &StreamMessage::PushPull(message)))
     }
 }
 
-/// Returns records in the order in which they travel. They are sorted as far as they are asked for:
-/// of a million, one piece takes a few percent.
+/// Returns the records in sending order. They are sorted lazily, because one chunk holds only a few
+/// percent of a million records.
 fn in_order<R>(mut rest: &mut [Listed<R>]) -> impl Iterator<Item = &Listed<R>> {
     let blocks = core::iter::from_fn(move || {
         let last = rest.len().min(SORTED_AT_ONCE).checked_sub(1)?;
-        rest.select_nth_unstable_by_key(last, Listed::place);
+        rest.select_nth_unstable_by_key(last, Listed::cursor);
         let block = rest.split_off_mut(..=last)?;
-        block.sort_unstable_by_key(Listed::place);
+        block.sort_unstable_by_key(Listed::cursor);
         Some(&*block)
     });
     blocks.flatten()
@@ -266,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_grow_with_the_state_up_to_a_limit() {
+    fn chunks_grow_with_the_state_up_to_a_limit() {
         // The peer has all but the last 10 MiB.
         for (count, mebibytes) in [(20_000, 2), (1 << 19, 4), (1_200_000, 8)] {
             let listed = |name| Listed {
@@ -279,11 +287,15 @@ mod tests {
             };
             let wanted = Wanted {
                 stream: StreamId(1),
-                form: Form::Answer { join: false, nodes: Vec::new(), asks: true },
+                form: StateMessage::Response {
+                    join: false,
+                    nodes: Vec::new(),
+                    requests_chunks: true,
+                },
                 label: Vec::new(),
                 from: "a".into(),
                 theirs: None,
-                after: listed(count - 10_240).place(),
+                after: listed(count - 10_240).cursor(),
             };
             let given = wanted.give(&["t"], (0..count).map(listed).collect());
             assert!(given.state_bytes.abs_diff(mebibytes << 20) < 2048, "{}", given.state_bytes);

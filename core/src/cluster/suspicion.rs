@@ -1,4 +1,4 @@
-//! A suspicion: the time a silent member has to speak up, shortened by each independent accuser.
+//! The timeout in which an unresponsive member must refute, shortened by each independent accuser.
 
 use alloc::{sync::Arc, vec, vec::Vec};
 use core::time::Duration;
@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::formula;
 use crate::time::Instant;
 
-/// One member's pending accusation.
+/// A pending suspicion of one member.
 #[derive(Clone, Debug)]
 pub(super) struct Suspicion {
     start: Instant,
@@ -17,8 +17,8 @@ pub(super) struct Suspicion {
 }
 
 impl Suspicion {
-    /// Starts a suspicion in a cluster of `members` known members, the dead not yet reaped
-    /// included, that `wanted` confirmations shorten to its least.
+    /// Starts a suspicion in a cluster of `members` known members, including dead ones not yet
+    /// reaped. `wanted` confirmations shorten it to its minimum.
     pub(super) fn new(
         now: Instant,
         from: Arc<str>,
@@ -36,9 +36,10 @@ impl Suspicion {
         }
     }
 
-    /// Takes another accusation; returns whether it counts and is to be passed on.
+    /// Adds an accusation; returns whether it counts and must be gossiped.
     ///
-    /// It does not when enough are there, or when the accuser was counted before; the first one is.
+    /// It does not count if there are enough confirmations or the accuser is already known, as the
+    /// original accuser is.
     pub(super) fn confirm(&mut self, from: &str) -> bool {
         if self.count() >= self.wanted || self.accusers.iter().any(|name| **name == *from) {
             return false;
@@ -47,7 +48,7 @@ impl Suspicion {
         true
     }
 
-    /// Returns when the member is held dead; the instant may have passed.
+    /// Returns when the member is declared dead; the instant may have passed.
     pub(super) fn ends(&self) -> Instant {
         self.start + formula::suspicion_timeout(self.count(), self.wanted, self.min, self.max)
     }
@@ -66,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn accusers_shorten_it_once_each() {
+    fn each_accuser_shortens_the_timeout_once() {
         let start = Instant::from_nanos(0);
         let mut s = Suspicion::new(start, "a".into(), 6, 2, Duration::from_secs(1));
         assert_eq!(ends(&s), 24_000);
@@ -80,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn three_nodes_do_not_stretch_it() {
+    fn three_nodes_use_the_minimum_timeout() {
         let mut s =
             Suspicion::new(Instant::from_nanos(0), "a".into(), 3, 0, Duration::from_secs(1));
         assert_eq!(ends(&s), 4000);

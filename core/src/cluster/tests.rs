@@ -1,4 +1,4 @@
-//! Clusters on a virtual network: what each node believes, and when.
+//! Clusters on a virtual network: each node's view of the cluster over time.
 
 mod address;
 mod alone;
@@ -14,7 +14,7 @@ use alloc::{
 use core::net::SocketAddr;
 
 use self::net::{KEY, Net, ms, s};
-use super::{Settings, Status, Timer, exchange::Why};
+use super::{Settings, Status, Timer, exchange::SyncReason};
 use crate::{
     event::Event,
     limits::GOSSIP_DIALS_MAX,
@@ -32,8 +32,8 @@ fn three_nodes_find_each_other_and_settle() {
         assert_eq!(node.cluster.failed_peers(), 0);
         assert_eq!(node.cluster.stats().joined.0, 3);
     }
-    let places: Vec<usize> = net.nodes.iter().map(|node| node.cluster.position()).collect();
-    assert_eq!(places, [0, 1, 2]);
+    let positions: Vec<usize> = net.nodes.iter().map(|node| node.cluster.position()).collect();
+    assert_eq!(positions, [0, 1, 2]);
     net.run(ms(9400));
     assert!(net.nodes.iter().all(|node| !node.cluster.is_settled()));
     net.run(ms(2300));
@@ -63,8 +63,8 @@ fn a_crash_is_found_within_the_bounds_and_not_before() {
         net.run(s(12));
         for node in 0..2 {
             let found = net.nodes[node].left_at(2).expect("found").since(crash);
-            // The next probe of it (two ticks and a skipped one at most), its interval, and 4 s of
-            // suspicion; a stretched interval where health suffered.
+            // The next probe of the node (at most two ticks and a skipped one), its interval, and
+            // 4 s of suspicion; the interval is longer if the health score rose.
             assert!(found >= s(5) && found <= s(10), "seed {seed}: {found:?}");
             assert_eq!(net.nodes[node].cluster.failed_peers(), 1);
             assert_eq!(net.nodes[node].cluster.member_count(), 2);
@@ -74,7 +74,7 @@ fn a_crash_is_found_within_the_bounds_and_not_before() {
 }
 
 #[test]
-fn who_went_is_company_that_did_not_stay() {
+fn a_failed_member_still_counts_as_a_peer_but_has_not_stayed() {
     let alone = Net::new(1, 1);
     assert!(!alone.nodes[0].cluster.has_company());
     let mut net = Net::new(3, 1);
@@ -89,11 +89,11 @@ fn who_went_is_company_that_did_not_stay() {
     net.run(s(12));
     let cluster = &net.nodes[0].cluster;
     assert!(cluster.has_company(), "they may come back");
-    assert!(!cluster.have_stayed(net.now()), "nobody is here");
+    assert!(!cluster.have_stayed(net.now()), "no other member is live");
 }
 
 #[test]
-fn loss_alone_kills_nobody() {
+fn packet_loss_alone_fails_no_member() {
     for (n, seed) in [(3, 1), (3, 2), (8, 3), (8, 4)] {
         let mut net = Net::new(n, seed);
         net.run(s(15));
@@ -113,9 +113,9 @@ fn without_udp_members_stay_by_tcp() {
     net.run(s(60));
     for node in &net.nodes {
         assert_eq!(node.left, []);
-        let told = |e: &Event| matches!(e, Event::PeerWithoutUdp { .. });
-        assert!(node.log.iter().any(told));
-        assert!(node.log.iter().filter(|e| told(e)).count() <= 2, "told once a peer");
+        let is_expected = |e: &Event| matches!(e, Event::PeerWithoutUdp { .. });
+        assert!(node.log.iter().any(is_expected));
+        assert!(node.log.iter().filter(|e| is_expected(e)).count() <= 2, "logged once per peer");
     }
 }
 
@@ -127,7 +127,7 @@ fn a_partition_splits_and_heals() {
         net.cut(&[0, 1], &[2, 3, 4]);
         net.broadcast(0, "left", 1, 50);
         net.broadcast(2, "right", 1, 50);
-        // A record's few packets may all have gone to the other side: the exchanges bring it.
+        // A record's few packets may all have gone to the other side; full exchanges deliver it.
         net.run(s(130));
         let counts: Vec<usize> = net.nodes.iter().map(|n| n.cluster.member_count()).collect();
         assert_eq!(counts, [2, 2, 3, 3, 3], "seed {seed}");
@@ -145,7 +145,7 @@ fn a_partition_splits_and_heals() {
 }
 
 #[test]
-fn who_comes_back_by_a_packet_gets_what_it_missed() {
+fn a_member_that_returns_by_gossip_gets_the_records_it_missed() {
     let mut net = Net::new(4, 3);
     net.run(s(15));
     for node in &mut net.nodes {
@@ -169,7 +169,7 @@ fn who_comes_back_by_a_packet_gets_what_it_missed() {
 }
 
 #[test]
-fn who_leaves_is_gone_at_once() {
+fn a_leaving_member_is_removed_at_once() {
     let mut net = Net::new(4, 5);
     net.run(s(15));
     let now = net.now();
@@ -178,7 +178,7 @@ fn who_leaves_is_gone_at_once() {
     net.run(s(2));
     assert_eq!(net.nodes[3].departed, Some(true));
     for node in 0..3 {
-        let left = net.nodes[node].left_at(3).expect("it said so").since(now);
+        let left = net.nodes[node].left_at(3).expect("the leave was announced").since(now);
         assert!(left < s(1), "{left:?}");
         assert_eq!(
             net.nodes[node].cluster.failed_peers(),
@@ -190,7 +190,7 @@ fn who_leaves_is_gone_at_once() {
 }
 
 #[test]
-fn who_leaves_still_gives_its_last_records() {
+fn a_leaving_member_sends_its_queued_records() {
     let mut net = Net::new(3, 22);
     net.run(s(15));
     net.broadcast(0, "small", 1, 100);
@@ -227,14 +227,14 @@ fn the_last_two_leave_without_waiting() {
 }
 
 #[test]
-fn leaving_into_silence_ends_in_time() {
+fn leaving_times_out_without_reachable_peers() {
     let mut net = Net::new(2, 5);
     net.run(s(15));
     net.crash(1);
     net.loss = 1.0;
     let now = net.now();
-    // Nothing was gossiped for long, so the message needs its four transmissions: they go out
-    // whether anybody hears them or not.
+    // Nothing was gossiped for a long time, so the message needs its four transmissions, which are
+    // sent whether or not anyone receives them.
     net.nodes[0].cluster.leave(now, ms(300));
     net.drain(0);
     net.run(s(1));
@@ -258,11 +258,11 @@ fn an_accused_member_refutes() {
     assert!(net.nodes[0].incarnation_of(2) >= 10);
     assert!(net.nodes[0].incarnation_of(1) >= 2);
     let is_accused = |(name, _): &(String, Instant)| name == "n01";
-    assert!(!net.nodes.iter().any(|n| n.left.iter().any(is_accused)), "it spoke up in time");
+    assert!(!net.nodes.iter().any(|n| n.left.iter().any(is_accused)), "the member refuted in time");
 }
 
 #[test]
-fn a_restarted_member_overrides_its_past() {
+fn a_restarted_member_overrides_its_old_incarnation() {
     let mut net = Net::new(3, 7);
     net.run(s(15));
     net.inject(
@@ -288,7 +288,7 @@ fn records_reach_everybody_by_packet_stream_and_exchange() {
     for node in &net.nodes {
         assert!(node.has("small", 1) && node.has("large", 1));
     }
-    // Nobody hears this one but by the full exchanges.
+    // Only full exchanges can deliver this one.
     net.loss = 1.0;
     net.broadcast(2, "late", 1, 100);
     net.run(s(240));
@@ -298,7 +298,7 @@ fn records_reach_everybody_by_packet_stream_and_exchange() {
 }
 
 #[test]
-fn a_storm_does_not_delay_what_comes_after() {
+fn a_burst_does_not_delay_later_records() {
     let mut net = Net::new(3, 12);
     net.run(s(15));
     for i in 0..5000 {
@@ -348,16 +348,19 @@ fn streams_that_fail_are_repeated() {
 }
 
 #[test]
-fn a_name_used_twice_is_told_and_changes_nothing() {
+fn a_name_conflict_is_logged_and_changes_nothing() {
     let mut net = Net::new(2, 15);
     net.run(s(15));
     let twin = net.add("n00", vec![net.nodes[1].addr]);
     net.run(s(20));
     assert!(net.nodes[1].cluster.stats().name_conflicts.0 > 0);
-    let told = |e: &&Event| matches!(e, Event::PeerNameConflict { .. });
-    assert_eq!(net.nodes[1].log.iter().filter(told).count(), 1);
+    let is_expected = |e: &&Event| matches!(e, Event::PeerNameConflict { .. });
+    assert_eq!(net.nodes[1].log.iter().filter(is_expected).count(), 1);
     assert_eq!(net.nodes[1].cluster.member_count(), 2);
-    assert!(net.nodes[twin].log.iter().any(|e| told(&e)), "the other one hears of it as well");
+    assert!(
+        net.nodes[twin].log.iter().any(|e| is_expected(&e)),
+        "the duplicate logs the conflict too"
+    );
 }
 
 #[test]
@@ -424,7 +427,7 @@ fn peers_are_found_by_name() {
 }
 
 #[test]
-fn lost_peers_are_forgotten_after_their_time() {
+fn lost_peers_are_forgotten_after_the_reconnect_timeout() {
     let mut net = Net::new(2, 18);
     net.run(s(15));
     net.crash(1);
@@ -492,27 +495,27 @@ fn plain_swim_finds_a_crash_in_a_fixed_time() {
 }
 
 #[test]
-fn who_came_back_meanwhile_is_not_called_again() {
+fn a_queued_reconnect_is_skipped_if_the_peer_has_returned() {
     for is_back in [false, true] {
         let mut net = Net::new(1, 23);
         let now = net.now();
         let cluster = &mut net.nodes[0].cluster;
-        let away = |i: usize| SocketAddr::from(([10, 9, 9, i as u8], 1));
+        let unreachable_addr = |i: usize| SocketAddr::from(([10, 9, 9, i as u8], 1));
         for i in 0..=GOSSIP_DIALS_MAX {
-            cluster.peers.on_left(now, away(i));
-            cluster.dial(now, away(i), Why::Reconnect);
+            cluster.peers.on_left(now, unreachable_addr(i));
+            cluster.dial(now, unreachable_addr(i), SyncReason::Reconnect);
         }
         if is_back {
-            cluster.peers.forget(away(GOSSIP_DIALS_MAX));
+            cluster.peers.forget(unreachable_addr(GOSSIP_DIALS_MAX));
         }
         net.drain(0);
         assert_eq!(net.streams, GOSSIP_DIALS_MAX as u64);
-        // The first calls end unanswered, and there is place for the one that waited.
+        // The first dials time out, which frees a slot for the queued one.
         net.nodes[0].cluster.settings.reconnect_interval = s(1000);
         let tried = |net: &Net| {
             net.nodes[0].log.iter().any(|event| {
                 matches!(event, Event::PeerUnreachable { address, .. }
-                    if *address == away(GOSSIP_DIALS_MAX).to_string())
+                    if *address == unreachable_addr(GOSSIP_DIALS_MAX).to_string())
             })
         };
         net.run(s(40));

@@ -1,12 +1,12 @@
 //! Packets over streams, as Alertmanager's TLS transport carries them.
 //!
-//! With TLS there are no datagrams. Each connection begins with a frame: one that says "stream",
-//! and the rest is a stream as ever; or one that holds a packet, and more of those follow. Each
-//! frame is a [`StreamCommand::Write`] of its own, since Alertmanager loses what shares a TLS
-//! record with a frame before it.
+//! With TLS there are no datagrams. Each connection begins with a frame: either a stream frame,
+//! followed by an ordinary stream, or a packet frame, followed by more packet frames. Each frame is
+//! a separate [`StreamCommand::Write`], since Alertmanager loses data that follows a frame in the
+//! same TLS record.
 //!
-//! Unlike Alertmanager, a peer that cannot be reached holds up nobody else, and is not called more
-//! than once a second.
+//! Unlike in Alertmanager, an unreachable peer delays no other peer, and is dialled at most once a
+//! second.
 
 use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
@@ -22,17 +22,17 @@ use crate::{
     wire::gossip::Frame,
 };
 
-/// How long a connection on which no packet comes is kept. Members probe each other far more often.
+/// The idle timeout of a connection for packets. Members probe each other far more often.
 const IDLE: Duration = Duration::from_secs(300);
-/// How long an address that could not be reached is not called again.
-const HOLD: Duration = Duration::from_secs(1);
+/// The delay before an unreachable address is dialled again.
+const BACKOFF: Duration = Duration::from_secs(1);
 
-/// The connections that carry packets to others.
+/// The outbound connections that carry packets.
 #[derive(Debug, Default)]
 pub(super) struct Pipes {
     by_addr: BTreeMap<SocketAddr, Pipe>,
-    /// Addresses that could not be reached, and until when they are left alone.
-    held: BTreeMap<SocketAddr, Instant>,
+    /// Unreachable addresses, and when their backoff ends.
+    backoff_until: BTreeMap<SocketAddr, Instant>,
 }
 
 #[derive(Debug)]
@@ -40,18 +40,18 @@ struct Pipe {
     id: StreamId,
     used: Instant,
     is_open: bool,
-    /// Frames for when it is open.
+    /// Frames to send once the connection is open.
     waiting: Vec<Vec<u8>>,
 }
 
 impl Cluster {
-    /// Sends a packet the way this cluster does: as a datagram, or in a frame.
+    /// Sends a packet as a datagram or, with TLS, in a frame.
     pub(super) fn send_packet(&mut self, to: SocketAddr, bytes: Vec<u8>) {
         if !self.settings.tls {
             return self.effects.push_back(Effect::Datagram { to, bytes });
         }
         let now = self.now;
-        if self.pipes.held.get(&to).is_some_and(|&until| until > now) {
+        if self.pipes.backoff_until.get(&to).is_some_and(|&until| until > now) {
             return;
         }
         let from = self.settings.advertise.to_string();
@@ -70,23 +70,23 @@ impl Cluster {
         } else {
             return;
         }
-        self.count_secured(|secured| secured.packet_bytes_sent.add(bytes.len() as u64));
+        self.count_tls(|secured| secured.packet_bytes_sent.add(bytes.len() as u64));
     }
 
-    /// Counts something of the transport with TLS, where that is used.
-    pub(super) fn count_secured(&mut self, count: impl FnOnce(&mut Secured)) {
+    /// Updates the TLS transport's counters, if TLS is enabled.
+    pub(super) fn count_tls(&mut self, count: impl FnOnce(&mut Secured)) {
         if let Some(secured) = &mut self.stats.secured {
             count(secured);
         }
     }
 
-    /// Counts a connection with TLS that failed.
+    /// Counts a failed TLS connection.
     pub(super) fn count_failure(&mut self, id: StreamId) {
         let Some(exchange) = self.exchanges.get(&id) else { return };
         let is_pipe = matches!(exchange.kind, Kind::Pipe);
         let is_theirs =
-            matches!(exchange.kind, Kind::Framed(_) | Kind::Served | Kind::Answering(_));
-        self.count_secured(|secured| match (is_theirs, is_pipe) {
+            matches!(exchange.kind, Kind::Framed(_) | Kind::Served | Kind::Responding(_));
+        self.count_tls(|secured| match (is_theirs, is_pipe) {
             (true, _) => secured.read_errors.increase(),
             (_, true) => secured.packet_errors.increase(),
             (_, false) => secured.stream_errors.increase(),
@@ -105,8 +105,8 @@ impl Cluster {
         self.pipes.by_addr.insert(to, pipe);
     }
 
-    /// Takes the news that a connection of ours is open: a pipe sends what waits, a stream says
-    /// that it is one.
+    /// Handles an established outbound connection: a pipe sends its queued frames, and a stream
+    /// sends its stream frame.
     pub(super) fn on_tls_connected(&mut self, id: StreamId) {
         let Some(exchange) = self.exchanges.get(&id) else { return };
         let mut frames = Vec::new();
@@ -118,7 +118,7 @@ impl Cluster {
                 frames = core::mem::take(&mut pipe.waiting);
             }
         } else {
-            self.count_secured(|secured| secured.streams_sent.increase());
+            self.count_tls(|secured| secured.streams_sent.increase());
             let mut frame = Vec::new();
             Frame::Stream.encode(&mut frame);
             frames.push(frame);
@@ -133,16 +133,16 @@ impl Cluster {
         self.pipes.by_addr.remove(&addr);
     }
 
-    /// Leaves an address alone for a while whose pipe broke or could not be opened.
-    pub(super) fn hold_pipe(&mut self, now: Instant, addr: SocketAddr) {
-        self.pipes.held.retain(|_, until| *until > now);
-        if self.pipes.held.len() < GOSSIP_PIPES_MAX {
-            self.pipes.held.insert(addr, now + HOLD);
+    /// Backs off from an address whose pipe broke or could not be opened.
+    pub(super) fn back_off_pipe(&mut self, now: Instant, addr: SocketAddr) {
+        self.pipes.backoff_until.retain(|_, until| *until > now);
+        if self.pipes.backoff_until.len() < GOSSIP_PIPES_MAX {
+            self.pipes.backoff_until.insert(addr, now + BACKOFF);
         }
     }
 
-    /// Takes bytes of a connection that a peer opened and that is no stream yet.
-    pub(super) fn take_frames(&mut self, now: Instant, id: StreamId, bytes: &[u8]) {
+    /// Handles bytes of an inbound connection that has not sent a stream frame yet.
+    pub(super) fn handle_frames(&mut self, now: Instant, id: StreamId, bytes: &[u8]) {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
         let Exchange { kind: Kind::Framed(buffer), peer, .. } = exchange else { return };
         let peer = *peer;
@@ -153,23 +153,23 @@ impl Cluster {
             match Frame::decode(&buffer[at..]) {
                 Ok(None) => break,
                 Ok(Some((Frame::Stream, len))) => {
-                    self.count_secured(|secured| secured.streams_received.increase());
+                    self.count_tls(|secured| secured.streams_received.increase());
                     let rest = buffer.split_off(at + len);
                     if let Some(exchange) = self.exchanges.get_mut(&id) {
                         exchange.kind = Kind::Served;
                     }
                     if !rest.is_empty() {
-                        self.take_stream_event(now, id, StreamEvent::Data(rest));
+                        self.handle_stream_event(now, id, StreamEvent::Data(rest));
                     }
                     return;
                 }
                 Ok(Some((Frame::Packet { bytes, .. }, len))) => {
                     self.timers.set(Timer::Stream(id), now + IDLE);
                     let bytes_received = bytes.len() as u64;
-                    self.count_secured(|secured| {
+                    self.count_tls(|secured| {
                         secured.packet_bytes_received.add(bytes_received);
                     });
-                    self.take_packet(now, peer, bytes);
+                    self.handle_packet(now, peer, bytes);
                     at += len;
                 }
                 Err(error) => {

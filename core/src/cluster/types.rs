@@ -1,4 +1,4 @@
-//! What goes in and out of a cluster.
+//! The cluster's settings, inputs, effects and counters.
 
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::{
@@ -14,47 +14,47 @@ use crate::{
     metrics::Counter,
 };
 
-/// How to take part. The defaults in brackets are Alertmanager's flags.
+/// The cluster settings. The defaults in parentheses are those of Alertmanager's flags.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Settings {
     /// This node's name among its peers; empty for a fresh ULID.
     pub name: String,
-    /// The address that peers are told, for packets and streams. See
-    /// [`advertised`](super::advertised) for how it is found.
+    /// The address advertised to peers, for packets and streams. See
+    /// [`advertised`](super::advertised) for how it is chosen.
     pub advertise: SocketAddr,
-    /// Known peers as `host:port`; none is fine.
+    /// The configured peers as `host:port`; may be empty.
     pub peers: Vec<String>,
     /// Time between two gossip ticks (200 ms); zero for none.
     pub gossip_interval: Duration,
     /// Time between two full exchanges with a random member (60 s); zero for none.
     pub push_pull_interval: Duration,
-    /// How long one stream may take in all (10 s).
+    /// The total timeout of one stream (10 s).
     pub tcp_timeout: Duration,
-    /// How long a direct probe waits for its answer before others are asked (500 ms).
+    /// How long a direct probe waits for its ack before probing indirectly (500 ms).
     pub probe_timeout: Duration,
     /// Time between two probes, and the unit of suspicions (1 s); zero for no probes.
     pub probe_interval: Duration,
     /// The longest wait for the cluster to settle (60 s); zero does not wait.
     pub settle_timeout: Duration,
-    /// Time between two tries to reach failed peers (10 s); zero for none.
+    /// Time between two attempts to reach failed peers (10 s); zero for none.
     pub reconnect_interval: Duration,
     /// How long failed peers are tried (6 h).
     pub reconnect_timeout: Duration,
-    /// The budget of resolving the peers' names at start (15 s).
+    /// The timeout for resolving the peers' names at startup (15 s).
     pub resolve_timeout: Duration,
     /// The label that packets and streams carry; empty for none.
     pub label: String,
-    /// Whether packets travel on TLS connections too. The runtime does the TLS; here it only
-    /// changes what travels how.
+    /// Whether TLS is used, for packets too. The runtime does the TLS; here it only changes the
+    /// framing and routing of packets.
     pub tls: bool,
     /// Whether the failure detector is Lifeguard (as Alertmanager's always is) or plain SWIM: no
-    /// health score, no nacks, no word to the suspect with its ping, and suspicions of a fixed
-    /// length. A node runs with Lifeguard; simulations compare the two.
+    /// health score, no nacks, no buddy system, and a fixed suspicion timeout. A node runs with
+    /// Lifeguard; simulations compare the two.
     pub lifeguard: bool,
 }
 
 impl Settings {
-    /// Makes Alertmanager's default settings.
+    /// Returns Alertmanager's default settings.
     pub fn new(name: impl Into<String>, advertise: SocketAddr) -> Self {
         Self {
             name: name.into(),
@@ -75,10 +75,10 @@ impl Settings {
         }
     }
 
-    /// Checks what a user can get wrong; to be called before [`Cluster::new`](super::Cluster::new).
+    /// Validates the user's settings. Call it before [`Cluster::new`](super::Cluster::new).
     ///
     /// # Errors
-    /// A peer without a port, a label of more than 255 bytes, or a span of zero that must not be.
+    /// A peer has no port, the label is longer than 255 bytes, or the TCP or probe timeout is zero.
     pub fn check(&self) -> Result<(), String> {
         for peer in &self.peers {
             split_host_port(peer).map_err(|err| format!("--cluster.peer: {err}"))?;
@@ -89,10 +89,10 @@ impl Settings {
                 self.label.len()
             ));
         }
-        for (name, span) in
+        for (name, duration) in
             [("TCP timeout", self.tcp_timeout), ("probe timeout", self.probe_timeout)]
         {
-            if span.is_zero() {
+            if duration.is_zero() {
                 return Err(format!("cluster {name} must be greater than zero"));
             }
         }
@@ -100,10 +100,10 @@ impl Settings {
     }
 }
 
-/// Splits `host:port`, where an IPv6 host stands in brackets.
+/// Splits `host:port`; an IPv6 host is in brackets.
 ///
 /// # Errors
-/// What is missing, in words.
+/// A message that describes the syntax error.
 pub(super) fn split_host_port(text: &str) -> Result<(&str, u16), String> {
     let (host, port) =
         text.rsplit_once(':').ok_or_else(|| format!("address {text}: missing port in address"))?;
@@ -125,16 +125,16 @@ pub(super) fn split_host_port(text: &str) -> Result<(&str, u16), String> {
 pub struct Peer {
     /// Its name.
     pub name: Arc<str>,
-    /// Where it listens.
+    /// Its listen address.
     pub address: SocketAddr,
 }
 
-/// How records came here.
+/// How records were received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Source {
-    /// In a packet: it reached some members and is to be passed on.
+    /// In a packet: it reached only some members and must be relayed.
     Packet,
-    /// On a stream: its sender gives it to every member itself.
+    /// On a stream: the sender delivers it to every member itself.
     Stream,
     /// In a full exchange: everything one member knows.
     FullState,
@@ -145,7 +145,7 @@ pub enum Source {
 pub enum Status {
     /// The number of members may still change.
     Settling,
-    /// Agreed, or waited long enough.
+    /// Gossip has settled, or the settle timeout has passed.
     Ready,
 }
 
@@ -159,40 +159,40 @@ impl Status {
     }
 }
 
-/// What happened to a stream. Streams that peers opened have ids made by [`StreamId::accepted`].
+/// An event on a stream. Inbound streams have IDs made by [`StreamId::accepted`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StreamEvent {
-    /// A peer opened it.
+    /// A peer opened the stream.
     Accepted {
-        /// The peer's end of it.
+        /// The remote address.
         from: SocketAddr,
     },
-    /// It is open, as the cluster asked.
+    /// An outbound stream is established.
     Connected,
-    /// Bytes came.
+    /// Bytes were received.
     Data(Vec<u8>),
-    /// The peer closed its side after everything it had to send.
+    /// The peer closed its side after sending all its data.
     Closed,
-    /// It could not be opened, or broke. The text says why.
+    /// The stream could not be opened, or broke, with this error.
     Failed(String),
 }
 
-/// What to do with a stream.
+/// An operation on a stream.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StreamCommand {
-    /// Open it; answer with [`StreamEvent::Connected`] or [`StreamEvent::Failed`].
+    /// Open the stream; respond with [`StreamEvent::Connected`] or [`StreamEvent::Failed`].
     Open {
         /// The peer.
         to: SocketAddr,
     },
-    /// Write bytes, in order. With TLS each write is flushed as a record of its own, or several,
-    /// and never shares one with another: Alertmanager loses what follows a frame in its record.
+    /// Write bytes, in order. With TLS each write is flushed as one or more TLS records and never
+    /// shares one with another write: Alertmanager loses data that follows a frame in its record.
     Write(Vec<u8>),
-    /// Close it once everything is written. No event is needed any more.
+    /// Close the stream once everything is written. No further event is needed.
     Close,
 }
 
-/// What the cluster wants done.
+/// An action that the cluster's caller must carry out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Send a packet.
@@ -202,38 +202,38 @@ pub enum Effect {
         /// The whole packet.
         bytes: Vec<u8>,
     },
-    /// Do something with a stream.
+    /// Perform an operation on a stream.
     Stream(StreamId, StreamCommand),
-    /// Look up a host's addresses; answer with [`Cluster::on_resolved`](super::Cluster).
+    /// Resolve a host name; respond with [`Cluster::on_resolved`](super::Cluster).
     Resolve(ResolveId, String),
-    /// Give records to the owner of this key. An unknown key is to be ignored.
+    /// Merge records into the state of this key. Ignore unknown keys.
     Merge {
         /// The key of the state.
         key: String,
-        /// Records, one after the other, in the form of that state.
+        /// Concatenated records, in that state's encoding.
         data: Vec<u8>,
-        /// How they came; to be given back with what was new in them, see
+        /// How the records were received; pass it back with each new record to
         /// [`Cluster::relay`](super::Cluster::relay).
         source: Source,
     },
-    /// Collect the full state of every key; answer with
+    /// Collect the full state of every key; respond with
     /// [`Cluster::provide_state`](super::Cluster::provide_state).
     WantState(StreamId),
-    /// A member is there.
+    /// A member has joined.
     Joined(Peer),
     /// A member has failed or left.
     Left(Peer),
-    /// A member told new metadata.
+    /// A member announced new metadata.
     Updated(Peer),
     /// Notifications may be sent from now on.
     Settled,
-    /// The other members know that this one leaves (`true`), or could not be told in time.
+    /// Leaving is complete: the announcement was sent (`true`), or timed out.
     Departed(bool),
-    /// A probe was answered; for metrics.
+    /// A probe was acked; for metrics.
     Pinged {
         /// The member.
         peer: Arc<str>,
-        /// How long the answer took.
+        /// The round-trip time.
         rtt: Duration,
     },
     /// A stream of records reached a member; for metrics.
@@ -243,16 +243,16 @@ pub enum Effect {
         /// How long it took.
         took: Duration,
     },
-    /// Tell the log.
+    /// Log an event.
     Log(Event),
 }
 
-/// Messages of one kind.
+/// Counters for messages of one kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traffic {
-    /// How many.
+    /// The number of messages.
     pub messages: Counter,
-    /// Their bytes.
+    /// Their total size in bytes.
     pub bytes: Counter,
 }
 
@@ -263,18 +263,18 @@ impl Traffic {
     }
 }
 
-/// Streams of records of one state.
+/// Counters for the record streams of one state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Oversized {
-    /// Streams begun.
+    /// Streams started.
     pub sent: Counter,
     /// Streams that failed.
     pub failed: Counter,
-    /// Records dropped because too many waited.
+    /// Records dropped because the queue was full.
     pub dropped: Counter,
 }
 
-/// What went over connections with TLS.
+/// Counters of the TLS transport.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Secured {
     /// Bytes of packets sent, without their frames.
@@ -285,7 +285,7 @@ pub struct Secured {
     pub streams_sent: Counter,
     /// Streams that peers opened.
     pub streams_received: Counter,
-    /// Connections of peers that broke, or carried what is no frame.
+    /// Inbound connections that broke, or carried an invalid frame.
     pub read_errors: Counter,
     /// Connections for packets that could not be opened or broke.
     pub packet_errors: Counter,
@@ -293,7 +293,7 @@ pub struct Secured {
     pub stream_errors: Counter,
 }
 
-/// What happened so far, for metrics.
+/// The cluster's counters, for metrics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
     /// Full states received.
@@ -304,13 +304,13 @@ pub struct Stats {
     pub updates_received: Traffic,
     /// Updates sent, counted per packet or stream.
     pub updates_sent: Traffic,
-    /// Messages dropped from the queue because too many waited.
+    /// Messages pruned because the queue was too long.
     pub pruned: Counter,
-    /// Alive messages, by the member they speak of.
+    /// Alive messages, by the member they are about.
     pub alive_messages: BTreeMap<Arc<str>, Counter>,
     /// Alive messages that gave a known name another address.
     pub name_conflicts: Counter,
-    /// Suspicions of members, their own accusations and those heard of.
+    /// Suspicions of members, both local and gossiped.
     pub suspected: Counter,
     /// Members that joined, this one included.
     pub joined: Counter,
@@ -328,15 +328,15 @@ pub struct Stats {
     pub refresh_joins_failed: Counter,
     /// Streams of records, by the key of their state.
     pub oversized: BTreeMap<&'static str, Oversized>,
-    /// What the transport with TLS did, where that is used.
+    /// Counters of the TLS transport, if it is enabled.
     pub secured: Option<Secured>,
     /// Packets, parts of packets, streams and messages with records that were refused.
     pub refused: Counter,
-    /// Members, relays and streams turned away because there were too many.
+    /// Members, relays and streams rejected because of a limit.
     pub limited: Counter,
 }
 
-/// Tells whether an address is one that other hosts cannot reach this one by.
+/// Returns whether other hosts cannot reach this host at an address.
 pub(super) fn is_unroutable(ip: IpAddr) -> bool {
     ip.is_unspecified() || ip.is_loopback()
 }

@@ -9,38 +9,38 @@ use crate::time::Timestamp;
 /// A log line before it is written.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Record<'a> {
-    /// When it happened.
+    /// The time of the event.
     pub wall: Timestamp,
-    /// How much it matters.
+    /// The severity.
     pub level: Level,
-    /// The place it comes from: file and name of the event.
+    /// The source: the file and name of the event.
     pub source: &'static str,
-    /// What happened.
+    /// The message.
     pub msg: &'static str,
-    /// The rest, in the order it is shown.
+    /// The other fields, in output order.
     pub fields: Vec<(&'static str, Value<'a>)>,
 }
 
 /// The value of a field.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Value<'a> {
-    /// A text.
+    /// A string.
     Text(&'a str),
-    /// A whole number.
+    /// An unsigned integer.
     Count(u64),
-    /// Yes or no.
+    /// A boolean.
     Flag(bool),
-    /// A span of time, shown as Go does.
+    /// A duration, formatted as in Go.
     Span(Duration),
     /// A point in time, shown with whole seconds.
     Time(Timestamp),
-    /// Several texts.
+    /// A list of strings.
     List(&'a [Arc<str>]),
-    /// Not shown, because the message or the component tells it.
+    /// Not shown, because the message or the component already contains it.
     Hidden,
 }
 
-/// What can be a field of an event.
+/// A type that can be a field of an event.
 pub(super) trait Field {
     fn value(&self) -> Value<'_>;
 }

@@ -31,7 +31,7 @@ macro_rules! events {
         $name:ident { $($field:ident $(as $key:literal)?: $ty:ty),* $(,)? }
             => $level:expr, $component:expr, $msg:expr;
     )*) => {
-        /// Something worth a line in the log. Never holds a secret.
+        /// A log event. Never holds a secret.
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[non_exhaustive]
         pub enum Event {$(
@@ -44,7 +44,7 @@ macro_rules! events {
 
         #[allow(deprecated, reason = "programs can still log deprecated events")]
         impl Event {
-            /// Returns how much the event matters.
+            /// Returns the event's severity.
             #[allow(unused_variables, reason = "few levels depend on the fields")]
             pub fn level(&self) -> Level {
                 match self {$(
@@ -78,7 +78,7 @@ events! {
     /// The process starts.
     Starting { version: String, branch: String, revision: String }
         => Info, "", "Starting campana";
-    /// What the process was built with.
+    /// The build context of the binary.
     BuildContext {
         language as "go": String, platform: String, user: String, date: String, tags: String,
     } => Info, "", "Build context";
@@ -92,12 +92,13 @@ events! {
     TlsDisabled { http2: bool, address: String } => Info, "", "TLS is disabled.";
     /// A listener speaks TLS.
     TlsEnabled { http2: bool, address: String } => Info, "", "TLS is enabled.";
-    /// The web side's file was read again and is in force.
+    /// The web configuration file was reloaded and is active.
     WebConfigLoaded { file: String } => Info, "web", "Reloaded the web configuration";
-    /// The web side's file, or what it names, cannot be used; what was in force stays.
+    /// The web configuration file, or a file it refers to, is unusable; the previous one stays
+    /// active.
     WebConfigFailed { file: String, err: String }
         => Error, "web", "Unable to use the web configuration, keeping the previous one";
-    /// A client and the server did not agree on TLS.
+    /// A TLS handshake with a client failed.
     HandshakeFailed { err: String } => Debug, "web", "TLS handshake failed";
     /// A listen address cannot be used as given, so another one is used.
     ListenAddressReplaced { given: String, used: String, reason: String }
@@ -106,9 +107,9 @@ events! {
     TimeZoneUnknown { err: String } => Warn, "", "Unknown local time zone, using UTC";
     /// A listener could not be opened.
     ListenFailed { address: String, err: String } => Error, "", "Listen error";
-    /// A signal ends the process.
+    /// A signal shuts down the process.
     SignalReceived { signal: Signal } => Info, "", signal.message();
-    /// systemd, or what stands in its place, could not be told that the process is ready or ends.
+    /// systemd, or another service manager, could not be notified of readiness or shutdown.
     ServiceManagerUntold { err: String }
         => Warn, "", "Notifying the service manager failed";
     /// Everything is saved and closed.
@@ -116,7 +117,7 @@ events! {
     /// The grace period ended before all work did.
     ShutdownCut { sends: u64, requests: u64 }
         => Warn, "", "Shutdown grace period expired; abandoning in-flight work";
-    /// A pure computation panicked; its request was answered with an error.
+    /// A worker task panicked; its request got an error response.
     WorkPanicked { err: String } => Error, "", "Internal error: a worker task panicked";
 
     // Configuration
@@ -124,25 +125,25 @@ events! {
     /// A configuration is about to be read.
     ConfigurationLoading { file: String }
         => Info, "configuration", "Loading configuration file";
-    /// A configuration is in force.
+    /// A configuration was applied.
     ConfigurationLoaded { file: String }
         => Info, "configuration", "Completed loading of configuration file";
-    /// A configuration was refused; the one before it stays in force.
+    /// A configuration was rejected; the previous one stays active.
     ConfigurationFailed { file: String, err: String }
         => Error, "configuration", "Loading configuration file failed";
     /// No file was named, so the embedded configuration is used.
     ConfigurationEmbedded {}
         => Info, "configuration",
         "No configuration file given; notifications are written to the log";
-    /// A reload was asked for.
+    /// A reload was requested.
     ReloadRequested { by: String } => Info, "configuration", "Reload requested";
     /// A receiver is not used by any route.
     ReceiverSkipped { receiver: Arc<str> }
         => Info, "configuration", "skipping creation of receiver not referenced by any route";
-    /// A matcher is written in a way the other syntax reads differently or not at all.
+    /// A matcher is invalid, or has a different meaning, in the other matcher syntax.
     MatcherWarning { input: String, origin: String, warning: String }
         => Warn, "", "Matcher parsed with a warning";
-    /// Something in the configuration deserves a look.
+    /// The configuration is valid but has a warning.
     ConfigurationWarning { warning: String } => Warn, "configuration", "Configuration warning";
 
     // State
@@ -155,10 +156,10 @@ events! {
     /// The end of a file was torn, as after a power loss, and was cut off.
     TailDropped { part: Part, file: String, offset: u64, bytes: u64 }
         => Warn, part.as_str(), "Dropped an incomplete record at the end of a file";
-    /// A damaged file was kept under another name, and what it held that can be read was used.
+    /// A corrupt file was kept under another name, and its readable records were recovered.
     FileSetAside { file: String, kept_as as "keptAs": String, err: String }
         => Warn, "journal", "Renamed a corrupt file and recovered its readable records";
-    /// State of Alertmanager was taken over; its files are left as they were.
+    /// Alertmanager's state was imported; its files are unchanged.
     Imported { part: Part, file: String, entries: u64 }
         => Info, part.as_str(), "Imported Alertmanager state; the original file is unchanged";
     /// State was written in Alertmanager's format.
@@ -178,13 +179,13 @@ events! {
     /// The file of rotated refresh tokens could not be written. The next checkpoint retries it.
     RefreshTokensNotSaved { err: String }
         => Error, "storage", "Saving a rotated OAuth2 refresh token failed; a restart would lose it";
-    /// History could not be written; said once until it can be.
+    /// History could not be written; logged once until a write succeeds.
     HistoryNotWritten { err: String }
         => Warn, "history", "History write failed; some events were not recorded";
     /// A change could not be written to disk.
     AppendFailed { part: Part, err: String }
         => Error, part.as_str(), "Journal write failed; requests that need durability return 503";
-    /// Changes are written to disk again, those included that could not be before.
+    /// Journal writes succeed again, and the changes that failed before are on disk too.
     AppendRecovered { part: Part }
         => Info, part.as_str(), "Journal writes recovered; all changes are on disk";
 
@@ -198,7 +199,7 @@ events! {
 
     // Groups
 
-    /// A group begins.
+    /// A group was created.
     GroupCreated { group_key as "aggrGroup": Arc<str> }
         => Debug, "dispatcher", "Created aggregation group";
     /// A group's timer fired.
@@ -223,24 +224,24 @@ events! {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         attempts: u32, err: String,
     } => Warn, "dispatcher", "Notify attempt failed, will retry later";
-    /// Templates failed, and the notification leaves without their texts.
+    /// Templates failed, and the notification is sent with fallback content.
     TemplatesFailed {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         err: Vec<Arc<str>>,
     } => Warn, "dispatcher",
         "Template rendering failed; sending the notification with fallback content";
-    /// A service goes by a setting otherwise than it says, or does not tell everybody.
+    /// A service does not apply a setting as written, or does not notify every recipient.
     NotifyRemark {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         remarks: Vec<Arc<str>>,
     } => Warn, "dispatcher", "Notifying, but a setting needs attention";
-    /// An integration cannot be told; said once until it can be.
+    /// An integration cannot be notified; logged once until it recovers.
     ReceiverFails { receiver: Arc<str>, integration: Arc<str>, err: String }
         => Warn, "dispatcher", "Receiver is failing; its notifications are pending";
-    /// An integration that could not be told can be.
+    /// A failing integration has recovered.
     ReceiverWorks { receiver: Arc<str>, integration: Arc<str>, duration: Duration }
         => Info, "dispatcher", "Receiver recovered";
-    /// Somebody else is told what a receiver could not be told.
+    /// The fallback receiver is notified of alerts that could not be delivered to a receiver.
     ReceiverReplaced { receiver: Arc<str>, instead: Arc<str>, alerts: u64 }
         => Warn, "dispatcher", "Receiver is failing; notifying its fallback receiver (on_failure)";
     /// A group could not notify; it tries again at its next flush.
@@ -256,10 +257,10 @@ events! {
         receiver: Arc<str>, integration: Arc<str>, group_key as "aggrGroup": Arc<str>,
         alerts: Vec<Arc<str>>, num_alerts: u64, reason: Arc<str>,
     } => Error, "dispatcher", "Notification abandoned";
-    /// Spans could not be exported; said once until an export succeeds.
+    /// Spans could not be exported; logged once until an export succeeds.
     TracesNotExported { err: String, dropped: u64 }
         => Warn, "tracing", "Traces could not be exported";
-    /// Events could not be written; said once until a write succeeds.
+    /// Events could not be written; logged once until a write succeeds.
     EventsNotWritten { output: Arc<str>, events: u64, err: String }
         => Error, "eventrecorder", "Failed to write events";
     /// A post of the event recorder failed.
@@ -284,13 +285,13 @@ events! {
         comment as "Comment": Arc<str>, starts_at as "StartsAt": Timestamp,
         ends_at as "EndsAt": Timestamp, matchers as "Matchers": Arc<str>,
     } => Info, "silences", change.message();
-    /// A silence asks for what this version does not have.
+    /// A silence uses a feature that this version does not support.
     SilenceUnheeded { id: Arc<str>, err: String }
         => Warn, "silences", "Silence is not supported by this version and mutes no alerts";
 
     // Cluster
 
-    /// A member is there.
+    /// A member has joined.
     PeerJoined { peer: Arc<str>, address: String } => Debug, "cluster", "peer joined";
     /// A member has failed or left.
     PeerLeft { peer: Arc<str>, address: String } => Debug, "cluster", "peer left";
@@ -308,7 +309,7 @@ events! {
     RejoinTimedOut { peers: String }
         => Warn, "cluster", "Peers still know this member's name at another address, so their new \
             silences may arrive late; no longer waiting. Check that --cluster.peer-name is unique";
-    /// No known peer could be reached at start; they are tried again.
+    /// No configured peer could be reached at startup; they are retried.
     JoinFailed { err: String } => Warn, "cluster", "unable to join gossip mesh";
     /// A peer's name could not be resolved; it is tried again.
     PeerUnresolved { peer: String, err: String }
@@ -318,44 +319,44 @@ events! {
         => Debug, "cluster", "State exchange with a peer failed";
     /// A peer that failed long ago is no longer tried.
     PeerForgotten { address: String } => Debug, "cluster", "failed peer has timed out";
-    /// A peer answers by TCP only.
+    /// A peer responds by TCP only.
     PeerWithoutUdp { peer: Arc<str>, address: String }
         => Warn, "cluster", "Peer is reachable by TCP but not by UDP";
-    /// Peers elsewhere cannot reach the address this instance tells them.
+    /// Peers on other hosts cannot reach the address that this instance advertises.
     AdvertiseUnroutable { address: String }
         => Warn, "cluster", "This instance advertises itself on an unroutable address";
-    /// Members must be known to agree before the first notification.
+    /// Notifications wait for gossip to settle.
     SettleWaiting { interval: Duration } => Info, "cluster", "Waiting for gossip to settle...";
-    /// The number of members has not changed for a while.
+    /// Gossip has settled.
     GossipSettled { polls: u64, elapsed: Duration }
         => Info, "cluster", "gossip settled; proceeding";
-    /// The wait for agreement ended without it.
+    /// The settle timeout passed before gossip settled.
     GossipNotSettled { polls: u64, elapsed: Duration }
         => Warn, "cluster", "gossip not settled but continuing anyway";
-    /// A record of a peer could not be used; the others of its message were.
+    /// A peer's record was rejected; the others in its message were merged.
     GossipRecordRefused { err: String } => Warn, "cluster", "Rejected a gossip record";
-    /// Bytes from the network are no gossip of this cluster.
+    /// A message from the network is not valid gossip of this cluster.
     GossipRefused { address: String, err: String } => Warn, "cluster", "Rejected a gossip message";
     /// A record could not be sent to a peer; it is sent again.
     GossipUndelivered { peer: Arc<str>, key: String, err: String }
         => Debug, "cluster", "Sending records to a peer failed";
-    /// Records were dropped because too many wait; full exchanges repair it.
+    /// Records were dropped because the queue is full; full exchanges deliver them later.
     GossipDropped { key: String, count: u64 }
         => Warn, "cluster", "Gossip queue is full; dropped records";
     /// A member has more state than one exchange carries; notifications wait for it.
     StateFollows { peer: String }
         => Info, "cluster",
         "Waiting for cluster state sync (silences and notification log) from a peer";
-    /// A member's state could not be taken; it is asked again.
+    /// A member's state could not be received; it is requested again.
     StateNotTaken { peer: String, err: String }
         => Warn, "cluster", "Cluster state sync from a peer failed; will retry";
-    /// The wait for the state of the others is over without it.
+    /// The wait for the peers' state timed out.
     StateMissing { members: u64, elapsed: Duration }
         => Error, "cluster", "Cluster state sync incomplete; sending notifications anyway";
-    /// A record is larger than any member takes, and stays here.
+    /// A record is larger than any member accepts, and is not replicated.
     RecordTooLarge { key: String, record: String, bytes: u64, limit: u64 }
         => Warn, "cluster", "Record exceeds the gossip size limit and is not replicated";
-    /// The members could not be told in time that this one leaves.
+    /// The leave message could not be broadcast in time.
     LeaveTimedOut {}
         => Warn, "cluster", "unable to leave gossip mesh: timeout waiting for leave broadcast";
 
@@ -364,18 +365,18 @@ events! {
     /// A client uses the removed first version of the API.
     ApiV1Used { method: String, path: String }
         => Warn, "api", "API v1 has been removed, use API v2 instead";
-    /// A request was refused because of what it says.
+    /// A request was rejected as invalid.
     RequestRefused { method: String, path: String, code: u16, err: String }
         => Debug, "api", "Request refused";
     /// A post of alerts got a 4xx response. `suppressed` such posts since the previous line were
     /// not logged.
     AlertsRefused { code: u16, err: String, user_agent: String, suppressed: u64 }
         => Warn, "api", "Refused posted alerts";
-    /// A connection was turned away because too many are open.
+    /// A connection was rejected because too many are open.
     ConnectionsLimited { limit: u64 } => Warn, "api", "Too many connections, refusing new ones";
     /// A queue or table is full and something was dropped.
     LimitReached { what: String, limit: u64 } => Warn, "", "Limit reached";
-    /// An answer came for something that is no longer waited for.
+    /// An I/O result arrived for a request that is cancelled or unknown.
     InputIgnored { what: String, id: u64 }
         => Debug, "", "Discarded an I/O result for a cancelled or unknown request";
 

@@ -57,20 +57,20 @@ pub fn write_json(record: &Record<'_>, out: &mut String) {
     out.push_str(&json.text);
 }
 
-/// Cuts a value that is too long for a line, and says how much is missing.
+/// Truncates a value that is too long for a line, and appends the number of omitted bytes.
 fn shorten(text: &mut String) {
     if text.len() > LOG_VALUE_BYTES_MAX {
         let kept = text.floor_char_boundary(LOG_VALUE_BYTES_MAX);
         let missing = text.len() - kept;
         text.truncate(kept);
-        write!(text, "… ({missing} more bytes)").expect("a String takes every write");
+        write!(text, "… ({missing} more bytes)").expect("writing to a String cannot fail");
     }
 }
 
 fn plain(value: &Value<'_>, out: &mut String) {
     match value {
         Value::Text(text) => out.push_str(text),
-        Value::Count(n) => write!(out, "{n}").expect("a String takes every write"),
+        Value::Count(n) => write!(out, "{n}").expect("writing to a String cannot fail"),
         Value::Flag(b) => out.push_str(if *b { "true" } else { "false" }),
         Value::Span(span) => out.push_str(&format_go_span(*span)),
         Value::Time(at) => rfc3339::write_seconds(out, Stamp::utc(*at)),
@@ -95,7 +95,7 @@ fn pair(out: &mut String, key: &str, text: &str) {
     if needs_quotes(text) { quote(out, text) } else { out.push_str(text) }
 }
 
-/// Tells whether a value would not read back as one word.
+/// Returns whether a value would not read back as one word.
 fn needs_quotes(text: &str) -> bool {
     text.is_empty()
         || text.chars().any(|c| match c {
@@ -105,7 +105,7 @@ fn needs_quotes(text: &str) -> bool {
         })
 }
 
-/// Tells whether Go would print a character as it is.
+/// Returns whether Go would print a character as it is.
 fn is_printable(c: char) -> bool {
     // The standard library escapes what has no glyph, and combining marks, which Go prints.
     match c {
@@ -115,7 +115,7 @@ fn is_printable(c: char) -> bool {
     }
 }
 
-/// Tells whether a character combines with the one before it.
+/// Returns whether a character combines with the one before it.
 fn is_mark(c: char) -> bool {
     // Only these blocks of marks occur in names people write; others are escaped, which is safe.
     matches!(c, '\u{300}'..='\u{36f}' | '\u{483}'..='\u{487}' | '\u{591}'..='\u{5bd}'
@@ -148,7 +148,7 @@ fn quote(out: &mut String, text: &str) {
                     0x80..0x1_0000 => write!(out, "\\u{n:04x}"),
                     _ => write!(out, "\\U{n:08x}"),
                 }
-                .expect("a String takes every write");
+                .expect("writing to a String cannot fail");
                 continue;
             }
         };

@@ -1,14 +1,14 @@
-//! What was built, from what, for what.
+//! Build information.
 
 use alloc::{format, string::String};
 
-/// The facts of this build, shown by `--version`, the API's status and the build metric.
+/// Information about this build, shown by `--version`, the API's status and the build metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Build {
     /// The version of campana.
     pub version: &'static str,
-    /// The version of Alertmanager whose behaviour this one has; what clients are told, because
-    /// they compare it with their own.
+    /// The compatible Alertmanager version. It is reported to clients, because they compare it with
+    /// their own.
     pub compatible: &'static str,
     /// The source revision, from `CAMPANA_REVISION` at build time.
     pub revision: &'static str,
@@ -20,9 +20,9 @@ pub struct Build {
     pub date: &'static str,
     /// The language and its version, where Alertmanager shows the version of Go.
     pub language: &'static str,
-    /// The operating system, in Go's words.
+    /// The operating system, as Go's `GOOS` names it.
     pub os: &'static str,
-    /// The processor, in Go's words.
+    /// The CPU architecture, as Go's `GOARCH` names it.
     pub arch: &'static str,
     /// Tags of the build: here the name of the product.
     pub tags: &'static str,
@@ -62,7 +62,7 @@ const ARCH: &str = if cfg!(target_arch = "x86_64") {
 };
 
 impl Build {
-    /// Returns the facts of this build.
+    /// Returns the information about this build.
     pub const fn this() -> Self {
         Self {
             version: env!("CARGO_PKG_VERSION"),
@@ -78,7 +78,7 @@ impl Build {
         }
     }
 
-    /// Returns operating system and processor, as in `linux/amd64`.
+    /// Returns the operating system and architecture, as in `linux/amd64`.
     pub fn platform(&self) -> String {
         format!("{}/{}", self.os, self.arch)
     }

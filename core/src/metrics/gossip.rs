@@ -1,14 +1,14 @@
-//! What gossip measures. The counters of the cluster are its own; a view puts both on the page.
+//! Gossip latency histograms. The cluster keeps its own counters; a view puts both on the page.
 
 use alloc::{collections::BTreeMap, sync::Arc};
 
 use super::{Histogram, SECONDS};
 use crate::limits::METRIC_LABEL_VALUES_MAX;
 
-/// Bounds of the round trips of probes, in seconds.
+/// Bucket bounds for probe round-trip times, in seconds.
 const PINGS: [f64; 7] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5];
 
-/// What gossip measures. A copy costs two pointers until the next change.
+/// Gossip latency histograms. A clone copies two pointers until the next change.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Gossip {
     pings: Arc<BTreeMap<Arc<str>, Histogram<7>>>,
@@ -24,7 +24,7 @@ impl Gossip {
         }
     }
 
-    /// Has a state's streams on the page from the start, so that its first one shows as a rise.
+    /// Registers a state's histogram at zero, so that its first stream shows as an increase.
     pub fn add_state(&mut self, key: &'static str) {
         Arc::make_mut(&mut self.delivered).entry(key).or_insert(Histogram::new(&SECONDS));
     }
@@ -40,7 +40,7 @@ impl Gossip {
         self.pings.iter()
     }
 
-    /// Returns the times of streams by the key of their state.
+    /// Returns the stream durations by the key of their state.
     pub fn delivered(&self) -> impl Iterator<Item = (&'static str, &Histogram<11>)> {
         self.delivered.iter().map(|(&key, histogram)| (key, histogram))
     }

@@ -1,8 +1,8 @@
-//! What the journal reports.
+//! Metrics of the journal.
 
 use super::{Counter, text::Page};
 
-/// Counts of the journal.
+/// The journal's counters and health.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Journal {
     appends: Counter,
@@ -13,7 +13,7 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Records that bytes were given to the disk.
+    /// Records an append of `bytes`, with or without fsync.
     pub fn record_append(&mut self, bytes: u64, sync: bool) {
         self.appends.increase();
         self.bytes.add(bytes);
@@ -28,7 +28,7 @@ impl Journal {
         !core::mem::replace(&mut self.has_failed, true)
     }
 
-    /// Tells whether writing failed, and has not worked since.
+    /// Returns whether writing failed, and has not worked since.
     pub const fn has_failed(&self) -> bool {
         self.has_failed
     }

@@ -10,7 +10,7 @@ impl Counter {
         self.add(1);
     }
 
-    /// Adds `n`. Stops at the largest number.
+    /// Adds `n`, saturating.
     pub fn add(&mut self, n: u64) {
         self.0 = self.0.saturating_add(n);
     }
@@ -28,26 +28,26 @@ impl Gauge {
     }
 }
 
-/// The bounds most histograms of durations have, in seconds.
+/// The bucket bounds of most duration histograms, in seconds.
 pub const SECONDS: [f64; 11] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 
 /// How many observations fell below each of `N` bounds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Histogram<const N: usize> {
     bounds: &'static [f64; N],
-    /// Observations per bound, not cumulated.
+    /// Observations per bucket, not cumulative.
     buckets: [u64; N],
     sum: f64,
     count: u64,
 }
 
 impl<const N: usize> Histogram<N> {
-    /// Makes an empty histogram. The bounds must rise.
+    /// Creates an empty histogram. The bounds must be ascending.
     pub const fn new(bounds: &'static [f64; N]) -> Self {
         Self { bounds, buckets: [0; N], sum: 0.0, count: 0 }
     }
 
-    /// Records one observation. What is not a number is ignored.
+    /// Records one observation. NaN is ignored.
     pub fn observe(&mut self, value: f64) {
         if value.is_nan() {
             return;
@@ -59,7 +59,7 @@ impl<const N: usize> Histogram<N> {
         self.count += 1;
     }
 
-    /// Records observations that took no time.
+    /// Records `count` observations of zero.
     pub fn observe_zeros(&mut self, count: u64) {
         self.buckets[0] += count;
         self.count += count;
@@ -82,14 +82,14 @@ impl<const N: usize> Histogram<N> {
 /// The sum and the number of observations.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Summary {
-    /// The sum of what was observed.
+    /// The sum of the observations.
     pub sum: f64,
-    /// How often something was observed.
+    /// The number of observations.
     pub count: u64,
 }
 
 impl Summary {
-    /// Records one observation. What is not a number is ignored.
+    /// Records one observation. NaN is ignored.
     pub fn observe(&mut self, value: f64) {
         if !value.is_nan() {
             self.sum += value;

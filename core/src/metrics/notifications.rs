@@ -34,17 +34,17 @@ pub const INTEGRATIONS: [&str; 18] = [
 pub enum FailureReason {
     /// None of the others, such as a connection that could not be opened.
     Other,
-    /// The receiver answered with a 4xx status.
+    /// The receiver responded with a 4xx status.
     ClientError,
-    /// The receiver answered with a 5xx status.
+    /// The receiver responded with a 5xx status.
     ServerError,
-    /// The group went away, or a reload or a shutdown came in between.
+    /// The group was removed, or a reload or a shutdown interrupted the notification.
     ContextCanceled,
-    /// The time of the flush was over.
+    /// The flush timed out.
     ContextDeadlineExceeded,
-    /// The receiver answered 401 or 403.
+    /// The receiver responded with 401 or 403.
     AuthError,
-    /// The receiver answered 429.
+    /// The receiver responded with 429.
     RateLimited,
 }
 
@@ -135,13 +135,13 @@ const ZERO: Counts = Counts {
     latency: Histogram::new(&LATENCY),
 };
 
-/// Which of the counts a family shows.
+/// Selects the counter that a family shows.
 type Read = fn(&Counts) -> Counter;
 
 /// Integration and receiver; the receiver is empty unless the feature is on.
 type Key = (&'static str, Arc<str>);
 
-/// What notifications report. A copy costs one pointer until the next change.
+/// Notification metrics. A clone copies one pointer until the next change.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Notifications {
     by_receiver: bool,
@@ -170,7 +170,7 @@ impl Notifications {
         }
     }
 
-    /// Records a notification that one integration begins, also when nothing gets sent.
+    /// Records the start of an integration's notification, even if nothing is sent.
     pub fn record_notification(&mut self, integration: &str, receiver: &str) {
         self.with(integration, receiver, |counts| counts.total.increase());
     }
@@ -191,17 +191,17 @@ impl Notifications {
         });
     }
 
-    /// Records an attempt whose message lacks a text because the template failed.
+    /// Records an attempt in which a field was omitted or replaced because its template failed.
     pub fn record_replaced(&mut self, integration: &str, receiver: &str) {
         self.with(integration, receiver, |counts| counts.replaced.increase());
     }
 
-    /// Records remarks of a service about its settings.
+    /// Records warnings about an integration's settings.
     pub fn record_remarks(&mut self, integration: &str, receiver: &str, count: u64) {
         self.with(integration, receiver, |counts| counts.remarks.add(count));
     }
 
-    /// Records alerts whose notification was given up for good.
+    /// Records alerts whose notification was abandoned.
     pub(crate) fn record_abandoned(&mut self, integration: &str, receiver: &str, alerts: u64) {
         self.with(integration, receiver, |counts| counts.abandoned.add(alerts));
     }

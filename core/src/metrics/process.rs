@@ -1,4 +1,4 @@
-//! What only the runtime knows of the process.
+//! Process metrics, which only the runtime can read.
 
 use super::text::Page;
 
@@ -7,30 +7,31 @@ use super::text::Page;
 pub struct Process {
     /// When the process started, in seconds since the epoch.
     pub start_time_seconds: Option<f64>,
-    /// Time spent on processors, user and system.
+    /// User and system CPU time.
     pub cpu_seconds_total: Option<f64>,
     /// Memory in use.
     pub resident_memory_bytes: Option<f64>,
     /// Address space in use.
     pub virtual_memory_bytes: Option<f64>,
-    /// Most address space that may be in use.
+    /// The limit on the address space.
     pub virtual_memory_max_bytes: Option<f64>,
-    /// Bytes that came over the network, for whomever in its namespace.
+    /// Bytes received in the process's network namespace, by any process.
     pub network_receive_bytes_total: Option<f64>,
-    /// Bytes that went out.
+    /// Bytes sent in the process's network namespace, by any process.
     pub network_transmit_bytes_total: Option<f64>,
     /// Open file descriptors.
     pub open_fds: Option<f64>,
-    /// Most file descriptors that may be open.
+    /// The limit on open file descriptors.
     pub max_fds: Option<f64>,
 }
 
-/// Ticks per second of the times in `/proc`, which Linux fixes at this.
+/// Ticks per second of the times in `/proc`; a constant on Linux.
 const TICKS: f64 = 100.0;
 
 impl Process {
-    /// Reads what Linux says: `stat` is the text of `/proc/self/stat`, `boot` that of `/proc/stat`,
-    /// and `page` a memory page's bytes. What cannot be read is left out, and so are the files.
+    /// Parses Linux's figures: `stat` is the content of `/proc/self/stat`, `boot` that of
+    /// `/proc/stat`, and `page` the page size in bytes. Unparsable values and the file descriptor
+    /// figures are left unset.
     pub fn parse(stat: &str, boot: &str, page: f64) -> Self {
         // The name in parentheses may hold anything; the fields after it are numbers.
         let fields = stat.rsplit_once(") ").map_or("", |(_, rest)| rest);
@@ -45,14 +46,14 @@ impl Process {
         }
     }
 
-    /// Reads the bytes that came and went out of Linux's `/proc/self/net/netstat`.
+    /// Parses the received and sent bytes from Linux's `/proc/self/net/netstat`.
     pub fn parse_network(netstat: &str) -> [Option<f64>; 2] {
         let mut lines = netstat.lines().filter_map(|line| line.strip_prefix("IpExt: "));
         let names = lines.next().unwrap_or_default();
         let values = lines.next().unwrap_or_default();
         ["InOctets", "OutOctets"].map(|wanted| {
-            let place = names.split(' ').position(|name| name == wanted)?;
-            values.split(' ').nth(place)?.parse().ok()
+            let index = names.split(' ').position(|name| name == wanted)?;
+            values.split(' ').nth(index)?.parse().ok()
         })
     }
 
@@ -115,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_are_found_in_their_places() {
+    fn proc_files_are_parsed() {
         let stat = "7 (a) b) S 1 2 3 4 5 6 7 8 9 10 150 50 13 14 15 16 17 18 1234 4096 3 21";
         let read = Process::parse(stat, "cpu 1\nbtime 1000\nx 1\n", 4096.0);
         let expected = Process {

@@ -1,4 +1,4 @@
-//! What the event recorder reports.
+//! Metrics of the event recorder.
 
 use alloc::{collections::BTreeMap, sync::Arc};
 
@@ -7,7 +7,7 @@ use super::{
     text::{Kind, Page},
 };
 
-/// Counts of the event recorder, if it is on. Types of events are given in the words of the labels.
+/// Counters of the event recorder, if it is enabled. Event types are passed as their label values.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Recorder {
     recorded: BTreeMap<(&'static str, Arc<str>, bool), Counter>,
@@ -18,7 +18,7 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Records that an event was given to an output, with the bytes it takes there, or not.
+    /// Records an event passed to an output: its encoded size, or that it failed.
     pub fn record_event(
         &mut self,
         event: &'static str,
@@ -32,12 +32,12 @@ impl Recorder {
         }
     }
 
-    /// Records that there was no room for an event.
+    /// Records an event dropped because the recorder's queue was full.
     pub fn record_dropped(&mut self, event: &'static str) {
         self.dropped.entry(event).or_default().increase();
     }
 
-    /// Records that an output had no room for events; none at all make the output known.
+    /// Records events dropped because an output's queue was full; 0 only registers the output.
     pub fn record_output_drops(&mut self, output: &Arc<str>, events: u64) {
         self.output_drops.entry(output.clone()).or_default().add(events);
     }

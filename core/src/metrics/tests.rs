@@ -17,7 +17,7 @@ fn text(metrics: &Metrics) -> String {
     out
 }
 
-/// Leaves out what depends on the build.
+/// Removes the lines that depend on the build.
 fn stable(text: &str) -> String {
     let lines = text.lines().filter(|line| !line.contains("build_info{"));
     lines.map(|line| format!("{line}\n")).collect()
@@ -107,7 +107,7 @@ fn label_values_are_bounded() {
 }
 
 #[test]
-fn the_gate_limits_gets_only() {
+fn the_concurrency_limit_applies_only_to_gets() {
     let mut traffic = Traffic::new(1);
     assert_eq!(traffic.begin("GET"), Ok(()));
     assert_eq!(traffic.begin("get"), Err(GateFull { limit: 1 }));
@@ -120,7 +120,7 @@ fn the_gate_limits_gets_only() {
 }
 
 #[test]
-fn handlers_fold() {
+fn paths_map_to_handler_labels() {
     for (path, label) in [
         ("/api/v2/alerts", Some("/api/v2/alerts")),
         ("/api/v2/alerts/groups", Some("/api/v2/alerts/groups")),

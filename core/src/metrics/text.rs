@@ -61,12 +61,12 @@ enum Value {
 }
 
 impl Page {
-    /// Makes an empty page.
+    /// Creates an empty page.
     pub const fn new() -> Self {
         Self { families: Vec::new() }
     }
 
-    /// Adds a family and returns it, to get its series. A name must be added once only.
+    /// Adds a family and returns it, for adding its series. Each name must be added only once.
     pub fn family(&mut self, name: &'static str, kind: Kind, help: &'static str) -> &mut Family {
         self.families.push(Family { name, kind, help, series: Vec::new() });
         self.families.last_mut().expect("a family was just added")
@@ -163,7 +163,7 @@ impl Family {
     }
 }
 
-const INFALLIBLE: &str = "a String takes every write";
+const INFALLIBLE: &str = "writing to a String cannot fail";
 
 fn sample(
     out: &mut String,

@@ -1,4 +1,4 @@
-//! The HTTP side: durations and sizes by handler, and the gate for GET requests.
+//! HTTP server metrics: durations and sizes by handler, and the GET concurrency limit.
 
 use alloc::{collections::BTreeMap, string::String};
 
@@ -12,14 +12,14 @@ const SIZES: [f64; 7] = [1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8];
 const METHODS: [&str; 9] =
     ["get", "post", "delete", "head", "options", "put", "patch", "connect", "trace"];
 
-/// Too many GET requests run already: the answer is 503.
+/// The GET concurrency limit is reached: the response is 503.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GateFull {
-    /// How many may run.
+    /// The maximum number of concurrent GET requests.
     pub limit: u32,
 }
 
-/// What the runtime's HTTP side counts, behind one lock.
+/// The metrics of the runtime's HTTP server, kept behind one lock.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Traffic {
     limit: u32,
@@ -31,7 +31,7 @@ pub struct Traffic {
 }
 
 impl Traffic {
-    /// Makes counts at zero, and a gate for this many GET requests at once.
+    /// Creates metrics at zero, with a limit of `get_limit` concurrent GET requests.
     pub fn new(get_limit: u32) -> Self {
         Self {
             limit: get_limit,
@@ -43,8 +43,8 @@ impl Traffic {
         }
     }
 
-    /// Lets a request in. Each success must be followed by one [`Traffic::end`] of the same
-    /// method. Only GET requests are limited.
+    /// Admits a request. Each success must be followed by one [`Traffic::end`] of the same method.
+    /// Only GET requests are limited.
     pub fn begin(&mut self, method: &str) -> Result<(), GateFull> {
         if !method.eq_ignore_ascii_case("get") {
             return Ok(());
@@ -57,22 +57,22 @@ impl Traffic {
         Ok(())
     }
 
-    /// Lets a request out.
+    /// Ends an admitted request.
     pub fn end(&mut self, method: &str) {
         if method.eq_ignore_ascii_case("get") {
             self.running = self.running.saturating_sub(1);
         }
     }
 
-    /// Records an answer: the request's path without the route prefix, its method, the status, the
-    /// time it took and the bytes of the body.
+    /// Records a response: the request's path without the route prefix, its method, the status
+    /// code, the duration and the size of the body.
     pub fn record(&mut self, path: &str, method: &str, code: u16, seconds: f64, bytes: u64) {
         let Some(handler) = handler_label(path) else { return };
         let method = METHODS
             .into_iter()
             .find(|known| known.eq_ignore_ascii_case(method))
             .unwrap_or("unknown");
-        // Answers have three-digit codes; anything else would be a client's way to add series.
+        // Status codes have three digits; other values would let a client add series.
         let code = if (100..600).contains(&code) { code } else { 0 };
         self.durations
             .entry((handler, method, code))
@@ -171,10 +171,10 @@ pub fn handler_label(path: &str) -> Option<&'static str> {
     })
 }
 
-/// The page of one scrape: the node's metrics, the traffic and the process, as text.
+/// Renders one scrape in the text format: the node's, HTTP and process metrics.
 ///
 /// `names` holds the values of the parameter `name[]`; an empty list means every family. `more`
-/// adds the families of parts above this one.
+/// adds the families of higher layers.
 pub fn scrape(
     metrics: &super::Metrics,
     traffic: &Traffic,

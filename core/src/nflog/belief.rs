@@ -1,12 +1,13 @@
-//! What a receiver may believe beyond what its record says for sure.
+//! The last notified state at a receiver, beyond what a log entry states for certain.
 //!
-//! A record says what a receiver was told last. Of some alerts that is not the whole truth: a
-//! notification about them was cut off on its way, they are muted and were left out of the last
-//! one, or they ended unheard. The receiver may believe that they fire. Such alerts are *unsure*:
-//! if one fires it is told again, and if it has ended its end is told.
+//! An entry describes the last notification to a receiver. For some alerts that is incomplete: a
+//! notification about them was interrupted, they are muted and were omitted from the last one, or
+//! their resolution was not delivered. The receiver may consider them firing. Such alerts are
+//! *unconfirmed* (`unsure`): if one fires it is notified again, and if it has resolved, its
+//! resolution is sent.
 //!
-//! The hashes travel with the record's other data, so that peers and later runs know them, and
-//! programs that do not know the name pass them on.
+//! Their hashes are stored in the entry's receiver data, so that peers and later runs know them,
+//! and implementations that do not know the key pass them on.
 
 use super::{Decision, Entry, Reason, SkipReason, Value, decide};
 use crate::{limits::CLOCK_SKEW_MAX, time::Timestamp};
@@ -18,31 +19,32 @@ use alloc::{
 };
 use core::time::Duration;
 
-/// The name of the unsure hashes among the data that belongs to a record.
-const UNSURE: &str = "campana/unsure";
+/// The receiver data key of the hashes of unconfirmed alerts.
+const UNCONFIRMED: &str = "campana/unsure";
 
-/// The name under which a record says which ones its writer knew, by their times: its own first,
-/// then those before it. Who does not know the name copies it, so that the first one tells whether
-/// it is true of the record.
-const AFTER: &str = "campana/after";
+/// The receiver data key of an entry's lineage: its own timestamp, then those of the earlier
+/// entries that its writer knew. Implementations that do not know the key copy it into new entries,
+/// so the first timestamp shows whether the lineage belongs to this entry.
+const LINEAGE: &str = "campana/after";
 
-/// Instead of a record's own time, where nothing was told yet.
+/// Replaces an entry's own timestamp in its lineage if nothing was notified yet.
 const NOTHING: u64 = 0;
 
-/// How many of the records before it a record names.
+/// The maximum number of earlier entries in a lineage.
 const ANCESTORS_MAX: usize = 4;
 
-/// What moves a record's time by less is a doubt about it, and no other record.
+/// An entry whose timestamp moved by less than this is the same entry with alerts marked
+/// unconfirmed, not a new one.
 pub(crate) const SAME_WITHIN: Duration = Duration::from_micros(1);
 
-/// The name of the alerts among the data that belongs to a record which its writer did not speak
-/// of, but took over from records before: each with the time when it was told that it fires.
+/// The receiver data key of the alerts that were carried over from earlier entries and were not in
+/// this entry's notification, each with the time when it was last notified as firing.
 const KEPT: &str = "campana/kept";
 
-/// Digits of one number.
+/// Hexadecimal digits per number.
 const DIGITS: usize = 16;
 
-/// Reads numbers from among a record's data.
+/// Reads a list of numbers from the receiver data.
 pub(crate) fn numbers(data: &BTreeMap<String, Value>, name: &str) -> Vec<u64> {
     let Some(Value::Str(text)) = data.get(name) else { return Vec::new() };
     let digits = text.as_bytes().chunks_exact(DIGITS);
@@ -51,7 +53,7 @@ pub(crate) fn numbers(data: &BTreeMap<String, Value>, name: &str) -> Vec<u64> {
     numbers.collect()
 }
 
-/// Writes numbers down among a record's data.
+/// Stores a list of numbers in the receiver data; an empty list removes the key.
 pub(crate) fn set_numbers(data: &mut BTreeMap<String, Value>, name: &str, numbers: &[u64]) {
     data.remove(name);
     if numbers.is_empty() {
@@ -59,153 +61,157 @@ pub(crate) fn set_numbers(data: &mut BTreeMap<String, Value>, name: &str, number
     }
     let mut text = String::with_capacity(numbers.len() * DIGITS);
     for number in numbers {
-        // Written for every notification that is about to leave: the formatter takes longer.
-        let digits = (0..DIGITS).rev().map(|place| (number >> (4 * place)) as usize & 15);
+        // This runs before every notification, and `format!` is slower.
+        let digits = (0..DIGITS).rev().map(|index| (number >> (4 * index)) as usize & 15);
         text.extend(digits.map(|digit| char::from(b"0123456789abcdef"[digit])));
     }
     data.insert(name.to_string(), Value::Str(text));
 }
 
-/// Returns the alerts, by their hashes, ascending, of which a receiver may believe that they fire.
+/// Returns the hashes of an entry's unconfirmed alerts, ascending. The receiver may consider them
+/// firing.
 pub fn unsure(entry: &Entry) -> Vec<u64> {
-    let mut hashes = numbers(&entry.receiver_data, UNSURE);
+    let mut hashes = numbers(&entry.receiver_data, UNCONFIRMED);
     hashes.sort_unstable();
     hashes
 }
 
-/// Writes down among a record's data of which alerts the receiver may believe that they fire.
+/// Stores the hashes of the unconfirmed alerts in the receiver data.
 pub fn set_unsure(data: &mut BTreeMap<String, Value>, hashes: &[u64]) {
-    set_numbers(data, UNSURE, hashes);
+    set_numbers(data, UNCONFIRMED, hashes);
 }
 
-/// Writes down among a record's data which of the alerts that fire, or may, were told so by an
-/// earlier notification only, and when.
+/// Stores in the receiver data which firing or unconfirmed alerts were notified as firing only by
+/// an earlier notification, and when.
 pub fn set_kept(data: &mut BTreeMap<String, Value>, kept: &[(u64, Timestamp)]) {
     let numbers: Vec<u64> =
         kept.iter().flat_map(|(hash, at)| [*hash, at.as_nanos().max(0).unsigned_abs()]).collect();
     set_numbers(data, KEPT, &numbers);
 }
 
-/// When the receiver heard last that the alerts of a record fire.
+/// When each alert of an entry was last notified as firing.
 #[derive(Clone, Debug)]
 pub struct ToldAt {
-    /// Those that an earlier notification spoke of, by their hashes, ascending.
+    /// The alerts carried over from earlier notifications, by ascending hash.
     kept: Vec<(u64, Timestamp)>,
-    rest: Timestamp,
+    entry_time: Timestamp,
 }
 
 impl ToldAt {
-    /// Reads what a record says.
+    /// Reads the times from an entry.
     pub fn of(entry: &Entry) -> Self {
         let kept = numbers(&entry.receiver_data, KEPT);
         let kept = kept.as_chunks().0.iter();
         let mut kept: Vec<(u64, Timestamp)> =
             kept.map(|[hash, at]| (*hash, Timestamp::from_nanos(at.cast_signed()))).collect();
         kept.sort_unstable();
-        Self { kept, rest: entry.timestamp }
+        Self { kept, entry_time: entry.timestamp }
     }
 
-    /// Returns the time of one alert that fires.
+    /// Returns when a firing alert was last notified.
     pub fn get(&self, hash: u64) -> Timestamp {
-        self.kept(hash).unwrap_or(self.rest)
+        self.kept(hash).unwrap_or(self.entry_time)
     }
 
     /// Returns when an alert of `entry` was last known to fire, if it ever was.
     pub(crate) fn last_fired(&self, entry: &Entry, hash: u64) -> Option<Timestamp> {
-        self.kept(hash).or(entry.firing.binary_search(&hash).ok().map(|_| self.rest))
+        self.kept(hash).or(entry.firing.binary_search(&hash).ok().map(|_| self.entry_time))
     }
 
-    /// Returns the time of one alert if an earlier notification spoke of it. Of what is unsure
-    /// nothing else is known.
+    /// Returns an alert's time if it was carried over from an earlier notification. No other time
+    /// is known for an unconfirmed alert.
     pub fn kept(&self, hash: u64) -> Option<Timestamp> {
-        let place = self.kept.binary_search_by_key(&hash, |(kept, _)| *kept);
-        place.ok().map(|place| self.kept[place].1)
+        let index = self.kept.binary_search_by_key(&hash, |(kept, _)| *kept);
+        index.ok().map(|index| self.kept[index].1)
     }
 }
 
-/// Tells whether two times are those of one record, doubts about it included.
+/// Returns whether two timestamps belong to the same entry, before or after alerts were marked
+/// unconfirmed.
 fn is_same(one: Timestamp, other: Timestamp) -> bool {
     one.max(other).since(one.min(other)) < SAME_WITHIN
 }
 
-/// Returns the times of a record and of those that its writer knew, newest first; `None` where the
-/// writer does not say.
+/// Returns the timestamps of an entry and of the entries that its writer knew, newest first; `None`
+/// if the writer did not record them.
 fn lineage(entry: &Entry) -> Option<Vec<Timestamp>> {
-    let times = numbers(&entry.receiver_data, AFTER);
+    let times = numbers(&entry.receiver_data, LINEAGE);
     let times: Vec<Timestamp> =
         times.into_iter().map(|at| Timestamp::from_nanos(at.cast_signed())).collect();
     times.first().is_some_and(|own| is_same(*own, entry.timestamp)).then_some(times)
 }
 
-/// Returns the times of a record that is known and of those before it. What is unknown counts as
-/// known, as far back as records tell.
+/// Returns the timestamps of a known entry and its ancestors. If it has no lineage, all earlier
+/// entries count as known.
 pub fn known_from(entry: &Entry) -> Vec<Timestamp> {
     lineage(entry).unwrap_or_else(|| all_before(entry.timestamp))
 }
 
-/// Returns a lineage in which every record up to a time is known.
+/// Returns a lineage in which every entry up to `at` is known.
 pub fn all_before(at: Timestamp) -> Vec<Timestamp> {
     alloc::vec![at; ANCESTORS_MAX]
 }
 
-/// Writes down among the data of a record of `at` which ones its writer knew.
+/// Stores the lineage in the receiver data of an entry with timestamp `at`: the entries that its
+/// writer knew.
 pub fn set_lineage(data: &mut BTreeMap<String, Value>, at: Timestamp, known: &[Timestamp]) {
     let known = known.iter().take(ANCESTORS_MAX);
     let times: Vec<u64> =
         core::iter::once(&at).chain(known).map(|at| at.as_nanos().max(0).unsigned_abs()).collect();
-    set_numbers(data, AFTER, &times);
+    set_numbers(data, LINEAGE, &times);
 }
 
-/// Writes down among a record's data that nothing was told yet, by anybody its writer knows of.
+/// Marks in the receiver data that, as far as the writer knows, no member has notified yet.
 pub fn set_told_nothing(data: &mut BTreeMap<String, Value>) {
-    set_numbers(data, AFTER, &[NOTHING]);
+    set_numbers(data, LINEAGE, &[NOTHING]);
 }
 
-/// Returns when the receiver was told what a record says, doubts since then left aside, if it was
-/// told anything.
+/// Returns when the entry's notification was sent, ignoring alerts marked unconfirmed since then;
+/// `None` if nothing was notified.
 pub fn last_told(entry: &Entry) -> Option<Timestamp> {
-    if has_told_nothing(entry) {
+    if is_never_notified(entry) {
         return None;
     }
-    let own = numbers(&entry.receiver_data, AFTER).first().copied().filter(|own| *own != NOTHING);
+    let own = numbers(&entry.receiver_data, LINEAGE).first().copied().filter(|own| *own != NOTHING);
     Some(own.map_or(entry.timestamp, |own| Timestamp::from_nanos(own.cast_signed())))
 }
 
-/// Tells whether a record only says what may have been heard, of a first notification that was cut
-/// off. Who does not know the mark may copy it into a record of what was told.
-fn has_told_nothing(entry: &Entry) -> bool {
+/// Returns whether an entry only describes an interrupted first notification. The lists must be
+/// empty too, because implementations that do not know the marker may copy it into the entry of a
+/// delivered notification.
+fn is_never_notified(entry: &Entry) -> bool {
     let is_empty = entry.firing.is_empty() && entry.resolved.is_empty();
-    is_empty && numbers(&entry.receiver_data, AFTER).first() == Some(&NOTHING)
+    is_empty && numbers(&entry.receiver_data, LINEAGE).first() == Some(&NOTHING)
 }
 
-/// Forgets which records the writer knew, where there is nobody to tell.
+/// Removes the lineage, which is not needed without peers.
 pub fn remove_lineage(data: &mut BTreeMap<String, Value>) {
-    data.remove(AFTER);
+    data.remove(LINEAGE);
 }
 
-/// Tells whether a record was written without an earlier one in view, as far as it says so.
+/// Returns whether `later` was written without knowledge of `earlier`, as far as its lineage shows.
 pub fn ignores(later: &Entry, earlier: &Entry) -> bool {
-    if has_told_nothing(later) {
-        return !has_told_nothing(earlier);
+    if is_never_notified(later) {
+        return !is_never_notified(earlier);
     }
     let Some(times) = lineage(later) else { return false };
-    // Two records may be of the same moment.
-    let is_it =
+    // Two different entries may have the same timestamp.
+    let is_same_entry =
         is_same(later.timestamp, earlier.timestamp) && lineage(earlier).as_ref() == Some(&times);
-    let is_known = is_it || times.iter().skip(1).any(|at| is_same(*at, earlier.timestamp));
-    // Of what came before the last that is named nothing is known.
-    let is_told = times.len() <= ANCESTORS_MAX || times.last() < Some(&earlier.timestamp);
-    !is_known && is_told
+    let is_known = is_same_entry || times.iter().skip(1).any(|at| is_same(*at, earlier.timestamp));
+    // A full lineage says nothing about entries older than its last timestamp.
+    let is_covered = times.len() <= ANCESTORS_MAX || times.last() < Some(&earlier.timestamp);
+    !is_known && is_covered
 }
 
-/// Tells whether a receiver may believe that an alert fires.
+/// Returns whether the receiver may consider an alert firing.
 pub fn may_believe(entry: &Entry, unsure: &[u64], hash: u64) -> bool {
     entry.firing.binary_search(&hash).is_ok() || unsure.binary_search(&hash).is_ok()
 }
 
-/// As [`decide`], with what the receiver may believe beyond the record. Only ends are news that the
-/// receiver waits for: what was never told to fire has no end, and what peers told of alerts that
-/// this node does not know is for them to end.
+/// Like [`decide`], but takes unconfirmed alerts into account. A resolution counts only if the
+/// receiver may consider the alert firing: an alert never notified as firing needs none, and alerts
+/// that only peers know are for those peers to resolve.
 pub fn decide_by_belief(
     entry: Option<&Entry>,
     firing: &[u64],
@@ -227,87 +233,109 @@ pub fn decide_by_belief(
     }
 }
 
-/// What a record says of an alert.
+/// An alert's state according to an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Word {
-    Fires,
-    Over,
-    Unsure,
-    Nothing,
+enum AlertState {
+    Firing,
+    Resolved,
+    Unconfirmed,
+    Absent,
 }
 
-fn word(entry: &Entry, unsure: &[u64], hash: u64) -> Word {
+fn alert_state(entry: &Entry, unsure: &[u64], hash: u64) -> AlertState {
     if entry.firing.binary_search(&hash).is_ok() {
-        Word::Fires
+        AlertState::Firing
     } else if entry.resolved.binary_search(&hash).is_ok() {
-        Word::Over
+        AlertState::Resolved
     } else if unsure.binary_search(&hash).is_ok() {
-        Word::Unsure
+        AlertState::Unconfirmed
     } else {
-        Word::Nothing
+        AlertState::Absent
     }
 }
 
-/// Returns the record that holds after two of which neither was written with the other in view, if
-/// it is another one than the later of them. The receiver heard both. A record has the time of
-/// which it speaks, and may have arrived `lasts` later: only if more time passed in between, and
-/// clocks may be apart, too, it is clear which one was heard last.
-pub fn reconciled(later: &Entry, earlier: &Entry, lasts: Duration) -> Option<Entry> {
-    let is_clear = later.timestamp.since(earlier.timestamp) > CLOCK_SKEW_MAX + lasts;
-    // A record only names the ends of the last notification: one in between may have told more.
+/// Merges two concurrent entries, neither written with knowledge of the other; returns `None` if
+/// the result equals `later`. The receiver got both notifications. An entry's timestamp is that of
+/// the state it describes, and its notification may have arrived up to `max_delay` later. The order
+/// of arrival is certain only if the timestamps are further apart than that plus the clock skew.
+pub fn reconciled(later: &Entry, earlier: &Entry, max_delay: Duration) -> Option<Entry> {
+    let is_clear = later.timestamp.since(earlier.timestamp) > CLOCK_SKEW_MAX + max_delay;
+    // An entry lists only the resolutions of its own notification; one in between may have sent
+    // more.
     let before = lineage(later).unwrap_or_default();
     let is_last = !before.iter().skip(1).any(|at| *at > earlier.timestamp);
-    let later_unsure = unsure(later);
-    let earlier_unsure = unsure(earlier);
-    let all = [&*later.firing, &later.resolved, &later_unsure, &earlier.firing, &earlier_unsure];
+    let later_unconfirmed = unsure(later);
+    let earlier_unconfirmed = unsure(earlier);
+    let all = [
+        &*later.firing,
+        &later.resolved,
+        &later_unconfirmed,
+        &earlier.firing,
+        &earlier_unconfirmed,
+    ];
     let mut hashes = all.concat();
     hashes.sort_unstable();
     hashes.dedup();
 
     let mut firing = Vec::new();
     let mut resolved = Vec::new();
-    let mut doubts = Vec::new();
+    let mut unconfirmed = Vec::new();
     for hash in hashes {
-        let words = (word(later, &later_unsure, hash), word(earlier, &earlier_unsure, hash));
-        let holds = match words {
-            (Word::Fires, Word::Over) | (Word::Over, Word::Fires) if !is_clear => Word::Unsure,
-            // The doubt may stand for the opposite state, which may have arrived last.
-            (Word::Fires | Word::Over, Word::Unsure) if !is_clear && !has_told_nothing(earlier) => {
-                Word::Unsure
+        let states = (
+            alert_state(later, &later_unconfirmed, hash),
+            alert_state(earlier, &earlier_unconfirmed, hash),
+        );
+        let merged = match states {
+            (AlertState::Firing, AlertState::Resolved)
+            | (AlertState::Resolved, AlertState::Firing)
+                if !is_clear =>
+            {
+                AlertState::Unconfirmed
             }
-            // Cut off or not, it said that it fires, and so did the other one.
-            (Word::Unsure, Word::Fires) if has_told_nothing(later) => Word::Fires,
-            (Word::Nothing, Word::Fires) if !is_last => Word::Unsure,
-            (Word::Nothing, word) | (word, _) => word,
+            // An unconfirmed alert may have been sent in the opposite state, which may have arrived
+            // last.
+            (AlertState::Firing | AlertState::Resolved, AlertState::Unconfirmed)
+                if !is_clear && !is_never_notified(earlier) =>
+            {
+                AlertState::Unconfirmed
+            }
+            // Both notifications had the alert as firing, whether or not the interrupted one
+            // arrived.
+            (AlertState::Unconfirmed, AlertState::Firing) if is_never_notified(later) => {
+                AlertState::Firing
+            }
+            (AlertState::Absent, AlertState::Firing) if !is_last => AlertState::Unconfirmed,
+            (AlertState::Absent, alert_state) | (alert_state, _) => alert_state,
         };
-        match holds {
-            Word::Fires => firing.push(hash),
-            Word::Over => resolved.push(hash),
-            Word::Unsure => doubts.push(hash),
-            Word::Nothing => {}
+        match merged {
+            AlertState::Firing => firing.push(hash),
+            AlertState::Resolved => resolved.push(hash),
+            AlertState::Unconfirmed => unconfirmed.push(hash),
+            AlertState::Absent => {}
         }
     }
-    if *firing == *later.firing && *resolved == *later.resolved && doubts == later_unsure {
-        return aware(later, earlier);
+    if *firing == *later.firing && *resolved == *later.resolved && unconfirmed == later_unconfirmed
+    {
+        return with_ancestor(later, earlier);
     }
 
     let at = later.timestamp + Duration::from_nanos(1);
-    let later_told = ToldAt::of(later);
-    let earlier_told = ToldAt::of(earlier);
-    let told_firing = |entry: &Entry, told_at: &ToldAt, hash: u64| {
+    let later_times = ToldAt::of(later);
+    let earlier_times = ToldAt::of(earlier);
+    let notified_firing = |entry: &Entry, notified_at: &ToldAt, hash: u64| {
         let fires = entry.firing.binary_search(&hash).is_ok();
-        if fires { Some(told_at.get(hash)) } else { told_at.kept(hash) }
+        if fires { Some(notified_at.get(hash)) } else { notified_at.kept(hash) }
     };
-    let kept = firing.iter().chain(&doubts).filter_map(|&hash| {
-        let at = told_firing(later, &later_told, hash);
-        Some((hash, at.or_else(|| told_firing(earlier, &earlier_told, hash))?))
+    let kept = firing.iter().chain(&unconfirmed).filter_map(|&hash| {
+        let at = notified_firing(later, &later_times, hash);
+        Some((hash, at.or_else(|| notified_firing(earlier, &earlier_times, hash))?))
     });
     let kept: Vec<(u64, Timestamp)> = kept.collect();
     let mut known: Vec<Timestamp> = known_from(later);
     known.extend(known_from(earlier).into_iter().take(1));
     known.sort_unstable_by(|one, other| other.cmp(one));
     let mut receiver_data = later.receiver_data.clone();
-    set_unsure(&mut receiver_data, &doubts);
+    set_unsure(&mut receiver_data, &unconfirmed);
     set_kept(&mut receiver_data, &kept);
     set_lineage(&mut receiver_data, at, &known);
     Some(Entry {
@@ -319,9 +347,10 @@ pub fn reconciled(later: &Entry, earlier: &Entry, lasts: Duration) -> Option<Ent
     })
 }
 
-/// Returns a record as it is, and that its holder knows an earlier one, too. What comes after it
-/// was then said with both in view. Of two such records of one moment the one that knows more wins.
-fn aware(later: &Entry, earlier: &Entry) -> Option<Entry> {
+/// Returns `later` with `earlier` added to its lineage, if that changes it, so that subsequent
+/// entries count as knowing both. Of two such entries with the same timestamp, the one that knows
+/// more wins.
+fn with_ancestor(later: &Entry, earlier: &Entry) -> Option<Entry> {
     let times = lineage(later)?;
     if times.iter().any(|at| is_same(*at, earlier.timestamp)) {
         return None;
@@ -335,8 +364,8 @@ fn aware(later: &Entry, earlier: &Entry) -> Option<Entry> {
     (receiver_data != later.receiver_data).then(|| Entry { receiver_data, ..later.clone() })
 }
 
-/// Returns a record in which these alerts are unsure. `at` is its time, which is later than that of
-/// the record before, so that it wins wherever both are known.
+/// Returns a copy of an entry with these alerts marked unconfirmed. Its timestamp `at` must be
+/// later than the original's, so that it wins every merge of the two.
 pub fn doubted(entry: &Entry, at: Timestamp, hashes: &[u64]) -> Entry {
     let mut all = unsure(entry);
     all.extend(hashes);
@@ -353,7 +382,7 @@ pub fn doubted(entry: &Entry, at: Timestamp, hashes: &[u64]) -> Entry {
     }
 }
 
-/// Returns an ascending list without what is in another one.
+/// Returns an ascending list without the elements of another ascending list.
 pub(crate) fn without(list: &Arc<[u64]>, left_out: &[u64]) -> Arc<[u64]> {
     let stays = |hash: &u64| left_out.binary_search(hash).is_err();
     if list.iter().all(stays) { list.clone() } else { list.iter().copied().filter(stays).collect() }
@@ -381,29 +410,29 @@ mod tests {
     }
 
     #[test]
-    fn who_saw_two_records_that_say_the_same_knows_both() {
-        let told = |secs: i64, firing: &[u64], resolved: &[u64], known: &[Timestamp]| {
+    fn reconciling_equal_entries_merges_their_lineages() {
+        let notified = |secs: i64, firing: &[u64], resolved: &[u64], known: &[Timestamp]| {
             let mut entry = entry(firing, resolved);
             entry.timestamp = at(secs);
             set_lineage(&mut entry.receiver_data, at(secs), known);
             entry
         };
-        let one = told(100, &[1], &[], &[]);
-        let other = told(101, &[1], &[], &[]);
+        let one = notified(100, &[1], &[], &[]);
+        let other = notified(101, &[1], &[], &[]);
         assert!(ignores(&other, &one));
-        let both = reconciled(&other, &one, HOUR).expect("it knows more");
+        let both = reconciled(&other, &one, HOUR).expect("the lineage grows");
         assert_eq!((both.timestamp, &both.firing), (other.timestamp, &other.firing));
         assert!(both > other, "the one that knows more wins");
         assert_eq!(reconciled(&both, &one, HOUR), None);
         assert_eq!(reconciled(&both, &other, HOUR), None);
         assert_eq!(known_from(&both), [at(101), at(100)]);
 
-        let over = told(200, &[], &[1], &known_from(&both));
+        let over = notified(200, &[], &[1], &known_from(&both));
         assert!(!ignores(&over, &one) && !ignores(&over, &other));
     }
 
     #[test]
-    fn doubts_are_read_as_they_were_written() {
+    fn unconfirmed_alerts_round_trip() {
         let mut sure = entry(&[1, 2], &[3]);
         sure.receiver_data.insert("ts".into(), Value::Int(1));
         assert_eq!(unsure(&sure), [0; 0]);
@@ -420,7 +449,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_unsure_is_said_again() {
+    fn unconfirmed_alerts_are_notified_again() {
         let unsure = doubted(&entry(&[1, 2], &[]), at(0), &[2]);
         assert_eq!(decided(&unsure, &[1, 2], &[]), Decision::Notify(Reason::NewAlertsAdded));
         assert_eq!(decided(&unsure, &[], &[2]), Decision::Notify(Reason::AllAlertsResolved));
@@ -431,7 +460,7 @@ mod tests {
     }
 
     #[test]
-    fn of_two_records_that_ignore_each_other_both_count() {
+    fn concurrent_entries_are_merged() {
         let later = entry(&[1, 2], &[3, 4]);
         let earlier = entry(&[2, 3, 5], &[1, 4]);
         let both = reconciled(&later, &earlier, Duration::ZERO).expect("they differ");
@@ -443,15 +472,18 @@ mod tests {
     }
 
     #[test]
-    fn what_was_said_later_holds_once_nothing_can_be_on_its_way() {
+    fn the_later_entry_wins_if_the_earlier_notification_cannot_be_in_flight() {
         let earlier = entry(&[], &[1]);
         let later = |secs| Entry { timestamp: at(secs), ..entry(&[1], &[]) };
-        let lasts = Duration::from_secs(300);
-        let both = reconciled(&later(300), &earlier, lasts).expect("it may be over");
+        let max_delay = Duration::from_secs(300);
+        let both = reconciled(&later(300), &earlier, max_delay).expect("the alert may be resolved");
         assert_eq!((both.firing.len(), unsure(&both)), (0, vec![1]));
-        assert_eq!(reconciled(&later(3600), &earlier, lasts), None);
+        assert_eq!(reconciled(&later(3600), &earlier, max_delay), None);
         let doubted = doubted(&earlier, at(1), &[1]);
-        assert_eq!(reconciled(&later(300), &doubted, lasts).map(|it| unsure(&it)), Some(vec![1]));
+        assert_eq!(
+            reconciled(&later(300), &doubted, max_delay).map(|it| unsure(&it)),
+            Some(vec![1])
+        );
     }
 
     #[test]
@@ -462,7 +494,7 @@ mod tests {
     }
 
     #[test]
-    fn what_may_have_been_told_as_over_in_between_is_unsure() {
+    fn an_alert_that_may_have_been_resolved_in_between_is_unconfirmed() {
         let later = |known: i64| {
             let mut later = Entry { timestamp: at(500), ..entry(&[1], &[]) };
             set_lineage(&mut later.receiver_data, at(500), &[at(known)]);
@@ -474,7 +506,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_says_which_ones_its_writer_knew() {
+    fn the_lineage_lists_the_entries_that_the_writer_knew() {
         let with = |secs: i64, known: &[i64]| {
             let mut entry = Entry { timestamp: at(secs), ..entry(&[1], &[]) };
             let known: Vec<Timestamp> = known.iter().copied().map(at).collect();
@@ -487,37 +519,40 @@ mod tests {
         assert!(ignores(&alone, &other(7)));
         assert!(ignores(&follows, &other(6)) && ignores(&follows, &other(3)));
         assert!(!ignores(&follows, &other(7)) && !ignores(&follows, &other(5)));
-        // What is too long ago is taken for known.
+        // Entries older than the lineage count as known.
         let old = with(10, &[9, 8, 7, 6, 5]);
         assert!(ignores(&old, &Entry { timestamp: Timestamp::from_parts(6, 5000), ..other(6) }));
         assert!(!ignores(&old, &other(5)));
-        // A doubt about a record is the same record, and tells nobody anything.
+        // Marking alerts unconfirmed leaves it the same entry, and is not a notification.
         let shortly = doubted(&follows, at(10) + Duration::from_nanos(1), &[1]);
         assert!(!ignores(&shortly, &follows) && ignores(&shortly, &other(6)));
         assert_eq!(last_told(&doubted(&follows, at(20), &[1])), Some(at(10)));
-        // A first notification that was cut off takes nothing back of what another member told.
-        let mut cut_off = entry(&[], &[]);
-        set_told_nothing(&mut cut_off.receiver_data);
-        let cut_off = doubted(&cut_off, at(20), &[1, 2]);
-        assert!(ignores(&cut_off, &follows) && !ignores(&cut_off, &cut_off));
-        let both = reconciled(&cut_off, &follows, Duration::ZERO).expect("they differ");
+        // An interrupted first notification does not undo another member's notification.
+        let mut interrupted = entry(&[], &[]);
+        set_told_nothing(&mut interrupted.receiver_data);
+        let interrupted = doubted(&interrupted, at(20), &[1, 2]);
+        assert!(ignores(&interrupted, &follows) && !ignores(&interrupted, &interrupted));
+        let both = reconciled(&interrupted, &follows, Duration::ZERO).expect("they differ");
         assert_eq!(((*both.firing).to_vec(), unsure(&both)), (vec![1], vec![2]));
-        assert_eq!(last_told(&cut_off), None);
-        // Whether it fires is open, and not when that was told.
+        assert_eq!(last_told(&interrupted), None);
+        // Whether the alert fires is unconfirmed, but the time of its notification is known.
         let over = Entry { timestamp: at(5), ..entry(&[], &[2]) };
         let both = reconciled(&other(7), &over, Duration::ZERO).expect("they differ");
-        let told_at = ToldAt::of(&both);
-        assert_eq!((unsure(&both), told_at.kept(2), told_at.kept(1)), (vec![2], Some(at(7)), None));
-        // Who copies the data of another record says nothing.
-        let told = Entry { timestamp: at(30), firing: Arc::from([1]), ..cut_off };
-        assert_eq!((last_told(&told), ignores(&told, &other(6))), (Some(at(30)), false));
+        let notified_at = ToldAt::of(&both);
+        assert_eq!(
+            (unsure(&both), notified_at.kept(2), notified_at.kept(1)),
+            (vec![2], Some(at(7)), None)
+        );
+        // Receiver data copied from another entry is ignored.
+        let notified = Entry { timestamp: at(30), firing: Arc::from([1]), ..interrupted };
+        assert_eq!((last_told(&notified), ignores(&notified, &other(6))), (Some(at(30)), false));
         let copied = Entry { timestamp: at(20), ..follows };
         assert!(!ignores(&copied, &other(6)));
         assert_eq!(known_from(&copied), vec![at(20); 4]);
     }
 
     #[test]
-    fn an_end_that_nobody_waits_for_is_no_news() {
+    fn the_resolution_of_a_never_notified_alert_is_skipped() {
         assert_eq!(
             decided(&entry(&[1], &[]), &[], &[2]),
             Decision::Skip(SkipReason::AlreadyResolved)
@@ -529,10 +564,10 @@ mod tests {
     }
 
     #[test]
-    fn a_text_that_is_no_list_of_hashes_holds_none() {
+    fn an_invalid_hash_list_is_empty() {
         for text in ["", "xyz", "00000000000000zz", "é23456789012345"] {
             let mut odd = entry(&[], &[]);
-            odd.receiver_data.insert(UNSURE.into(), Value::Str(text.into()));
+            odd.receiver_data.insert(UNCONFIRMED.into(), Value::Str(text.into()));
             assert_eq!(unsure(&odd), vec![0; 0], "{text}");
         }
     }

@@ -1,4 +1,4 @@
-//! The decision whether a group's state is news to an integration.
+//! Deduplication: decides whether a group's state requires a notification to an integration.
 
 use alloc::{collections::BTreeMap, string::String};
 use core::{fmt, time::Duration};
@@ -11,13 +11,14 @@ use crate::time::Timestamp;
 /// Why a notification is sent. Templates and the webhook's body show the text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Reason {
-    /// The integration knows nothing of the group, or only that all was well.
+    /// The integration was never notified of the group, or its last notification had no firing
+    /// alerts.
     FirstNotification,
     /// An alert fires that did not fire in the last notification.
     NewAlertsAdded,
     /// Nothing fires any more.
     AllAlertsResolved,
-    /// Some alerts were resolved while others fire on.
+    /// Some alerts were resolved while others are still firing.
     SomeAlertsResolved,
     /// Nothing changed, but `repeat_interval` has passed.
     RepeatIntervalElapsed,
@@ -28,7 +29,7 @@ pub enum Reason {
 }
 
 impl Reason {
-    /// Returns Alertmanager's text for it.
+    /// Returns Alertmanager's text for the reason.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::FirstNotification => "first notification",
@@ -55,11 +56,11 @@ pub enum SkipReason {
     NothingFiring,
     /// Nothing fires and the last notification said so already.
     AlreadyResolved,
-    /// A peer before this one in line is at it.
+    /// A peer earlier in the notification order holds the send lease.
     ClaimedByPeer,
-    /// The integration was changed by a reload; the next flush tells it by its new settings.
+    /// A reload changed the integration; the next flush notifies it with the new settings.
     Reconfigured,
-    /// The last notification still holds.
+    /// Nothing changed, and `repeat_interval` has not elapsed.
     RepeatNotDue {
         /// A flush later than this repeats it.
         due_at: Timestamp,
@@ -78,7 +79,7 @@ impl fmt::Display for SkipReason {
     }
 }
 
-/// What to do about one integration of a group that flushes.
+/// The decision for one integration of a flushing group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Decision {
     /// Send, for this reason.
@@ -87,10 +88,10 @@ pub enum Decision {
     Skip(SkipReason),
 }
 
-/// Compares a group's present alerts with what the integration was last told.
+/// Compares a group's current alerts with the integration's last notification.
 ///
-/// `firing` and `resolved` are notification-log hashes, ascending; `tick` is the time the flush
-/// was due. An expired record counts like any other: only a sweep removes it.
+/// `firing` and `resolved` are notification-log hashes, ascending; `tick` is the time the flush was
+/// due. An expired entry counts like any other: only a sweep removes it.
 pub fn decide(
     entry: Option<&Entry>,
     firing: &[u64],
@@ -115,8 +116,8 @@ pub fn decide(
         });
     }
     if firing.is_empty() {
-        // Even without send_resolved: the log must learn that nothing fires, or a later refire
-        // would look like old news.
+        // Even without send_resolved: the log must record that nothing fires, or an alert that
+        // fires again would look already notified.
         return if entry.firing.is_empty() {
             Decision::Skip(SkipReason::AlreadyResolved)
         } else {
@@ -134,7 +135,7 @@ pub fn decide(
     }
 }
 
-/// Returns what an integration kept from its last notification: nothing for a first one.
+/// Returns the receiver data of the integration's last notification; empty for a first one.
 pub fn kept_data(entry: Option<&Entry>, reason: Reason) -> BTreeMap<String, Value> {
     match entry {
         Some(entry) if reason != Reason::FirstNotification => entry.receiver_data.clone(),
@@ -142,7 +143,7 @@ pub fn kept_data(entry: Option<&Entry>, reason: Reason) -> BTreeMap<String, Valu
     }
 }
 
-/// Tells whether every element of one ascending list is in another.
+/// Returns whether every element of one ascending list is in another.
 fn is_subset(part: &[u64], whole: &[u64]) -> bool {
     let mut rest = whole.iter();
     part.iter().all(|hash| rest.find(|other| *other >= hash) == Some(hash))
@@ -167,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_from_top_to_bottom() {
+    fn decisions_match_the_table() {
         use Decision::{Notify, Skip};
         let not_due = Skip(SkipReason::RepeatNotDue { due_at: at(3600) });
         let none = None::<Entry>;
@@ -213,7 +214,7 @@ mod tests {
         }
 
         #[test]
-        fn what_was_just_logged_is_not_sent_again_before_it_is_due(
+        fn a_logged_notification_is_not_repeated_before_it_is_due(
             firing in hashes(), resolved in hashes(), send in any::<bool>(), tick in 0i64..3600,
         ) {
             let logged = entry(&firing, &resolved);

@@ -1,34 +1,34 @@
-//! What the log will say if a notification that is under way is cut off.
+//! The log entry that applies if a notification in progress is interrupted.
 //!
-//! There is one for each notification that waits or leaves, a hundred thousand of them after a bad
-//! minute. That of a group's first one is therefore kept as numbers until somebody asks for the
-//! record.
+//! There is one for each queued or in-flight notification, which can be a hundred thousand in an
+//! alert storm. The intent of a group's first notification is therefore stored as plain numbers
+//! until its entry is needed.
 
 use alloc::{borrow::Cow, boxed::Box, sync::Arc};
 
 use super::{Entry, belief};
 use crate::time::Timestamp;
 
-/// What the log will say if a notification is cut off: the receiver may have heard of its alerts.
+/// The log entry that applies if a notification is interrupted: its alerts may have been delivered.
 #[derive(Clone, Debug)]
 pub enum Intent {
-    /// The receiver was told nothing of the group before.
+    /// The receiver was never notified of the group.
     First {
-        /// The time of which the notification speaks.
+        /// The time of the state that the notification describes.
         at: Timestamp,
-        /// When the record may be forgotten.
+        /// When the entry expires.
         expires_at: Timestamp,
         /// The hashes of the alerts, ascending.
         hashes: Arc<[u64]>,
-        /// Whether peers are to know that nothing was told yet.
+        /// Whether to mark for peers that nothing was notified yet.
         for_peers: bool,
     },
-    /// A record in which the alerts are in doubt.
+    /// An entry in which the alerts are unconfirmed.
     Doubted(Box<Entry>),
 }
 
 impl Intent {
-    /// Returns the record.
+    /// Returns the entry.
     pub fn entry(&self) -> Cow<'_, Entry> {
         match self {
             Self::First { at, expires_at, hashes, for_peers } => {

@@ -1,4 +1,4 @@
-//! The records and the rules by which they are written, merged and forgotten.
+//! Log entries, and the rules for writing, merging and expiring them.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::{cmp::Ordering, fmt, time::Duration};
@@ -11,7 +11,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// Names one record: one integration of one receiver, for one aggregation group.
+/// Identifies an entry: one integration of one receiver, for one aggregation group.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Key {
     /// The group's key, as `{}/{team="a"}:{alertname="B"}`.
@@ -34,18 +34,18 @@ impl fmt::Display for Key {
     }
 }
 
-/// One value that an integration keeps for its next notification, as a message's id.
+/// A value that an integration stores for its next notification, such as a message ID.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Value {
-    /// A text.
+    /// A string.
     Str(String),
-    /// A whole number.
+    /// An integer.
     Int(i64),
     /// A floating-point number.
     Double(f64),
 }
 
-/// Ordered by kind, then value; floats by their total order, so that every record equals itself.
+/// Ordered by kind, then value; floats by their total order, so that every entry equals itself.
 impl Ord for Value {
     fn cmp(&self, other: &Self) -> Ordering {
         match (self, other) {
@@ -72,26 +72,26 @@ impl PartialEq for Value {
 
 impl Eq for Value {}
 
-/// What an integration was last told about a group.
+/// The last notification of a group to an integration.
 ///
-/// The order of the fields is the order of precedence in a merge: the later timestamp wins, and
-/// the rest only breaks ties, so that peers with equal timestamps end up with the same record.
+/// The order of the fields is the order of precedence in a merge: the later timestamp wins, and the
+/// rest only breaks ties, so that peers with equal timestamps end up with the same entry.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Entry {
     /// When the notification was sent.
     pub timestamp: Timestamp,
-    /// When the record may be forgotten.
+    /// When the entry expires.
     pub expires_at: Timestamp,
     /// The hashes of the alerts that fired then, ascending.
     pub firing: Arc<[u64]>,
     /// The hashes of the alerts that were resolved then, ascending.
     pub resolved: Arc<[u64]>,
-    /// What the integration keeps for its next notification.
+    /// The data that the integration stores for its next notification.
     pub receiver_data: BTreeMap<String, Value>,
 }
 
 impl Entry {
-    /// Makes a record that nothing was told.
+    /// Creates an entry without alerts or receiver data.
     pub fn of_nothing(timestamp: Timestamp, expires_at: Timestamp) -> Self {
         Self {
             timestamp,
@@ -102,7 +102,7 @@ impl Entry {
         }
     }
 
-    /// Makes a record of hashes in any order, as peers and files may hold them.
+    /// Creates an entry from hashes in any order, as peers and files may hold them.
     pub fn new(
         timestamp: Timestamp,
         expires_at: Timestamp,
@@ -125,8 +125,7 @@ impl Entry {
     }
 }
 
-/// The records of one node, the latest for each key. A clone takes no time: it shares them until
-/// one of both writes.
+/// A node's notification log: the latest entry for each key. Clones are cheap (copy-on-write).
 #[derive(Clone, Debug, Default)]
 pub struct Log {
     retention: Duration,
@@ -134,7 +133,7 @@ pub struct Log {
     names: Names,
 }
 
-/// The names in the key that was written last. Most keys have the same ones, and share them.
+/// The names in the last key written. Most keys have the same names, and share their allocations.
 #[derive(Clone, Debug, Default)]
 struct Names {
     receiver: Arc<str>,
@@ -142,16 +141,16 @@ struct Names {
 }
 
 impl Log {
-    /// Makes an empty log that keeps records for at most `retention`.
+    /// Creates an empty log that keeps entries for at most `retention`.
     pub fn new(retention: Duration) -> Self {
         Self { retention, ..Self::default() }
     }
 
-    /// Writes what was just sent. Both hash lists are ascending.
+    /// Records a notification that was just sent. Both hash lists are ascending.
     ///
-    /// The record expires after `expiry_hint` when that is set and shorter than the retention,
-    /// else after the retention. Returns false, and writes nothing, when the stored record is from
-    /// after `now`: a peer with a faster clock knows better.
+    /// The entry expires after `expiry_hint` if that is non-zero and shorter than the retention,
+    /// else after the retention. Returns false, and writes nothing, if the stored entry is later
+    /// than `now`: the entry of a peer with a faster clock takes precedence.
     pub fn record(
         &mut self,
         now: Timestamp,
@@ -162,26 +161,26 @@ impl Log {
         expiry_hint: Duration,
     ) -> bool {
         debug_assert!(firing.is_sorted() && resolved.is_sorted(), "hash lists are ascending");
-        let life =
+        let ttl =
             if expiry_hint.is_zero() { self.retention } else { expiry_hint.min(self.retention) };
         let entry =
-            Entry { timestamp: now, expires_at: now + life, firing, resolved, receiver_data };
+            Entry { timestamp: now, expires_at: now + ttl, firing, resolved, receiver_data };
         self.names.share(&mut key);
         self.entries.put(key, entry, |_, old| old.timestamp <= now)
     }
 
-    /// Takes over a peer's record when it is not expired and wins over the stored one.
+    /// Merges a peer's entry if it has not expired and wins over the stored one.
     ///
-    /// Returns whether the log changed, that is, whether the record is worth passing on. Merging
-    /// is commutative, associative and idempotent.
+    /// Returns whether the log changed, that is, whether the entry should be relayed. Merging is
+    /// commutative, associative and idempotent.
     pub fn merge(&mut self, now: Timestamp, key: Key, entry: Entry) -> bool {
         entry.expires_at >= now && self.put(key, entry)
     }
 
-    /// Loads saved records, expired ones included: the next sweep drops those.
+    /// Loads saved entries, including expired ones: the next sweep drops those.
     pub fn restore(&mut self, saved: Vec<(Key, Entry)>) {
         if self.entries.is_empty() && saved.is_sorted_by(|(a, _), (b, _)| a < b) {
-            // As they were written: the tree is built without a search for each.
+            // Saved entries are sorted, so the tree is built without a lookup for each.
             let share = |(mut key, entry): (Key, Entry)| {
                 self.names.share(&mut key);
                 (key, entry)
@@ -194,35 +193,35 @@ impl Log {
         }
     }
 
-    /// Returns a key's record, expired or not.
+    /// Returns a key's entry, expired or not.
     pub fn get(&self, key: &Key) -> Option<&Entry> {
         self.entries.get(key)
     }
 
-    /// Returns every record, in the order of the keys.
+    /// Returns every entry, in key order.
     pub fn iter(&self) -> impl Iterator<Item = (&Key, &Entry)> {
         self.entries.iter()
     }
 
-    /// Returns the records that are not in an earlier state of the log, or were others there.
+    /// Returns the entries that were added or changed since an earlier state of the log.
     pub fn news_since(&self, earlier: &Self) -> Vec<(Key, Entry)> {
         let mut before = earlier.iter().peekable();
-        let is_news = |(key, entry): &(&Key, &Entry)| {
+        let is_changed = |(key, entry): &(&Key, &Entry)| {
             while before.next_if(|(known, _)| known < key).is_some() {}
             before.next_if(|(known, _)| known == key).is_none_or(|(_, known)| known != *entry)
         };
-        self.iter().filter(is_news).map(|(key, entry)| (key.clone(), entry.clone())).collect()
+        self.iter().filter(is_changed).map(|(key, entry)| (key.clone(), entry.clone())).collect()
     }
 
-    /// Forgets what has expired and returns how many records that were.
+    /// Removes expired entries and returns their number.
     pub fn sweep(&mut self, now: Timestamp) -> usize {
         let before = self.entries.len();
         self.sweep_some(now, None, usize::MAX, |_, _| false);
         before - self.entries.len()
     }
 
-    /// As [`sweep`](Self::sweep), for about `count` records after a key and except for what
-    /// `is_kept` still wants. Returns where to go on, or `None` at the end.
+    /// Like [`sweep`](Self::sweep), but visits about `count` entries after a key and spares those
+    /// that `is_kept` accepts. Returns the key to resume after, or `None` at the end.
     pub fn sweep_some(
         &mut self,
         now: Timestamp,
@@ -234,12 +233,12 @@ impl Log {
         self.entries.retain_some(after, count, stays)
     }
 
-    /// Returns the number of records.
+    /// Returns the number of entries.
     pub fn len(&self) -> usize {
         self.entries.len()
     }
 
-    /// Tells whether there are no records.
+    /// Returns whether there are no entries.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
@@ -291,12 +290,12 @@ mod tests {
 
     #[test]
     fn a_record_expires_after_the_shorter_of_hint_and_retention() {
-        for (hint, life) in [(Duration::ZERO, 3600), (HOUR * 2, 3600), (HOUR / 4, 900)] {
+        for (hint, ttl) in [(Duration::ZERO, 3600), (HOUR * 2, 3600), (HOUR / 4, 900)] {
             let mut log = Log::new(HOUR);
             assert!(write(&mut log, at(100), hint));
-            assert_eq!(log.get(&key("r")).expect("written").expires_at, at(100 + life));
-            assert_eq!(log.sweep(at(99 + life)), 0);
-            assert_eq!(log.sweep(at(100 + life)), 1);
+            assert_eq!(log.get(&key("r")).expect("written").expires_at, at(100 + ttl));
+            assert_eq!(log.sweep(at(99 + ttl)), 0);
+            assert_eq!(log.sweep(at(100 + ttl)), 1);
             assert!(log.is_empty());
         }
     }

@@ -7,21 +7,21 @@ use crate::time::Timestamp;
 /// A notification that has not been delivered yet. Hashes are ascending.
 #[derive(Clone, Debug)]
 pub(crate) struct Pending {
-    /// Since when it is due.
+    /// When it became due.
     pub(crate) since: Timestamp,
     /// The alerts that are owed as firing.
     pub(crate) owed: Arc<[u64]>,
     /// The alerts whose state an attempt may have changed at the receiver.
     pub(crate) sent: Arc<[u64]>,
-    /// What follows its delivery. Only forecasts read this, and it is not stored.
+    /// The reasons to flush again after delivery. Only forecasts read this, and it is not stored.
     pub(crate) follow_up: FollowUp,
 }
 
 /// Why a group flushes again as soon as a notification is delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FollowUp {
-    /// A flush found news while the delivery was open.
+    /// A flush found changes while the delivery was in progress.
     pub(crate) news: bool,
-    /// It has a resolved alert as firing.
+    /// The notification reports an alert as firing that has resolved.
     pub(crate) resolution: bool,
 }

@@ -1,4 +1,4 @@
-//! The log's records as peers and Alertmanager's files hold them.
+//! Conversion of log entries to and from the format of gossip and Alertmanager's files.
 
 use alloc::{borrow::Cow, collections::BTreeMap, string::String, vec::Vec};
 use core::str;
@@ -12,10 +12,10 @@ use crate::{
     wire::mesh::{DataValue, NflogRecord, from_digits},
 };
 
-/// The name among a record's data of what later versions say in it, in hexadecimal digits.
+/// The receiver data key that holds unknown protobuf fields of later versions, in hexadecimal.
 const OTHERS: &str = "campana/others";
 
-/// Forgets what later versions said, where something else was told since.
+/// Removes the unknown fields of later versions, which a newer notification makes obsolete.
 pub fn remove_others(data: &mut BTreeMap<String, Value>) {
     data.remove(OTHERS);
 }
@@ -28,7 +28,7 @@ pub enum InvalidRecord {
     GroupKey,
 }
 
-/// Returns a record for peers.
+/// Converts an entry to its wire record.
 pub fn to_wire<'a>(key: &'a Key, entry: &'a Entry) -> NflogRecord<'a> {
     let data = |value: &'a Value| match value {
         Value::Str(text) => DataValue::Str(text),
@@ -57,11 +57,11 @@ pub fn to_wire<'a>(key: &'a Key, entry: &'a Entry) -> NflogRecord<'a> {
     }
 }
 
-/// Reads a peer's record. The hashes are put in order; of equal names of data the last one counts;
-/// a time that is missing is [`Timestamp::ZERO`].
+/// Converts a peer's record. The hashes are sorted, the last of duplicate receiver data keys wins,
+/// and a missing time is [`Timestamp::ZERO`].
 ///
 /// # Errors
-/// The group's key is no text.
+/// The group key is not UTF-8.
 pub fn from_wire(record: NflogRecord<'_>) -> Result<(Key, Entry), InvalidRecord> {
     let group_key = str::from_utf8(record.group_key).map_err(|_| InvalidRecord::GroupKey)?;
     let mut data: BTreeMap<_, _> = record
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn what_later_versions_say_passes_through() {
+    fn unknown_fields_are_preserved() {
         let record = NflogRecord { others: vec![0x4a, 1, 7], ..NflogRecord::default() };
         let (key, mut entry) = from_wire(record.clone()).unwrap();
         assert_eq!(to_wire(&key, &entry).others, record.others);
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn what_old_or_strange_peers_send_is_put_in_order() {
+    fn irregular_records_are_normalized() {
         let record = NflogRecord {
             firing: Cow::Owned(vec![9, 1, 9]),
             timestamp: Some(Time { secs: 1, nanos: -1 }),
@@ -151,7 +151,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn entries_come_back(
+        fn entries_round_trip(
             texts in ("\\PC{0,9}", "\\PC{0,9}", "\\PC{0,9}"), index: u32, times: (i64, i64),
             hashes: (Vec<u64>, Vec<u64>),
             data in list_of(("\\PC{0,9}", any::<(i64, f64, u8)>()), 0..5),

@@ -1,15 +1,15 @@
-//! The form of a journal file: a header, then one block for each append.
+//! The format of a journal file: a header, then one block for each append.
 //!
 //! ```text
-//! header  "campjrnl" | version u32 | generation u64 | follows u64 | sum u64
-//! block   sum u64 | length u32 | synced u64 | records
+//! header  "campjrnl" | version u32 | generation u64 | follows u64 | checksum u64
+//! block   checksum u64 | length u32 | synced u64 | records
 //! ```
 //!
-//! Numbers are little-endian. A sum is the XXH64 of everything after it, seeded with generation and
-//! offset, so that a block elsewhere, or of another file, does not pass. `synced` says how much of
-//! this file was known to be on disk when the block was written. That tells damage from an ending:
-//! what was never synced may be torn, with holes before good blocks, after a power loss; what a
-//! later block calls synced may not.
+//! Numbers are little-endian. A block's checksum is the XXH64 of the rest of the block,
+//! seeded with generation and offset, so that a block at another offset or from another file is
+//! invalid. `synced` is how much of this file was known to be on disk when the block was written.
+//! It distinguishes corruption from a torn tail: after a power loss, unsynced data may be torn,
+//! even with holes before valid blocks, but data that a later block reports as synced may not.
 
 use alloc::vec::Vec;
 
@@ -22,7 +22,7 @@ pub(super) const HEADER: usize = 8 + 4 + 8 + 8 + 8;
 /// Bytes of a block before its records.
 pub(super) const BLOCK: usize = 8 + 4 + 8;
 
-/// What a journal file's header says.
+/// The header of a journal file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
     /// The file's number.
@@ -36,20 +36,20 @@ pub(super) struct Header {
 pub(super) enum HeaderError {
     /// The file is shorter than a header.
     Short,
-    /// The sum is wrong, or it is another kind of file.
+    /// The checksum is wrong, or it is another kind of file.
     Damaged,
-    /// A newer program wrote it.
+    /// A newer version of campana wrote the file.
     Version(u32),
 }
 
-/// One block that passes its sum.
+/// A block with a valid checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Block<'a> {
     /// Its records.
     pub records: &'a [u8],
     /// How much of the file was on disk when it was written.
     pub synced: u64,
-    /// Where it ends.
+    /// The offset of its end.
     pub end: usize,
 }
 
@@ -61,18 +61,18 @@ impl Header {
         out.extend_from_slice(&VERSION.to_le_bytes());
         out.extend_from_slice(&self.generation.to_le_bytes());
         out.extend_from_slice(&self.follows.to_le_bytes());
-        let sum = xxh64_seeded(&out[start..], 0);
-        out.extend_from_slice(&sum.to_le_bytes());
+        let checksum = xxh64_seeded(&out[start..], 0);
+        out.extend_from_slice(&checksum.to_le_bytes());
     }
 
     /// Reads the header of a file.
     ///
     /// # Errors
-    /// The file is short, damaged or from a newer program.
+    /// The file is too short, corrupt or from a newer version.
     pub(super) fn decode(file: &[u8]) -> Result<Self, HeaderError> {
         let header = file.get(..HEADER).ok_or(HeaderError::Short)?;
-        let sum = number(header, HEADER - 8, 8);
-        if !header.starts_with(MAGIC) || xxh64_seeded(&header[..HEADER - 8], 0) != sum {
+        let checksum = number(header, HEADER - 8, 8);
+        if !header.starts_with(MAGIC) || xxh64_seeded(&header[..HEADER - 8], 0) != checksum {
             return Err(HeaderError::Damaged);
         }
         let version = number(header, 8, 4) as u32;
@@ -83,7 +83,7 @@ impl Header {
     }
 }
 
-/// Appends a block of records to what will be written at `offset` of a file.
+/// Appends a block of records that will be written at `offset` of a file.
 pub(super) fn encode(
     out: &mut Vec<u8>,
     records: &[u8],
@@ -96,23 +96,23 @@ pub(super) fn encode(
     out.extend_from_slice(&length.to_le_bytes());
     out.extend_from_slice(&synced.to_le_bytes());
     out.extend_from_slice(records);
-    let sum = xxh64_seeded(&out[start + 8..], seed(generation, offset));
-    out[start..start + 8].copy_from_slice(&sum.to_le_bytes());
+    let checksum = xxh64_seeded(&out[start + 8..], seed(generation, offset));
+    out[start..start + 8].copy_from_slice(&checksum.to_le_bytes());
 }
 
-/// Reads the block at an offset, if there is one that passes.
+/// Reads the block at an offset, if there is a valid one.
 pub(super) fn read(file: &[u8], generation: u64, at: usize) -> Option<Block<'_>> {
     let length = plausible(file, at)?;
     let end = at + BLOCK + length;
-    let sum = number(file, at, 8);
-    if xxh64_seeded(&file[at + 8..end], seed(generation, at as u64)) != sum {
+    let checksum = number(file, at, 8);
+    if xxh64_seeded(&file[at + 8..end], seed(generation, at as u64)) != checksum {
         return None;
     }
     Some(Block { records: &file[at + BLOCK..end], synced: number(file, at + 12, 8), end })
 }
 
-/// Looks for the first block that passes at `from` or later. `Err` means that the search was given
-/// up, because the bytes look like too many blocks that do not pass.
+/// Searches for the first valid block at `from` or later. `Err` means that the search was abandoned
+/// because too many candidates failed their checksum.
 pub(super) fn search(file: &[u8], generation: u64, from: usize) -> Result<Option<usize>, ()> {
     let mut budget = file.len().saturating_mul(JOURNAL_SCAN_FACTOR);
     for at in from..file.len().saturating_sub(BLOCK) {
@@ -136,7 +136,7 @@ fn seed(generation: u64, offset: u64) -> u64 {
     generation.rotate_left(40) ^ offset
 }
 
-/// Reads a little-endian number of so many bytes. The caller has checked the length.
+/// Reads a little-endian number of `size` bytes. The caller has checked the length.
 fn number(bytes: &[u8], at: usize, size: usize) -> u64 {
     bytes[at..at + size].iter().rev().fold(0, |number, &byte| (number << 8) | u64::from(byte))
 }

@@ -1,7 +1,7 @@
 //! Alerts that changed since they were last written to the journal.
 //!
-//! Only their ids are kept: what is written is the state they have then, so that many posts of one
-//! alert cost one record, and noting one more costs no allocation.
+//! Only their IDs are kept, and their state is read when it is written. So many posts of one alert
+//! cost one record, and noting another change costs no allocation.
 
 use alloc::{collections::VecDeque, vec::Vec};
 
@@ -10,26 +10,27 @@ use crate::{alert::Change, id::AlertId};
 /// The alerts to write.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Changes {
-    /// By id.
+    /// Indexed by alert ID.
     states: Vec<State>,
-    /// Those to be written whole.
+    /// The alerts that need a full record.
     whole: Vec<AlertId>,
-    /// Those of which a compact record will do, unless they also came to be in `whole`.
+    /// The alerts for which a compact record suffices, unless they are also in `whole`.
     compact: Vec<AlertId>,
-    /// Those that appends under way hold whole, each with the number of its append, ascending.
-    under_way: VecDeque<(u64, AlertId)>,
+    /// The alerts with a full record in an in-flight append, each with that append's number,
+    /// ascending.
+    in_flight: VecDeque<(u64, AlertId)>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct State {
-    /// The most that has changed since the alert was last put into an append.
+    /// The largest change since the alert was last put into an append.
     level: Change,
-    /// How many appends under way hold it whole: two at most.
+    /// The number of in-flight appends that hold a full record of the alert: at most two.
     appends: u8,
 }
 
 impl Changes {
-    /// Notes that an alert changed. Returns whether that asks for more than was noted before.
+    /// Notes that an alert changed. Returns whether the change is larger than the one noted before.
     pub(super) fn note(&mut self, id: AlertId, change: Change) -> bool {
         let index = id.0 as usize;
         if self.states.len() <= index {
@@ -48,19 +49,19 @@ impl Changes {
         true
     }
 
-    /// Takes the alerts to be written whole, for the append of a number.
+    /// Takes the alerts that need a full record, for append number `append`.
     pub(super) fn take_whole(&mut self, append: u64, mut write: impl FnMut(AlertId)) {
         for id in self.whole.drain(..) {
             let state = &mut self.states[id.0 as usize];
             state.level = Change::Nothing;
             state.appends += 1;
-            self.under_way.push_back((append, id));
+            self.in_flight.push_back((append, id));
             write(id);
         }
     }
 
-    /// Takes the alerts of which a compact record will do. Call [`take_whole`](Self::take_whole)
-    /// before: an alert is written once.
+    /// Takes the alerts for which a compact record suffices. Call [`take_whole`](Self::take_whole)
+    /// first, so that each alert is written once.
     pub(super) fn take_compact(&mut self, mut write: impl FnMut(AlertId)) {
         for id in self.compact.drain(..) {
             let level = &mut self.states[id.0 as usize].level;
@@ -72,12 +73,12 @@ impl Changes {
 
     /// Notes that the appends up to a number are written.
     pub(super) fn on_written(&mut self, append: u64) {
-        while let Some((_, id)) = self.under_way.pop_front_if(|(number, _)| *number <= append) {
+        while let Some((_, id)) = self.in_flight.pop_front_if(|(number, _)| *number <= append) {
             self.states[id.0 as usize].appends -= 1;
         }
     }
 
-    /// Tells whether the end of the process would lose more of an alert than a repetition.
+    /// Returns whether a crash would lose more of an alert than a refresh of its end time.
     pub(super) fn is_unwritten(&self, id: AlertId) -> bool {
         let state = self.states.get(id.0 as usize);
         state.is_some_and(|state| state.level == Change::Life || state.appends > 0)
@@ -88,12 +89,12 @@ impl Changes {
         *self = Self::default();
     }
 
-    /// Tells whether there are alerts to be written whole.
+    /// Returns whether any alert needs a full record.
     pub(super) fn has_whole(&self) -> bool {
         !self.whole.is_empty()
     }
 
-    /// Returns of how many alerts a compact record is to be written at most.
+    /// Returns an upper bound on the number of compact records to write.
     pub(super) fn compact_len(&self) -> usize {
         self.compact.len()
     }
@@ -104,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_alert_is_written_once_and_whole_where_that_was_asked_for() {
+    fn an_alert_is_written_once_and_in_full_if_needed() {
         let mut changes = Changes::default();
         assert!(changes.note(AlertId(3), Change::End));
         assert!(!changes.note(AlertId(3), Change::End));

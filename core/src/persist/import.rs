@@ -1,7 +1,7 @@
 //! Alertmanager's files: `silences` and `nflog`, lists of protobuf messages, each with its length.
 //!
-//! On the first start beside them their content is taken over and the files are left as they are;
-//! [`export`] writes them for the way home.
+//! They are imported on the first start in a directory that has them, and are left unchanged.
+//! [`export`] writes them for a migration back to Alertmanager.
 
 use alloc::{
     format,
@@ -25,12 +25,12 @@ const SILENCES: &str = "silences";
 /// Alertmanager's file of the notification log.
 const NFLOG: &str = "nflog";
 
-/// Tells whether a file is one of Alertmanager's.
-pub(super) fn is_foreign(name: &str) -> bool {
+/// Returns whether a file is one of Alertmanager's.
+pub(super) fn is_alertmanager_file(name: &str) -> bool {
     matches!(name, SILENCES | NFLOG)
 }
 
-/// Takes over what Alertmanager left in the data directory.
+/// Imports Alertmanager's files from the data directory.
 pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> {
     let mut saved = Saved { journal: 1, oldest: 1, ..Saved::default() };
     let mut events = Vec::new();
@@ -39,7 +39,7 @@ pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> 
             SILENCES => {
                 let (silences, refused, error) = silences(&file.bytes);
                 saved.silences = silences;
-                // One that cannot be used mutes nothing in Alertmanager either.
+                // An invalid silence mutes nothing in Alertmanager either.
                 let left_out = refused.into_iter().map(|err| Event::RestoreFailed {
                     part: Part::Silences,
                     err: format!("{SILENCES}: skipped a silence: {err}"),
@@ -76,11 +76,11 @@ pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> 
     Ok(Recovery { saved, events, steps })
 }
 
-/// One of Alertmanager's files: what it holds, its name, how many records, and its content.
+/// An exported file: its component, name, number of records and content.
 pub type Exported = (Part, &'static str, u64, Vec<u8>);
 
-/// Returns the state as Alertmanager's files. Alerts have none there. `retention` is how long an
-/// ended silence is to be kept.
+/// Encodes the state as Alertmanager's files. Alertmanager has no file for alerts. `retention` is
+/// how long an expired silence is kept.
 pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
     let mut silences = Vec::new();
     let mut entries = Vec::new();
@@ -97,7 +97,8 @@ pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
     ]
 }
 
-/// Reads silences: the good ones, why others are refused, and what is damaged in the file.
+/// Decodes silences. Returns the valid ones, the errors of rejected ones, and the file's first
+/// decoding error.
 fn silences(bytes: &[u8]) -> (Vec<silence::Silence>, Vec<String>, Option<String>) {
     let records = mesh::silence_records(bytes).map(|record| record.map_err(|e| e.to_string()));
     let (records, damage) = collect(records);
@@ -119,7 +120,7 @@ fn entries(bytes: &[u8]) -> (Vec<(nflog::Key, nflog::Entry)>, Option<String>) {
     }))
 }
 
-/// Collects what is good, and the first error.
+/// Collects the successful items, and the first error.
 fn collect<T>(items: impl Iterator<Item = Result<T, String>>) -> (Vec<T>, Option<String>) {
     let mut good = Vec::new();
     let mut error = None;

@@ -1,12 +1,12 @@
-//! The journal while the node runs: what is gathered, when it is written, what is durable.
+//! The journal of a running node: batching of changes, scheduling of writes, and durability.
 //!
-//! At most one append is under way; what changes meanwhile gathers and goes with the next, so that
-//! the disk decides how many changes share one sync. A file that an append failed on is never
-//! written again, since nobody knows what of it is on disk: the way back is a checkpoint, which
-//! holds everything, and a new file after it.
+//! Normally one append is in flight. Changes accumulate meanwhile and go into the next, so the
+//! disk's speed decides how many changes share one fsync. A file on which an append failed is never
+//! written again, since its content on disk is unknown. Recovery takes a checkpoint, which holds
+//! the full state, and a new file after it.
 //!
-//! A sync takes milliseconds and a write microseconds. So that those who wait for a write only do
-//! not wait for a sync, one more append may [overtake](Journal::overtake) one that syncs.
+//! An fsync takes milliseconds and a write microseconds. So that requests that only need a write do
+//! not wait for an fsync, a second append may [overtake](Journal::overtake) one that syncs.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
@@ -28,79 +28,80 @@ use crate::{
     time::{Deadline, Instant, Reason},
 };
 
-/// When changes are forced to the disk (`--storage.sync`).
+/// When changes are fsynced (`--storage.sync`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Sync {
-    /// Silences and log entries at once, and their replies wait for it; alerts every second.
+    /// Silences and log entries at once, and their responses wait for it; alerts every second.
     #[default]
     Mixed,
-    /// Everything at once, and every reply to a change waits for it.
+    /// Everything at once, and every response to a change waits for it.
     Always,
-    /// Everything every second; no reply waits.
+    /// Everything every second; no response waits for it.
     Interval,
-    /// Never: the operating system decides. A crash of the program alone still loses nothing that
+    /// Never: the operating system decides. A crash of only the process still loses nothing that
     /// was written.
     Never,
 }
 
-/// How soon a change is to be written.
+/// How soon a change must be written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Urgency {
-    /// With what is written next, after a second at the latest.
+    /// With the next append, within a second at most.
     Later,
-    /// At once, to survive the process.
+    /// Written at once, to survive a process crash.
     Soon,
-    /// At once and on disk, to survive the host.
+    /// Written and fsynced at once, to survive a host crash.
     Promised,
 }
 
-/// What holds back an answer that promises durability.
+/// The condition for sending a durable acknowledgement.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Promise {
-    /// Nothing: it may leave.
+    /// The response may be sent now.
     Kept,
-    /// The append of this number, on disk.
+    /// The response waits until the append with this number is fsynced.
     After(u64),
-    /// The append of this number, written: nothing is promised but to survive the process.
+    /// The response waits until the append with this number is written. This only guarantees
+    /// survival of a process crash.
     Written(u64),
-    /// The disk: the promise cannot be given.
+    /// The journal has failed with this error, so durability cannot be guaranteed.
     Broken(Arc<str>),
 }
 
 /// Bytes to write to a journal file.
 #[derive(Debug)]
 pub struct Append {
-    /// To be answered.
+    /// The ID with which to report the result.
     pub id: AppendId,
     /// The file's name in the data directory.
     pub file: String,
-    /// Where the bytes belong. At 0 the file is made.
+    /// The file offset to write at. At 0 the file is created.
     pub offset: u64,
-    /// What to write; may be empty where only a sync is wanted.
+    /// The bytes to write; may be empty if only an fsync is needed.
     pub bytes: Vec<u8>,
-    /// Whether the answer must wait until everything in the file is on disk.
+    /// Whether the file must be fsynced before the result is reported.
     pub sync: bool,
 }
 
 /// The journal of a running node.
 #[derive(Debug)]
 pub struct Journal {
-    /// `None` where the journal is switched off.
+    /// `None` if the journal is disabled.
     sync: Option<Sync>,
     generation: u64,
     follows: u64,
     /// The oldest file that may exist.
     oldest: u64,
-    /// How long the current file is, what is under way included.
+    /// The length of the current file, including appends in flight.
     offset: u64,
     /// How much of it is known to be on disk.
     synced: u64,
-    /// The file before, and its length, while not all of it is known to be on disk.
+    /// The previous file and its length, while it is not known to be fully on disk.
     unsynced: Option<(u64, u64)>,
     pending: Vec<u8>,
     changes: Changes,
     urgency: Urgency,
-    /// When what gathers is written, and what was written is synced.
+    /// When accumulated changes are next written, and written data is synced.
     due: Option<Instant>,
     /// The number of the next append.
     next: u64,
@@ -108,15 +109,15 @@ pub struct Journal {
     durable: u64,
     /// The last append that is written.
     written: u64,
-    flying: Option<Flying>,
-    /// The append that was begun while that one syncs.
-    overtaking: Option<Flying>,
+    in_flight: Option<InFlight>,
+    /// The append that was started while the one in `in_flight` syncs.
+    overtaking: Option<InFlight>,
     health: Health,
     ids: Counter,
 }
 
 #[derive(Debug)]
-struct Flying {
+struct InFlight {
     id: AppendId,
     number: u64,
     generation: u64,
@@ -127,9 +128,9 @@ struct Flying {
 
 #[derive(Debug)]
 enum Health {
-    Good,
-    /// Writing failed. `covered` tells whether a checkpoint is under way that holds what was lost,
-    /// and that nothing has been lost since it began.
+    Healthy,
+    /// Writing failed. `covered` is whether a checkpoint in progress holds the lost changes, and
+    /// nothing has been lost since it began.
     Failed {
         err: Arc<str>,
         covered: bool,
@@ -141,7 +142,7 @@ pub(super) fn file_name(generation: u64) -> String {
     format!("campana.journal.{generation:08}")
 }
 
-/// Returns the number of a journal file, if that is one.
+/// Returns the number of a journal file, if `name` is that of one.
 pub(super) fn generation_of(name: &str) -> Option<u64> {
     let digits = name.strip_prefix("campana.journal.")?;
     let is_number = digits.len() >= 8 && digits.bytes().all(|byte| byte.is_ascii_digit());
@@ -149,7 +150,7 @@ pub(super) fn generation_of(name: &str) -> Option<u64> {
 }
 
 impl Journal {
-    /// Begins a file after those of `saved`. `None` writes nothing.
+    /// Starts a file after those of `saved`. With a `sync` of `None`, nothing is written.
     pub fn new(sync: Option<Sync>, saved: &Saved) -> Self {
         Self {
             sync,
@@ -166,18 +167,18 @@ impl Journal {
             next: 1,
             durable: 0,
             written: 0,
-            flying: None,
+            in_flight: None,
             overtaking: None,
-            health: Health::Good,
+            health: Health::Healthy,
             ids: Counter::default(),
         }
     }
 
     /// Notes that an alert changed.
     pub fn note_alert(&mut self, now: Instant, id: AlertId, change: Change) {
-        let Some(sync) = self.sync.filter(|_| self.takes()) else { return };
+        let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
         if change > Change::Nothing && self.changes.note(id, change) {
-            self.hurry(
+            self.raise_urgency(
                 now,
                 match (sync, change) {
                     (Sync::Always, _) => Urgency::Promised,
@@ -188,19 +189,19 @@ impl Journal {
         }
     }
 
-    /// Notes a change of anything else.
+    /// Notes a change to anything other than an alert.
     pub fn note(&mut self, now: Instant, record: &Record<'_>, urgency: Urgency) {
-        let Some(sync) = self.sync.filter(|_| self.takes()) else { return };
+        let Some(sync) = self.sync.filter(|_| self.accepts_changes()) else { return };
         record.encode(&mut self.pending);
         if self.pending.len() > JOURNAL_PENDING_BYTES_MAX {
             return self.fail("the disk cannot keep up with journal writes");
         }
-        let may_promise = matches!(sync, Sync::Mixed | Sync::Always);
-        self.hurry(now, if may_promise { urgency } else { urgency.min(Urgency::Soon) });
+        let may_sync = matches!(sync, Sync::Mixed | Sync::Always);
+        self.raise_urgency(now, if may_sync { urgency } else { urgency.min(Urgency::Soon) });
     }
 
-    /// Tells what an answer has to wait for that promises that what was noted is durable. Alerts
-    /// are promised in one mode only.
+    /// Returns the condition for durably acknowledging the changes noted so far. Alerts are fsynced
+    /// before their acknowledgement only with [`Sync::Always`].
     pub fn promise(&self, about_alerts: bool) -> Promise {
         if let Health::Failed { err, .. } = &self.health {
             return Promise::Broken(err.clone());
@@ -208,60 +209,63 @@ impl Journal {
         match self.sync {
             Some(Sync::Always) => {}
             Some(Sync::Mixed) if !about_alerts => {}
-            // A start or an end waits until it is handed to the system, so that only the host's end
-            // can lose it.
+            // The start or resolution of an alert waits until it is written to the operating
+            // system, so that only a host crash can lose it.
             _ => return self.unwritten().map_or(Promise::Kept, Promise::Written),
         }
         if self.urgency == Urgency::Promised {
             return Promise::After(self.next);
         }
-        // The same change may have been noted just before, by somebody else.
-        let flying = self.flying.as_ref().filter(|flying| flying.sync);
-        flying.map_or(Promise::Kept, |flying| Promise::After(flying.number))
+        // Another request may have noted the same change just before.
+        let in_flight = self.in_flight.as_ref().filter(|in_flight| in_flight.sync);
+        in_flight.map_or(Promise::Kept, |in_flight| Promise::After(in_flight.number))
     }
 
-    /// Returns the append with which everything urgent that was noted is written, unless it is.
+    /// Returns the number of the append that completes writing all urgent changes, or `None` if
+    /// they are written.
     pub(crate) fn unwritten(&self) -> Option<u64> {
-        if !self.is_good() {
+        if !self.is_healthy() {
             return None;
         }
         if self.urgency > Urgency::Later {
             return Some(self.next);
         }
-        // The same change may have been noted just before, by somebody else.
-        let last = self.overtaking.as_ref().or(self.flying.as_ref())?.number;
+        // Another request may have noted the same change just before.
+        let last = self.overtaking.as_ref().or(self.in_flight.as_ref())?.number;
         (!self.has_done(last, false)).then_some(last)
     }
 
-    /// Tells whether the answer to a post of an alert waits for the journal. A repetition does not,
-    /// unless that is promised or what it repeats is not written yet. After a failure, which alerts
-    /// are written is unknown.
+    /// Returns whether the response to a posted alert waits for the journal. A mere refresh does
+    /// not, except with `Sync::Always` or if the alert itself is not written yet. After a failure
+    /// it is unknown which alerts are written.
     pub(crate) fn holds_up(&self, id: AlertId) -> bool {
-        self.sync == Some(Sync::Always) || self.changes.is_unwritten(id) || !self.is_good()
+        self.sync == Some(Sync::Always) || self.changes.is_unwritten(id) || !self.is_healthy()
     }
 
     /// Returns when an append in flight began, if posts of alerts wait for appends of its kind.
     pub(crate) fn began_for_posts(&self, id: AppendId) -> Option<Instant> {
-        let flying = self.flying.iter().chain(&self.overtaking).find(|flying| flying.id == id)?;
-        (flying.sync || self.sync != Some(Sync::Always)).then_some(flying.since)
+        let in_flight =
+            self.in_flight.iter().chain(&self.overtaking).find(|in_flight| in_flight.id == id)?;
+        (in_flight.sync || self.sync != Some(Sync::Always)).then_some(in_flight.since)
     }
 
-    /// Tells whether an append is written, and on disk where that is asked for.
+    /// Returns whether an append is written and, if `durable`, fsynced.
     pub fn has_done(&self, number: u64, durable: bool) -> bool {
         number <= if durable { self.durable } else { self.written.max(self.durable) }
     }
 
-    /// Returns what to write now, if anything. Call after each turn.
+    /// Returns the append to write now, if any. Call after each turn of the event loop.
     pub fn next_append(&mut self, now: Instant, alerts: &Store) -> Option<Append> {
-        let sync = self.sync.filter(|_| self.flying.is_none() && self.is_good())?;
+        let sync = self.sync.filter(|_| self.in_flight.is_none() && self.is_healthy())?;
         if let Some((generation, offset)) = self.unsynced.take().filter(|_| sync != Sync::Never) {
-            // It takes no number: nobody waits for it.
-            let (flying, append) = self.fly(now, (generation, offset), Vec::new(), true);
-            self.flying = Some(Flying { number: self.next - 1, ..flying });
+            // This append gets no number of its own, because nothing waits for it.
+            let (in_flight, append) =
+                self.start_append(now, (generation, offset), Vec::new(), true);
+            self.in_flight = Some(InFlight { number: self.next - 1, ..in_flight });
             return Some(append);
         }
         let is_due = self.due.is_some_and(|due| due <= now);
-        if self.urgency == Urgency::Later && !is_due && !self.has_much() {
+        if self.urgency == Urgency::Later && !is_due && !self.has_large_backlog() {
             return None;
         }
         let with_all = is_due || sync == Sync::Always;
@@ -272,110 +276,117 @@ impl Journal {
         let is_synced = wants_sync || sync == Sync::Never;
         if bytes.is_empty() && (self.offset == self.synced || !wants_sync) {
             self.due = self.due.filter(|_| !is_due);
-            // Whoever waits for this append waits for nothing.
+            // The append is empty, so requests that wait for it can proceed.
             self.durable = self.next;
             self.changes.on_written(self.next);
             self.next += 1;
             return None;
         }
-        let gathers = !self.is_clean();
-        let rest = (gathers || !is_synced).then(|| now + JOURNAL_SYNC_INTERVAL);
+        let has_backlog = !self.is_clean();
+        let rest = (has_backlog || !is_synced).then(|| now + JOURNAL_SYNC_INTERVAL);
         self.due = if is_due { rest } else { rest.map(|at| self.due.unwrap_or(at).min(at)) };
-        let (flying, append) = self.fly_next(now, bytes, wants_sync);
-        self.flying = Some(flying);
+        let (in_flight, append) = self.start_next_append(now, bytes, wants_sync);
+        self.in_flight = Some(in_flight);
         Some(append)
     }
 
-    /// Returns what to write while the append before it is still synced, if there is much or
-    /// somebody waits for a write (`is_awaited`). It may be empty: its answer also says that the
-    /// bytes before it are written.
+    /// Returns an append to write while the previous one is still syncing, if the backlog is large
+    /// or a request waits for a write (`is_awaited`). It may be empty: its result also confirms
+    /// that the preceding bytes are written.
     pub(crate) fn overtake(
         &mut self,
         now: Instant,
         alerts: &Store,
         is_awaited: bool,
     ) -> Option<Append> {
-        let before = self.flying.as_ref()?;
+        let before = self.in_flight.as_ref()?;
         let is_free =
             before.sync && before.generation == self.generation && self.overtaking.is_none();
-        if !is_free || !is_awaited && !self.has_much() {
+        if !is_free || !is_awaited && !self.has_large_backlog() {
             return None;
         }
         self.encode_alerts(alerts, false);
-        // What was promised still wants its sync.
+        // Changes that need a durable acknowledgement still need their fsync.
         if self.urgency == Urgency::Soon {
             self.urgency = Urgency::Later;
         }
         let bytes = self.take_bytes();
-        let (flying, append) = self.fly_next(now, bytes, false);
-        self.overtaking = Some(flying);
+        let (in_flight, append) = self.start_next_append(now, bytes, false);
+        self.overtaking = Some(in_flight);
         Some(append)
     }
 
     /// Puts bytes at the end of the current file, under the next number.
-    fn fly_next(&mut self, now: Instant, bytes: Vec<u8>, sync: bool) -> (Flying, Append) {
-        let (flying, append) = self.fly(now, (self.generation, self.offset), bytes, sync);
-        self.offset = flying.end;
+    fn start_next_append(
+        &mut self,
+        now: Instant,
+        bytes: Vec<u8>,
+        sync: bool,
+    ) -> (InFlight, Append) {
+        let (in_flight, append) =
+            self.start_append(now, (self.generation, self.offset), bytes, sync);
+        self.offset = in_flight.end;
         self.next += 1;
-        (flying, append)
+        (in_flight, append)
     }
 
-    fn fly(
+    fn start_append(
         &mut self,
         now: Instant,
         (generation, offset): (u64, u64),
         bytes: Vec<u8>,
         sync: bool,
-    ) -> (Flying, Append) {
+    ) -> (InFlight, Append) {
         let id = AppendId(self.ids.next());
         let end = offset + bytes.len() as u64;
-        let flying = Flying { id, number: self.next, generation, end, sync, since: now };
-        (flying, Append { id, file: file_name(generation), offset, bytes, sync })
+        let in_flight = InFlight { id, number: self.next, generation, end, sync, since: now };
+        (in_flight, Append { id, file: file_name(generation), offset, bytes, sync })
     }
 
-    /// Takes the answer to an append; `None` where nobody waits for it.
+    /// Handles the result of an append; returns `None` if the append is no longer in flight.
     ///
     /// # Errors
-    /// Why the changes are not on disk. They are lost to this file; a checkpoint is wanted.
+    /// The write error. The changes are lost from this file, and a checkpoint is needed.
     pub fn on_appended(
         &mut self,
         id: AppendId,
         result: Result<(), String>,
     ) -> Option<Result<(), String>> {
-        let is_it = |flying: &mut Flying| flying.id == id;
-        let flying = self.flying.take_if(is_it).or_else(|| self.overtaking.take_if(is_it))?;
-        if self.flying.is_none() {
-            self.flying = self.overtaking.take();
+        let has_id = |in_flight: &mut InFlight| in_flight.id == id;
+        let in_flight =
+            self.in_flight.take_if(has_id).or_else(|| self.overtaking.take_if(has_id))?;
+        if self.in_flight.is_none() {
+            self.in_flight = self.overtaking.take();
         }
         if let Err(err) = result {
             self.fail(&err);
             return Some(Err(err));
         }
-        self.written = self.written.max(flying.number);
+        self.written = self.written.max(in_flight.number);
         self.changes.on_written(self.written);
-        if flying.sync {
-            self.durable = flying.number;
-            if flying.generation == self.generation {
-                self.synced = flying.end;
+        if in_flight.sync {
+            self.durable = in_flight.number;
+            if in_flight.generation == self.generation {
+                self.synced = in_flight.end;
             }
         }
         Some(Ok(()))
     }
 
-    /// Gives up an append that takes too long. Returns whether it did.
+    /// Fails the journal if an append has timed out. Returns whether it did.
     pub fn on_timeout(&mut self, now: Instant) -> bool {
-        let is_late = |flying: &Flying| flying.since + JOURNAL_PATIENCE <= now;
-        let gives_up = self.flying.as_ref().is_some_and(is_late) && self.is_good();
+        let is_late = |in_flight: &InFlight| in_flight.since + JOURNAL_PATIENCE <= now;
+        let gives_up = self.in_flight.as_ref().is_some_and(is_late) && self.is_healthy();
         if gives_up {
             self.fail(&format!("the disk has not responded for {JOURNAL_PATIENCE:?}"));
         }
         gives_up
     }
 
-    /// Begins a new file for what comes after the snapshot of a checkpoint, and returns its number.
+    /// Starts a new file for the changes after a checkpoint's snapshot, and returns its number.
     pub fn begin_checkpoint(&mut self) -> u64 {
         if self.offset > 0 {
-            if self.is_good() && self.offset > self.synced {
+            if self.is_healthy() && self.offset > self.synced {
                 self.unsynced = Some((self.generation, self.offset));
             }
             self.follows = self.generation;
@@ -388,8 +399,8 @@ impl Journal {
         self.generation
     }
 
-    /// Notes how the checkpoint went that covers everything before a file. Returns the files that
-    /// nobody needs any more, and whether this brought the journal back.
+    /// Handles the result of the checkpoint that covers all files before `covered_to`. Returns the
+    /// obsolete files, and whether the journal has recovered from a failure.
     pub fn end_checkpoint(&mut self, covered_to: u64, ok: bool) -> (Vec<String>, bool) {
         if !ok {
             if let Health::Failed { covered, .. } = &mut self.health {
@@ -397,9 +408,9 @@ impl Journal {
             }
             return (Vec::new(), false);
         }
-        let healed = matches!(self.health, Health::Failed { covered: true, .. });
-        if healed {
-            self.health = Health::Good;
+        let recovered = matches!(self.health, Health::Failed { covered: true, .. });
+        if recovered {
+            self.health = Health::Healthy;
             if !self.is_clean() {
                 self.urgency = self.urgency.max(Urgency::Soon);
             }
@@ -407,75 +418,76 @@ impl Journal {
         self.unsynced = self.unsynced.filter(|(generation, _)| *generation >= covered_to);
         let old = self.oldest..covered_to;
         self.oldest = covered_to;
-        (old.map(file_name).collect(), healed)
+        (old.map(file_name).collect(), recovered)
     }
 
-    /// Returns why changes cannot be written, while that is so.
+    /// Returns the error while changes cannot be written.
     pub fn error(&self) -> Option<&Arc<str>> {
         match &self.health {
-            Health::Good => None,
+            Health::Healthy => None,
             Health::Failed { err, .. } => Some(err),
         }
     }
 
-    /// Tells whether nothing is gathered or under way.
+    /// Returns whether nothing is pending or in flight.
     pub fn is_idle(&self) -> bool {
-        self.is_clean() && self.flying.is_none()
+        self.is_clean() && self.in_flight.is_none()
     }
 
-    /// Returns when something is to be done.
+    /// Returns when the next write is due or the append in flight times out.
     pub fn deadline(&self) -> Option<Deadline> {
-        if !self.is_good() {
+        if !self.is_healthy() {
             return None;
         }
-        let flying = self.flying.as_ref().map(|flying| flying.since + JOURNAL_PATIENCE);
-        Some(Deadline { at: flying.or(self.due)?, reason: Reason::Journal })
+        let in_flight = self.in_flight.as_ref().map(|in_flight| in_flight.since + JOURNAL_PATIENCE);
+        Some(Deadline { at: in_flight.or(self.due)?, reason: Reason::Journal })
     }
 
-    fn hurry(&mut self, now: Instant, urgency: Urgency) {
+    fn raise_urgency(&mut self, now: Instant, urgency: Urgency) {
         self.urgency = self.urgency.max(urgency);
         self.due.get_or_insert(now + JOURNAL_SYNC_INTERVAL);
     }
 
-    fn is_good(&self) -> bool {
-        matches!(self.health, Health::Good)
+    fn is_healthy(&self) -> bool {
+        matches!(self.health, Health::Healthy)
     }
 
-    /// Tells whether changes are gathered: while writing fails, the next checkpoint holds them all.
-    fn takes(&self) -> bool {
-        matches!(self.health, Health::Good | Health::Failed { covered: true, .. })
+    /// Returns whether changes are collected. After a failure they are not until a checkpoint
+    /// begins, since that holds them all.
+    fn accepts_changes(&self) -> bool {
+        matches!(self.health, Health::Healthy | Health::Failed { covered: true, .. })
     }
 
     fn is_clean(&self) -> bool {
         self.pending.is_empty() && !self.changes.has_whole() && self.changes.compact_len() == 0
     }
 
-    /// Tells whether so much has gathered that more would take long to hand over.
-    fn has_much(&self) -> bool {
-        self.pending.len() > JOURNAL_APPEND_BYTES || self.has_many_repetitions()
+    /// Returns whether the backlog is so large that a larger append would take long to hand over.
+    fn has_large_backlog(&self) -> bool {
+        self.pending.len() > JOURNAL_APPEND_BYTES || self.has_many_refreshes()
     }
 
-    fn has_many_repetitions(&self) -> bool {
+    fn has_many_refreshes(&self) -> bool {
         self.changes.compact_len() > JOURNAL_REPETITIONS
     }
 
     fn fail(&mut self, err: &str) {
         self.health = Health::Failed { err: err.into(), covered: false };
-        self.flying = None;
+        self.in_flight = None;
         self.overtaking = None;
         self.unsynced = None;
         self.pending = Vec::new();
         self.changes.clear();
         self.urgency = Urgency::Later;
         self.due = None;
-        // What was written of the file may be anything.
+        // The file's content is unknown, so the next checkpoint must start a new one.
         self.offset = self.offset.max(1);
     }
 
     fn encode_alerts(&mut self, alerts: &Store, with_compact: bool) {
-        let with_compact = with_compact || self.has_many_repetitions();
+        let with_compact = with_compact || self.has_many_refreshes();
         let pending = &mut self.pending;
-        // An alert that is gone by now had ended, and everybody was told.
+        // An alert that was removed meanwhile had resolved, and all its receivers were notified.
         self.changes.take_whole(self.next, |id| {
             if let Some(entry) = alerts.get(id) {
                 Record::Alert(alloc::borrow::Cow::Borrowed(&entry.alert)).encode(pending);
@@ -490,7 +502,7 @@ impl Journal {
         }
     }
 
-    /// Makes the bytes to append of what is pending.
+    /// Encodes the pending records as the bytes to append.
     fn take_bytes(&mut self) -> Vec<u8> {
         if self.pending.is_empty() {
             return Vec::new();
@@ -501,7 +513,7 @@ impl Journal {
         }
         let at = self.offset + bytes.len() as u64;
         block::encode(&mut bytes, &self.pending, (self.generation, at), self.synced);
-        // A buffer that a burst made large is not kept.
+        // Release a buffer that a burst has enlarged.
         if self.pending.capacity() > crate::limits::JOURNAL_BUFFER_BYTES_KEPT {
             self.pending = Vec::new();
         }

@@ -1,8 +1,8 @@
 //! One change, as the journal holds it.
 //!
-//! Every record is the whole new state of one thing, so that reading it twice, or reading one that
-//! a checkpoint already covers, does no harm. The exception is [`Record::Refreshed`], the compact
-//! form of the change that happens most: a known alert was posted again and ends later.
+//! Every record is the complete new state of one object, so replaying it twice, or replaying one
+//! that a checkpoint already covers, is harmless. The exception is [`Record::Refreshed`], the
+//! compact form of the most frequent change: a known alert was posted again with a later end time.
 
 use alloc::{borrow::Cow, vec::Vec};
 
@@ -24,17 +24,18 @@ pub enum Record<'a> {
     Refreshed(Refreshed),
     /// A silence as it is now.
     Silence(Cow<'a, silence::Silence>),
-    /// What an integration was last told about a group.
+    /// The last notification of a group to an integration.
     Log(Cow<'a, nflog::Key>, Cow<'a, nflog::Entry>),
     /// When a group flushes next.
     Group(GroupMark, GroupState),
 }
 
-/// The new times of an alert whose texts are in an earlier record or in the checkpoint.
+/// The new times of an alert whose labels and annotations are in an earlier record or the
+/// checkpoint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refreshed {
-    /// Which alert: both hashes of its labels, so that a client that makes one collide cannot move
-    /// another's end.
+    /// Both hashes of the alert's labels, so that a client that makes one collide cannot change
+    /// another alert's end time.
     pub alert: (Fingerprint, u64),
     /// When it ends now.
     pub ends_at: Stamp,
@@ -42,14 +43,14 @@ pub struct Refreshed {
     pub updated_at: Timestamp,
 }
 
-/// Names a group across restarts: a hash of its route's key, its receiver and its labels.
+/// Identifies a group across restarts: a hash of its route's key, its receiver and its labels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct GroupMark(pub u64);
 
-/// What a group needs to go on where it was.
+/// The state that a group needs to resume after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct GroupState {
-    /// When it flushes next, by the wall clock: the monotonic one ends with the process.
+    /// The next flush by the wall clock, since the monotonic clock does not survive a restart.
     pub next_flush: Timestamp,
     /// How many flushes it has begun.
     pub flushes: u64,
@@ -73,10 +74,10 @@ impl Record<'_> {
         *out = postcard::to_extend(self, buffer).expect("plain data encodes");
     }
 
-    /// Reads all records of a block, which stand one after the other.
+    /// Decodes the concatenated records of a block.
     ///
     /// # Errors
-    /// The bytes are no records.
+    /// The bytes are not valid records.
     pub fn decode_all(mut bytes: &[u8]) -> Result<Vec<Record<'static>>, postcard::Error> {
         let mut records = Vec::new();
         while !bytes.is_empty() {

@@ -1,10 +1,10 @@
-//! From the files of the data directory to the state that the last run left.
+//! Recovery of the last run's state from the files of the data directory.
 //!
-//! The checkpoint is read first, then the journal files it does not cover, in their order. What a
-//! crash leaves behind is put right without a question: a torn end, files that a newer checkpoint
-//! covers. What no crash leaves behind is damage, and is refused until the operator says
-//! `--storage.repair`: then the damaged file is kept under another name, and the node begins with
-//! everything that can be read.
+//! The checkpoint is read first, then the journal files it does not cover, in order. The remains of
+//! a crash are repaired automatically: a torn tail, and files that a newer checkpoint covers.
+//! Anything that a crash cannot cause is corruption, and is refused until the operator passes
+//! `--storage.repair`. Then the corrupt file is kept under another name, and the node starts with
+//! all readable records.
 
 use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 
@@ -22,7 +22,7 @@ use crate::{
     hash::xxh64,
 };
 
-/// A file of the data directory, whole.
+/// A file of the data directory, with its full content.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Found {
     /// Its name, without the directory.
@@ -31,67 +31,67 @@ pub struct Found {
     pub bytes: Vec<u8>,
 }
 
-/// What is to be done to the data directory before the node begins, in this order.
+/// An operation on the data directory, to perform in order before the node starts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Copy a file to another name of the directory, and sync it.
+    /// Copy a file to another name in the directory, and sync it.
     Copy {
         /// The file.
         from: String,
         /// The copy's name.
         to: String,
     },
-    /// Replace a file: write beside it, sync, rename, sync the directory.
+    /// Replace a file: write a temporary file, sync, rename, sync the directory.
     Write(Found),
-    /// Remove a file, if it is there.
+    /// Remove a file, if it exists.
     Remove(String),
 }
 
-/// The state that was found, and what there is to say and to do about it.
+/// The recovered state, with the events to log and the file operations to perform.
 #[derive(Clone, Debug, Default)]
 pub struct Recovery {
     /// The state.
     pub saved: Saved,
-    /// For the log.
+    /// The events to log.
     pub events: Vec<Event>,
-    /// For the data directory.
+    /// The operations on the data directory.
     pub steps: Vec<Step>,
 }
 
-/// Tells whether a file of the data directory is wanted by [`recover`].
+/// Returns whether [`recover`] needs a file of the data directory.
 pub fn is_state(name: &str) -> bool {
-    name == CHECKPOINT_FILE || import::is_foreign(name) || generation_of(name).is_some()
+    name == CHECKPOINT_FILE || import::is_alertmanager_file(name) || generation_of(name).is_some()
 }
 
 /// Reads the state.
 ///
 /// # Errors
-/// Damage, in words, with the file and the place, and what can be done about it.
+/// A message that describes the corruption, with the file, the offset and the remedy.
 pub fn recover(found: Vec<Found>, repair: bool) -> Result<Recovery, String> {
-    let mut reading = Reading { repair, ..Reading::default() };
+    let mut recoverer = Recoverer { repair, ..Recoverer::default() };
     let mut checkpoint = None;
     let mut journals = BTreeMap::new();
-    let mut foreign = Vec::new();
+    let mut alertmanager_files = Vec::new();
     for file in found {
         if file.name == CHECKPOINT_FILE {
             checkpoint = Some(file);
         } else if let Some(generation) = generation_of(&file.name) {
             journals.insert(generation, file);
-        } else if import::is_foreign(&file.name) {
-            foreign.push(file);
+        } else if import::is_alertmanager_file(&file.name) {
+            alertmanager_files.push(file);
         }
     }
     if checkpoint.is_none() && journals.is_empty() {
-        return import::import(&foreign, repair);
+        return import::import(&alertmanager_files, repair);
     }
     let saved = match checkpoint {
-        Some(file) => reading.checkpoint(file)?,
+        Some(file) => recoverer.checkpoint(file)?,
         None => Saved::default(),
     };
-    reading.journals(saved, journals)
+    recoverer.journals(saved, journals)
 }
 
-/// Says that a newer program wrote a file. It is whole, and nothing may set it aside.
+/// Returns the error for a file from a newer version. The file is intact and must not be renamed.
 fn newer(name: &str, version: u32) -> String {
     format!(
         "{name}: written by a newer version of campana in format {version}, which this version \
@@ -101,17 +101,17 @@ fn newer(name: &str, version: u32) -> String {
 }
 
 #[derive(Default)]
-struct Reading {
+struct Recoverer {
     repair: bool,
     events: Vec<Event>,
     /// Copies of damaged files.
     kept: Vec<Step>,
     stale: Vec<Step>,
-    /// Whether a damaged checkpoint was passed over, so that nobody knows which journal is first.
+    /// Whether a corrupt checkpoint was skipped, so that the first journal file is unknown.
     lost_checkpoint: bool,
 }
 
-impl Reading {
+impl Recoverer {
     fn checkpoint(&mut self, file: Found) -> Result<Saved, String> {
         if let Some(version) = newer_version(&file.bytes) {
             return Err(newer(&file.name, version));
@@ -146,7 +146,7 @@ impl Reading {
         saved.is_replayed = is_journal;
         let mut steps = self.kept;
         if !steps.is_empty() {
-            // What could be read is written before anything else may happen to it.
+            // Save the recovered state before any of its source files is removed.
             let bytes = encode(&saved);
             steps.push(Step::Write(Found { name: CHECKPOINT_FILE.into(), bytes }));
             steps.extend((oldest..=last).map(|it| Step::Remove(file_name(it))));
@@ -156,7 +156,7 @@ impl Reading {
         Ok(Recovery { saved, events: self.events, steps })
     }
 
-    /// Puts what the files say on top of the checkpoint.
+    /// Replays the journal files on top of the checkpoint.
     fn replay(
         &mut self,
         saved: Saved,
@@ -219,17 +219,17 @@ impl Reading {
         Ok(())
     }
 
-    /// Judges bytes that are no block: the end of the file, or damage. After damage that may be
-    /// passed over, returns where to go on.
+    /// Classifies bytes that are not a valid block as a torn tail or as corruption. Returns the
+    /// offset to resume at if the corruption may be skipped.
     fn gap(&mut self, file: &Found, generation: u64, at: usize) -> Result<Option<usize>, String> {
         let name = &file.name;
         let next = block::search(&file.bytes, generation, at.max(HEADER));
-        // Of the good blocks after the bad bytes the last one knows most about what was synced.
+        // The last valid block after the invalid bytes has the latest synced offset.
         let mut is_damage = next.is_err();
-        let mut look = next.unwrap_or(None);
-        while let Some(block) = look.and_then(|at| block::read(&file.bytes, generation, at)) {
+        let mut cursor = next.unwrap_or(None);
+        while let Some(block) = cursor.and_then(|at| block::read(&file.bytes, generation, at)) {
             is_damage |= block.synced > at as u64;
-            look = Some(block.end).filter(|end| *end < file.bytes.len());
+            cursor = Some(block.end).filter(|end| *end < file.bytes.len());
         }
         if is_damage {
             let what = if at == 0 { "corrupt header" } else { "checksum mismatch" };
@@ -247,7 +247,7 @@ impl Reading {
         Ok(None)
     }
 
-    /// Refuses a damaged file, or keeps it under another name where the operator wants that.
+    /// Refuses a corrupt file or, with `--storage.repair`, keeps it under another name.
     fn refuse(&mut self, file: &Found, text: &str) -> Result<(), String> {
         if !self.repair {
             return Err(format!(

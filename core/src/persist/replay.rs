@@ -1,4 +1,4 @@
-//! Putting records on top of a checkpoint.
+//! Replay of journal records on top of a checkpoint.
 
 use alloc::{collections::BTreeMap, vec::Vec};
 
@@ -19,8 +19,8 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Replay {
     alerts: Vec<Alert>,
-    /// Where each alert is; made when the first record needs it.
-    by_hash: Option<Places>,
+    /// The index of each alert; built when the first record needs it.
+    by_hash: Option<AlertIndex>,
     silences: BTreeMap<silence::Id, Silence>,
     nflog: BTreeMap<nflog::Key, nflog::Entry>,
     groups: BTreeMap<GroupMark, GroupState>,
@@ -60,7 +60,7 @@ impl Replay {
         }
     }
 
-    /// Returns the state. Which files it came from is for the caller to fill in.
+    /// Returns the state. The caller fills in which files it came from.
     pub(super) fn finish(self) -> Saved {
         Saved {
             alerts: self.alerts,
@@ -77,7 +77,7 @@ impl Replay {
         let by_hash = index(&mut self.by_hash, &self.alerts);
         match by_hash.get(&hash) {
             Some(&index) if self.alerts[index].labels == alert.labels => self.alerts[index] = alert,
-            // Two alerts of the same two hashes: both are kept, and the first is found by them.
+            // Both hashes collide: keep both alerts; lookups find the first.
             Some(_) => self.alerts.push(alert),
             None => {
                 by_hash.insert(hash, self.alerts.len());
@@ -102,17 +102,17 @@ impl Replay {
     }
 }
 
-type Places = Map<(Fingerprint, u64), usize>;
+type AlertIndex = Map<(Fingerprint, u64), usize>;
 
-/// Returns where each alert is, by its hashes.
-fn index<'a>(places: &'a mut Option<Places>, alerts: &[Alert]) -> &'a mut Places {
-    places.get_or_insert_with(|| {
-        let mut places = Places::new();
-        places.reserve(alerts.len());
+/// Returns the index of each alert by its hashes, building the map on first use.
+fn index<'a>(positions: &'a mut Option<AlertIndex>, alerts: &[Alert]) -> &'a mut AlertIndex {
+    positions.get_or_insert_with(|| {
+        let mut positions = AlertIndex::new();
+        positions.reserve(alerts.len());
         for (index, alert) in alerts.iter().enumerate() {
-            places.get_or_insert_with(hashes(alert), || index);
+            positions.get_or_insert_with(hashes(alert), || index);
         }
-        places
+        positions
     })
 }
 

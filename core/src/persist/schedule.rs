@@ -8,16 +8,16 @@ use crate::{
     time::{Deadline, Instant, Reason, earliest},
 };
 
-/// The rounds that a node makes besides its work.
+/// A node's periodic maintenance tasks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Round {
-    /// Forget the alerts that have ended.
+    /// Remove resolved alerts.
     SweepAlerts,
-    /// Forget expired silences and log entries, then write a checkpoint.
+    /// Remove expired silences and log entries, then write a checkpoint.
     Maintain,
 }
 
-/// Decides when each round is due; at most one checkpoint is under way.
+/// Decides when each round is due; at most one checkpoint is in progress.
 #[derive(Clone, Debug)]
 pub struct Schedule {
     maintain_every: Duration,
@@ -29,7 +29,7 @@ pub struct Schedule {
 }
 
 impl Schedule {
-    /// Makes a schedule whose first rounds are one interval away.
+    /// Creates a schedule whose first rounds are one interval away.
     pub fn new(now: Instant, maintain_every: Duration, sweep_every: Duration) -> Self {
         Self {
             maintain_every,
@@ -64,21 +64,21 @@ impl Schedule {
         None
     }
 
-    /// Begins a checkpoint, unless one is under way.
+    /// Begins a checkpoint, unless one is in progress. Returns whether it did.
     pub fn begin(&mut self) -> bool {
         let free = !self.is_saving();
         self.encoding |= free;
         free
     }
 
-    /// Notes that the encoded checkpoint is on its way to the disk.
+    /// Notes that the encoded checkpoint is being written.
     pub fn write(&mut self, id: SaveId) {
         self.encoding = false;
         self.saving = Some(id);
     }
 
-    /// Notes how a write went. After a failure the next round comes soon. Returns whether the id
-    /// was the one under way.
+    /// Notes the result of a write. After a failure the next round comes soon. Returns whether `id`
+    /// was the write in progress.
     pub fn on_saved(&mut self, now: Instant, id: SaveId, ok: bool) -> bool {
         if self.saving != Some(id) {
             return false;
@@ -101,7 +101,7 @@ impl Schedule {
         self.maintain_at = self.maintain_at.min(now + CHECKPOINT_RETRY);
     }
 
-    /// Tells whether a checkpoint is under way.
+    /// Returns whether a checkpoint is in progress.
     pub fn is_saving(&self) -> bool {
         self.encoding || self.saving.is_some()
     }

@@ -27,13 +27,13 @@ fn saved() -> Saved {
 }
 
 #[test]
-fn what_is_encoded_decodes() {
+fn checkpoints_round_trip() {
     assert_eq!(decode(&encode(&saved())), Ok(saved()));
     assert_eq!(decode(&encode(&Saved::default())), Ok(Saved::default()));
 }
 
 #[test]
-fn damage_is_told_apart() {
+fn kinds_of_corruption_are_distinguished() {
     let file = encode(&saved());
     let text = |file: &[u8]| decode(file).expect_err("damaged");
     assert!(text(b"").contains("truncated"));
@@ -109,7 +109,7 @@ const FIRST: &str = "campana.journal.00000001";
 const SECOND: &str = "campana.journal.00000002";
 
 #[test]
-fn much_is_written_before_its_time() {
+fn a_large_backlog_is_written_early() {
     let now = Instant::from_nanos(0);
     let mut journal = Journal::new(Some(Sync::Mixed), &Saved::default());
     let alerts = Store::new(0);
@@ -118,7 +118,7 @@ fn much_is_written_before_its_time() {
     for n in 0..20_000 {
         journal.note(now, &entry(n), Urgency::Later);
     }
-    let append = journal.next_append(now, &alerts).expect("it is much");
+    let append = journal.next_append(now, &alerts).expect("the backlog is large");
     assert!(append.bytes.len() > JOURNAL_APPEND_BYTES && !append.sync);
     assert_eq!(journal.on_appended(append.id, Ok(())), Some(Ok(())));
     assert!(journal.next_append(now, &alerts).is_none());
@@ -128,7 +128,7 @@ fn much_is_written_before_its_time() {
 
 #[test]
 fn a_checkpoint_from_before_the_journal_is_read() {
-    let old: Old = (saved().alerts, vec![], vec![]);
+    let old: SavedV1 = (saved().alerts, vec![], vec![]);
     let body = postcard::to_allocvec(&old).expect("encodes");
     let mut file = MAGIC.to_vec();
     file.extend_from_slice(&1u32.to_le_bytes());
@@ -177,7 +177,7 @@ fn records_add_to_the_checkpoint_in_their_order() {
 }
 
 #[test]
-fn a_torn_end_is_dropped_and_named() {
+fn a_torn_tail_is_dropped_and_logged() {
     let (file, ends) = three_blocks(true);
     let recovery = recover(vec![found(FIRST, &file[..ends[3] - 1])], false).expect("readable");
     assert_eq!(entries(&recovery), [1, 2]);
@@ -192,7 +192,7 @@ fn a_torn_end_is_dropped_and_named() {
     let recovery = recover(vec![found(FIRST, &file)], false).expect("readable");
     assert_eq!(entries(&recovery), [1]);
     assert_eq!(recovery.events.len(), 1);
-    // A file that was made, and no more.
+    // A file that was created but hardly written.
     let recovery = recover(vec![found(FIRST, &file[..10])], false).expect("readable");
     assert_eq!((entries(&recovery), recovery.saved.journal), (vec![], 2));
 }
@@ -204,8 +204,8 @@ fn damage_is_refused_and_repaired_when_asked_for() {
         let mut file = good.clone();
         file[at] ^= 4;
         let error = recover(vec![found(FIRST, &file)], false).expect_err("damaged");
-        let place = if at == 3 { 0 } else { ends[1] };
-        assert!(error.starts_with(&alloc::format!("{FIRST}: offset {place}: ")), "{error}");
+        let offset = if at == 3 { 0 } else { ends[1] };
+        assert!(error.starts_with(&alloc::format!("{FIRST}: offset {offset}: ")), "{error}");
         assert!(error.contains("--storage.repair"), "{error}");
         let recovery = recover(vec![found(FIRST, &file)], true).expect("repaired");
         assert_eq!(entries(&recovery), if at == 3 { vec![1, 2, 3] } else { vec![1, 3] });
@@ -215,7 +215,7 @@ fn damage_is_refused_and_repaired_when_asked_for() {
         };
         assert_eq!((&**from, &**gone), (FIRST, FIRST));
         assert!(to.starts_with(FIRST) && !is_state(to), "{to}");
-        // After the steps the directory is as good as new.
+        // After the steps the directory recovers without repair.
         let after = recover(vec![written.clone()], false).expect("written");
         assert_eq!(after.saved.nflog, recovery.saved.nflog);
         assert_eq!(after.saved.journal, recovery.saved.journal);
@@ -223,7 +223,7 @@ fn damage_is_refused_and_repaired_when_asked_for() {
 }
 
 #[test]
-fn what_a_newer_program_wrote_is_no_damage() {
+fn a_newer_format_is_not_treated_as_corruption() {
     let mut checkpoint = encode(&saved());
     checkpoint[MAGIC.len()] = 3;
     let (mut file, _) = three_blocks(true);
@@ -233,8 +233,8 @@ fn what_a_newer_program_wrote_is_no_damage() {
         assert!(error.contains("in format 3") && !error.contains("--storage.repair"), "{error}");
     }
     file[8] = 2;
-    let sum = crate::hash::xxh64(&file[..block::HEADER - 8]);
-    file[block::HEADER - 8..block::HEADER].copy_from_slice(&sum.to_le_bytes());
+    let checksum = crate::hash::xxh64(&file[..block::HEADER - 8]);
+    file[block::HEADER - 8..block::HEADER].copy_from_slice(&checksum.to_le_bytes());
     let error = recover(vec![found(FIRST, &file)], true).expect_err("newer");
     assert!(error.starts_with("campana.journal.00000001: written by a newer version"), "{error}");
 }
@@ -259,7 +259,7 @@ fn a_damaged_checkpoint_and_a_missing_journal_are_refused() {
 }
 
 #[test]
-fn alertmanagers_files_are_taken_over_once_and_written_back() {
+fn alertmanagers_files_are_exported_and_imported_once() {
     let (Record::Log(key, logged), silence) = (entry(5), silence()) else { panic!("an entry") };
     let state = Saved {
         silences: vec![silence],
@@ -272,7 +272,7 @@ fn alertmanagers_files_are_taken_over_once_and_written_back() {
     assert_eq!((&recovery.saved.silences, &recovery.saved.nflog), (&state.silences, &state.nflog));
     assert_eq!(recovery.events.len(), 2);
     let [Step::Write(checkpoint)] = &recovery.steps[..] else { panic!("{:?}", recovery.steps) };
-    // With a checkpoint beside them they are history.
+    // Once a checkpoint exists, they are ignored.
     let mut later = all;
     later[0].bytes.clear();
     later.push(checkpoint.clone());
@@ -281,7 +281,7 @@ fn alertmanagers_files_are_taken_over_once_and_written_back() {
     assert!(again.events.is_empty());
     let broken = vec![found("nflog", b"\x05ab")];
     assert!(recover(broken.clone(), false).expect_err("broken").contains("--storage.repair"));
-    assert!(recover(broken, true).expect("what there is").saved.nflog.is_empty());
+    assert!(recover(broken, true).expect("repaired").saved.nflog.is_empty());
 }
 
 fn silence() -> silence::Silence {
@@ -317,7 +317,7 @@ proptest! {
         let cut = cut % (file.len() + 1);
         let recovery = recover(vec![found(FIRST, &file[..cut])], false);
         let whole = ends.iter().skip(1).filter(|end| **end <= cut).count() as i64;
-        prop_assert_eq!(entries(&recovery.expect("a torn end")), (1..=whole).collect::<Vec<_>>());
+        prop_assert_eq!(entries(&recovery.expect("a torn tail")), (1..=whole).collect::<Vec<_>>());
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! What Alertmanager puts into memberlist's user messages and states, and the frames of its TLS
+//! Alertmanager's payloads in memberlist's user messages and states, and the frames of its TLS
 //! transport.
 
 use alloc::vec::Vec;
@@ -15,17 +15,17 @@ pub const NFLOG_KEY: &str = "nfl";
 /// The key of the silences' part.
 pub const SILENCES_KEY: &str = "sil";
 
-/// Some of one state, by its key: a user message in a packet, or an element of a full state.
+/// Records of one state, with its key: a user message in a packet, or an element of a full state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Part<'a> {
     /// Which state: [`NFLOG_KEY`], [`SILENCES_KEY`].
     pub key: &'a str,
-    /// Its records, each after its length; see [`super::mesh`].
+    /// Its length-prefixed records; see [`super::mesh`].
     pub data: &'a [u8],
 }
 
 impl<'a> Part<'a> {
-    /// Appends the part as it stands in a user message.
+    /// Appends the part in the encoding of a user message.
     pub fn encode(&self, out: &mut Vec<u8>) {
         write_bytes(out, 1, self.key.as_bytes());
         write_bytes(out, 2, self.data);
@@ -34,7 +34,7 @@ impl<'a> Part<'a> {
     /// Reads the part of a user message.
     ///
     /// # Errors
-    /// The bytes are no part.
+    /// The bytes are not a valid part.
     pub fn decode(bytes: &'a [u8]) -> Result<Self, ProtobufError> {
         Self::read(Reader::new(bytes, 0))
     }
@@ -81,27 +81,27 @@ pub fn full_state(bytes: &[u8]) -> impl Iterator<Item = Result<Part<'_>, Protobu
 /// The field of a full state that holds an [`Outline`]. Alertmanager skips fields it does not know.
 const OUTLINE: u32 = 1000;
 
-/// What a member of campana says of its whole state, in which the parts beside it are some records.
+/// campana's extension of a full state for chunked transfer; the parts may hold only some records.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Outline<'a> {
     /// The member's name.
     pub from: &'a str,
-    /// The sums of all its records, if the peer is to answer with what they lack.
+    /// The digest of all its records, if the peer is to respond with the missing ones.
     pub sums: &'a [u8],
-    /// Asks for the records after this place.
+    /// Requests the records after this cursor.
     pub after: Option<Place>,
-    /// There are more records than these, after this place.
+    /// The cursor to resume from, if more records remain.
     pub next: Option<Place>,
 }
 
-/// Where a record stands in the order in which a state travels.
+/// A cursor: a record's position in the order in which a state is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// How much it matters; 0 is first.
+    /// The priority; 0 is first.
     pub rank: u8,
-    /// Among those, the newest is first.
+    /// Within a rank, the newest record is first.
     pub age: u64,
-    /// The hash of its name, which decides between the others.
+    /// The hash of the record's name, which breaks ties.
     pub name: u64,
 }
 
@@ -122,7 +122,7 @@ impl<'a> Outline<'a> {
     /// Finds the outline in a full state, if there is one.
     ///
     /// # Errors
-    /// The bytes are no full state, or the outline is none.
+    /// The full state or its outline is malformed.
     pub fn find(state: &'a [u8]) -> Result<Option<Self>, ProtobufError> {
         let mut reader = Reader::new(state, 0);
         while let Some(field) = reader.field()? {
@@ -149,7 +149,7 @@ impl<'a> Outline<'a> {
 }
 
 impl Place {
-    /// The last place of all: nothing comes after it.
+    /// The maximum cursor: no record comes after it.
     pub const LAST: Self = Self { rank: u8::MAX, age: u64::MAX, name: u64::MAX };
 
     fn encode(self, out: &mut Vec<u8>) {
@@ -172,42 +172,42 @@ impl Place {
     }
 }
 
-/// The version that every frame states; peers read no other.
+/// The version in every frame; peers accept no other.
 const FRAME_VERSION: &str = "v0.1.0";
 
-/// What a frame of the TLS transport holds.
+/// A frame of the TLS transport.
 ///
-/// The transport has no datagrams: packets ride in frames on a connection that stays open, and a
-/// stream is a connection of its own that begins with a frame. Alertmanager reads each frame with
-/// a buffer that it throws away afterwards, so each frame must be written, and flushed, as one TLS
-/// record of its own, and nothing of a stream may share the record of its first frame.
+/// The transport has no datagrams: packets are sent in frames on a persistent connection, and a
+/// stream is a separate connection that begins with a frame. Alertmanager reads each frame with a
+/// buffer that it discards afterwards, so each frame must be written and flushed as its own TLS
+/// record, and no stream data may share the record of the stream's first frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Frame<'a> {
     /// The connection is a stream from here on.
     Stream,
     /// A packet.
     Packet {
-        /// The address that the sender listens on, which often is a wildcard; answers go to the
-        /// address that the ping itself names.
+        /// The sender's listen address, which is often a wildcard; acks go to the address in the
+        /// ping itself.
         from: &'a str,
         /// The packet.
         bytes: &'a [u8],
     },
 }
 
-/// Why a connection is of no use any more.
+/// A framing error, after which the connection is unusable.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum FrameError {
     /// The frame is too large.
     #[error("frame of {0} bytes, above the limit of {GOSSIP_FRAME_BYTES_MAX}")]
     TooLarge(usize),
-    /// It does not state the version that peers write.
+    /// The frame has an unknown version.
     #[error("frame of an unknown version")]
     Version,
-    /// It is neither a stream nor a packet.
+    /// The frame is neither a stream nor a packet.
     #[error("frame of unknown kind {0}")]
     Kind(u64),
-    /// The bytes are no frame.
+    /// The frame is not valid protobuf.
     #[error("frame: {0}")]
     Damaged(#[from] ProtobufError),
 }
@@ -227,11 +227,11 @@ impl<'a> Frame<'a> {
         out[start..start + 4].copy_from_slice(&len.to_le_bytes());
     }
 
-    /// Reads the frame that `bytes` begin with, and how many bytes it takes; `None` when more must
-    /// arrive first.
+    /// Decodes the frame at the start of `bytes`, and returns it with its length; `None` if it is
+    /// incomplete.
     ///
     /// # Errors
-    /// The connection cannot be read on.
+    /// The frame is invalid, and the connection is unusable.
     pub fn decode(bytes: &'a [u8]) -> Result<Option<(Self, usize)>, FrameError> {
         let Some((len, rest)) = bytes.split_first_chunk() else { return Ok(None) };
         let len = u32::from_le_bytes(*len) as usize;

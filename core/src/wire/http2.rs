@@ -1,26 +1,26 @@
-//! Frames of HTTP/2 (RFC 9113), as one request needs them.
+//! HTTP/2 frames (RFC 9113), as far as a single request needs them.
 
 pub mod hpack;
 mod huffman;
 
 use alloc::vec::Vec;
 
-/// What a client says first.
+/// The client connection preface.
 pub const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
-/// The longest payload that may be sent unless the peer allows more, and that is taken.
+/// The maximum frame payload that is accepted, and that may be sent unless the peer allows more.
 pub const PAYLOAD_MAX: usize = 16_384;
 
-/// The window that each side begins with.
+/// The initial flow-control window.
 pub const WINDOW: i64 = 65_535;
 
-/// The largest window there may be.
+/// The maximum flow-control window.
 pub const WINDOW_MAX: i64 = i32::MAX as i64;
 
-/// The bytes before a frame's payload.
+/// The size of a frame header.
 const HEAD: usize = 9;
 
-/// Kinds of frames.
+/// Frame types.
 pub mod kind {
     #![allow(missing_docs, reason = "the names are the standard's")]
     pub const DATA: u8 = 0;
@@ -34,7 +34,7 @@ pub mod kind {
     pub const CONTINUATION: u8 = 9;
 }
 
-/// Flags of frames.
+/// Frame flags.
 pub mod flag {
     #![allow(missing_docs, reason = "the names are the standard's")]
     pub const ACK: u8 = 1;
@@ -53,12 +53,12 @@ pub struct Frame {
     pub flags: u8,
     /// The stream it belongs to; 0 for the connection.
     pub stream: u32,
-    /// What it carries.
+    /// Its payload.
     pub payload: Vec<u8>,
 }
 
 impl Frame {
-    /// Takes the first frame out of a buffer, once it is there as a whole.
+    /// Removes the first frame from a buffer, once it is complete.
     ///
     /// # Errors
     /// It is longer than [`PAYLOAD_MAX`].
@@ -79,12 +79,12 @@ impl Frame {
         Ok(Some(Self { kind, flags, stream, payload }))
     }
 
-    /// Tells whether a flag is set.
+    /// Returns whether a flag is set.
     pub const fn has(&self, flag: u8) -> bool {
         self.flags & flag != 0
     }
 
-    /// Returns what a frame of data or headers carries besides padding and priority; `None` if the
+    /// Returns the payload of a DATA or HEADERS frame without padding and priority; `None` if the
     /// padding is longer than the frame.
     pub fn content(&self) -> Option<&[u8]> {
         let mut content = &*self.payload;

@@ -1,4 +1,4 @@
-//! JSON texts with the escapes of Go's `encoding/json`, which bodies must equal byte for byte.
+//! JSON output with the escapes of Go's `encoding/json`, which bodies must match byte for byte.
 
 mod grow;
 mod lenient;
@@ -15,20 +15,20 @@ use crate::word;
 
 /// Appends `text` as a JSON string in quotes.
 ///
-/// Beside what JSON asks for, `<`, `>`, `&`, U+2028 and U+2029 are escaped, as Go does. One pass:
-/// runs of plain bytes are copied at once.
+/// In addition to the escapes that JSON requires, `<`, `>`, `&`, U+2028 and U+2029 are escaped, as
+/// in Go. It takes one pass: runs of plain bytes are copied at once.
 pub fn write_string(out: &mut String, text: &str) {
     write_escaped(out, text, |escaped| escaped);
 }
 
-/// As [`write_string`], with something else for an escape where `choose` says so.
+/// Like [`write_string`], but `choose` may replace each escape.
 fn write_escaped(out: &mut String, text: &str, choose: impl Fn(&'static str) -> &'static str) {
     out.reserve(text.len() + 2);
     out.push('"');
     if is_all_plain(text.as_bytes()) {
         out.push_str(text);
     } else {
-        pieces(text.as_bytes(), |run, escape| {
+        split_runs(text.as_bytes(), |run, escape| {
             out.push_str(&text[run]);
             out.push_str(choose(escape));
         });
@@ -43,7 +43,7 @@ pub fn write_bytes(out: &mut Vec<u8>, text: &[u8]) {
     if is_all_plain(text) {
         out.extend_from_slice(text);
     } else {
-        pieces(text, |run, escape| {
+        split_runs(text, |run, escape| {
             out.extend_from_slice(&text[run]);
             out.extend_from_slice(escape.as_bytes());
         });
@@ -51,8 +51,9 @@ pub fn write_bytes(out: &mut Vec<u8>, text: &[u8]) {
     out.push(b'"');
 }
 
-/// Splits a text into runs of plain bytes, each with the escape that follows it; the last has none.
-fn pieces(bytes: &[u8], mut each: impl FnMut(Range<usize>, &'static str)) {
+/// Splits a string into runs of plain bytes, each with the escape that follows it; the last has
+/// none.
+fn split_runs(bytes: &[u8], mut each: impl FnMut(Range<usize>, &'static str)) {
     let mut copied = 0;
     let mut at = 0;
     loop {
@@ -81,7 +82,7 @@ fn pieces(bytes: &[u8], mut each: impl FnMut(Range<usize>, &'static str)) {
     each(copied..bytes.len(), "");
 }
 
-/// Tells whether a block holds nothing to escape. The compiler compares all its bytes at once.
+/// Returns whether a block holds nothing to escape. The compiler compares all its bytes at once.
 #[inline]
 fn is_plain<const N: usize>(block: &[u8; N]) -> bool {
     let special = |&byte: &u8| {
@@ -95,8 +96,8 @@ fn is_plain<const N: usize>(block: &[u8; N]) -> bool {
     !block.iter().fold(false, |found, byte| found | special(byte))
 }
 
-/// Tells whether a text holds nothing to escape, as most do. The last block may overlap the one
-/// before it, so that no byte is looked at alone but in the shortest texts.
+/// Returns whether a string needs no escaping, which is the common case. The last block may overlap
+/// the previous one, so that only the shortest strings are checked byte by byte.
 fn is_all_plain(bytes: &[u8]) -> bool {
     let (blocks, rest) = bytes.as_chunks::<32>();
     if !blocks.iter().all(is_plain) {
@@ -128,8 +129,8 @@ fn plain_run(bytes: &[u8]) -> usize {
     })
 }
 
-/// Appends an object of texts that are packed as `name 0xFF value 0xFF`, in their order, as
-/// [`write_object`] does. The texts should be UTF-8, in which `0xFF` does not occur.
+/// Appends an object from strings packed as `name 0xFF value 0xFF`, in their order, as
+/// [`write_object`] does. The strings should be UTF-8, in which `0xFF` does not occur.
 pub fn write_packed(out: &mut Vec<u8>, packed: &[u8]) {
     if packed.is_empty() {
         return out.extend_from_slice(b"{}");
@@ -147,12 +148,12 @@ pub fn write_packed(out: &mut Vec<u8>, packed: &[u8]) {
     out.push(b'}');
 }
 
-/// Appends a packed object in which there is nothing to escape: what stands between two texts
-/// becomes three bytes instead of one, and all else is copied, eight bytes at a time.
+/// Appends a packed object that needs no escaping: each separator byte becomes three bytes, and the
+/// rest is copied eight bytes at a time.
 fn write_plain(out: &mut Vec<u8>, packed: &[u8]) {
     out.extend_from_slice(b"{\"");
     let begin = out.len();
-    // Each copy may write a word beyond what counts.
+    // Each copy may write one word past the end of the output.
     out.resize(begin + 3 * packed.len() + 16, 0);
     let room = &mut out[begin..];
     let mut at = 0;
@@ -170,7 +171,7 @@ fn write_plain(out: &mut Vec<u8>, packed: &[u8]) {
             at += end - used;
             put(room, at, between);
             at += 3;
-            // Name and value take turns.
+            // Names and values alternate.
             between[1] ^= b':' ^ b',';
             used = end + 1;
             put(room, at, (word >> (8 * end) >> 8).to_le_bytes());
@@ -178,7 +179,7 @@ fn write_plain(out: &mut Vec<u8>, packed: &[u8]) {
         }
         at += len - used;
     }
-    // The comma after the last value, and the quote of a text that does not come.
+    // Remove the comma after the last value, and the opening quote that follows it.
     out.truncate(begin + at - 2);
     out.push(b'}');
 }
@@ -189,11 +190,11 @@ fn put<const N: usize>(room: &mut [u8], at: usize, bytes: [u8; N]) {
     }
 }
 
-/// What ends a packed text.
+/// The terminator of a packed string.
 const END: u8 = 0xff;
 
-/// Appends to a text what [`write_packed`] does. `scratch` is a buffer to use again: it is cheaper
-/// to check one long text than many short ones.
+/// Like [`write_packed`], but appends to a `String`. `scratch` is a reusable buffer: validating one
+/// long string as UTF-8 is cheaper than validating many short ones.
 ///
 /// # Panics
 /// On bytes that are not UTF-8.
@@ -229,7 +230,7 @@ const CONTROLS: [&str; 32] = [
     "\\u0018", "\\u0019", "\\u001a", "\\u001b", "\\u001c", "\\u001d", "\\u001e", "\\u001f",
 ];
 
-/// The bytes that a run of plain ones ends at.
+/// The bytes that end a run of plain bytes.
 const SPECIAL: [bool; 256] = {
     let mut special = [false; 256];
     let mut byte = 0;
@@ -277,7 +278,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_reads_back(chars in proptest::collection::vec(prop_oneof![
+        fn values_round_trip(chars in proptest::collection::vec(prop_oneof![
             any::<char>(),
             (0x00u8..0x80).prop_map(char::from),
             proptest::sample::select(&['\u{2028}', '\u{2029}', '\u{2020}', 'â', '<', '"', '\\'][..]),

@@ -1,8 +1,8 @@
 //! The messages of hashicorp/memberlist, which Alertmanager's gossip is made of.
 //!
 //! A packet (UDP, or one TLS frame) carries [`Message`]s; a stream (TCP) carries one
-//! [`StreamMessage`] each way. Both exist here as plain values; the modules below turn them into
-//! bytes and back and never panic on what a peer sends.
+//! [`StreamMessage`] each way. Both are plain values here; the submodules encode and decode them,
+//! and never panic on a peer's input.
 
 mod body;
 mod label;
@@ -28,8 +28,8 @@ pub use self::{
     stream::{StreamError, StreamReader, encode_stream, encode_stream_plainly},
 };
 
-/// What a member says about the versions it speaks, as in the field `Vsn`: least, greatest and
-/// current version of the protocol, then the same of the delegate.
+/// A member's supported versions, as in the field `Vsn`: the minimum, maximum and current version
+/// of the protocol, then the same for the delegate.
 pub type Vsn = [u8; 6];
 
 /// The versions that Alertmanager announces; others accept no less.
@@ -38,13 +38,13 @@ pub const VSN: Vsn = [1, 5, 2, 0, 0, 0];
 /// A message in a packet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Message {
-    /// Asks whether a member is there.
+    /// Checks whether a member is alive.
     Ping(Ping),
-    /// Asks a third member to ping the one that did not answer.
+    /// Asks a third member to ping one that did not respond.
     IndirectPing(IndirectPing),
-    /// Answers a ping, or passes on the answer to an indirect one.
+    /// Acknowledges a ping, or forwards the ack of an indirect one.
     Ack(Ack),
-    /// Says that the target of an indirect ping did not answer the relay.
+    /// Reports that the target of an indirect ping did not respond to the relay.
     Nack(Nack),
     /// A member is suspected to have failed.
     Suspect(Suspect),
@@ -59,68 +59,68 @@ pub enum Message {
 /// A message on a stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StreamMessage {
-    /// A ping by TCP, for where UDP seems lost.
+    /// A ping by TCP, for when UDP appears to be dropped.
     Ping(Ping),
-    /// The answer to it.
+    /// The response to a ping.
     Ack(Ack),
-    /// One side of an exchange of all state.
+    /// One side of a full state exchange.
     PushPull(PushPull),
     /// Bytes that only the application understands, too large for a packet.
     User(Vec<u8>),
-    /// The other side could not read what it got.
+    /// The other side could not decode the message it received.
     Err(String),
 }
 
-/// Asks whether a member is there. The answer is an [`Ack`] with the same number.
+/// Checks whether a member is alive. The response is an [`Ack`] with the same sequence number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ping {
-    /// The sender's number for the probe.
+    /// The sender's sequence number for the probe.
     pub seq_no: u32,
-    /// The name of the member that is meant; empty for whoever listens.
+    /// The name of the target member; empty matches any member.
     pub node: String,
-    /// Where to send the answer; `None` means where the packet came from.
+    /// The address for the ack; `None` means the packet's sender.
     pub source: Option<SocketAddr>,
-    /// The sender's name; empty when it did not say.
+    /// The sender's name; empty if it was omitted.
     pub source_node: String,
 }
 
-/// Asks the receiver to ping `target` and to pass the answer on.
+/// Asks the recipient to ping `target` and to forward the ack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IndirectPing {
-    /// The sender's number for the probe.
+    /// The sender's sequence number for the probe.
     pub seq_no: u32,
     /// The address to ping.
     pub target: SocketAddr,
     /// The name of the member at that address.
     pub node: String,
-    /// Whether the sender wants a [`Nack`] when no answer comes.
+    /// Whether the sender wants a [`Nack`] if no ack arrives.
     pub nack: bool,
-    /// Where to send the answer; `None` means where the packet came from.
+    /// The address for the ack; `None` means the packet's sender.
     pub source: Option<SocketAddr>,
-    /// The sender's name; empty when it did not say.
+    /// The sender's name; empty if it was omitted.
     pub source_node: String,
 }
 
-/// The answer to a ping.
+/// The response to a ping.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ack {
-    /// The number of the ping.
+    /// The sequence number of the ping.
     pub seq_no: u32,
-    /// Bytes of the application; Alertmanager sends none.
+    /// Application data; Alertmanager sends none.
     pub payload: Vec<u8>,
 }
 
-/// A relay's word that its ping was not answered.
+/// A relay's report that its ping got no ack.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Nack {
-    /// The number of the indirect ping.
+    /// The sequence number of the indirect ping.
     pub seq_no: u32,
 }
 
-/// A member did not answer.
+/// A member did not respond to a probe.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Suspect {
-    /// The incarnation of the member that is meant.
+    /// The incarnation of the suspected member.
     pub incarnation: u32,
     /// Its name.
     pub node: String,
@@ -128,36 +128,36 @@ pub struct Suspect {
     pub from: String,
 }
 
-/// A member is there, under this address.
+/// A member is alive at an address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Alive {
-    /// The member's incarnation: of two messages about it the higher one counts.
+    /// The member's incarnation: of two messages about it, the higher one wins.
     pub incarnation: u32,
     /// Its name.
     pub node: String,
-    /// Where it listens, for packets and for streams.
+    /// Its listen address, for packets and streams.
     pub addr: SocketAddr,
-    /// Bytes of the application; Alertmanager sends none.
+    /// Application data; Alertmanager sends none.
     pub meta: Vec<u8>,
-    /// The versions it speaks; all 0 when the message held less than six.
+    /// Its supported versions; all 0 if the message held fewer than six.
     pub vsn: Vsn,
 }
 
 /// A member has failed; when `from` is the member itself, it has left.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Dead {
-    /// The incarnation of the member that is meant.
+    /// The incarnation of the dead member.
     pub incarnation: u32,
     /// Its name.
     pub node: String,
-    /// The name of the member that says so.
+    /// The name of the member that declared it dead.
     pub from: String,
 }
 
-/// All that one member knows: the members, and the application's state.
+/// A member's full state: the member list and the application's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PushPull {
-    /// Whether the dialler joins the cluster with this exchange; the answer repeats it.
+    /// Whether the dialler joins the cluster with this exchange; the response repeats it.
     pub join: bool,
     /// The members, the sender included.
     pub nodes: Vec<PushNode>,
@@ -170,27 +170,27 @@ pub struct PushPull {
 pub struct PushNode {
     /// Its name.
     pub name: String,
-    /// Where it listens.
+    /// Its listen address.
     pub addr: SocketAddr,
-    /// Bytes of the application.
+    /// Application data.
     pub meta: Vec<u8>,
     /// Its incarnation.
     pub incarnation: u32,
-    /// What the sender believes of it.
+    /// Its state in the sender's view.
     pub state: NodeState,
-    /// The versions it speaks; all 0 when the message held less than six.
+    /// Its supported versions; all 0 if the message held fewer than six.
     pub vsn: Vsn,
 }
 
-/// What is believed of a member. The numbers are those on the wire.
+/// The state of a member. The numbers are those on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum NodeState {
-    /// It answers.
+    /// The member responds.
     Alive = 0,
-    /// It did not answer.
+    /// The member did not respond to a probe.
     Suspect = 1,
-    /// It has failed.
+    /// The member has failed.
     Dead = 2,
-    /// It said that it leaves.
+    /// The member announced that it leaves.
     Left = 3,
 }

@@ -1,9 +1,9 @@
 //! The records of the notification log and of the silences, as peers and Alertmanager's files
 //! hold them.
 //!
-//! These are the messages field by field; what the fields mean is the business of
-//! [`crate::nflog`] and [`crate::silence`]. A list is records one after the other, each after its
-//! length: that is the data of a gossip part and the whole of the files `nflog` and `silences`.
+//! These types mirror the protobuf messages field by field; [`crate::nflog`] and [`crate::silence`]
+//! interpret them. A list is a sequence of length-prefixed records. It is the data of a gossip part
+//! and the whole content of the files `nflog` and `silences`.
 
 use alloc::{borrow::Cow, vec::Vec};
 
@@ -27,7 +27,7 @@ pub struct Time {
     pub nanos: i32,
 }
 
-/// Seconds from the epoch to Go's zero time, which stands for "not set".
+/// Seconds from the epoch to Go's zero time, which means "not set".
 const ZERO_SECS: i64 = -62_135_596_800;
 
 impl From<Timestamp> for Time {
@@ -71,20 +71,20 @@ pub struct NflogRecord<'a> {
     pub firing: Cow<'a, [u64]>,
     /// The hashes of the alerts that were resolved.
     pub resolved: Cow<'a, [u64]>,
-    /// What the integration keeps.
+    /// The data that the integration stores.
     pub receiver_data: Vec<(&'a str, DataValue<'a>)>,
-    /// When the record may be forgotten.
+    /// When the record expires.
     pub expires_at: Option<Time>,
-    /// The fields of later versions, as they came.
+    /// Unknown fields of later versions, preserved verbatim.
     pub others: Vec<u8>,
 }
 
-/// A value that an integration keeps.
+/// A value that an integration stores.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum DataValue<'a> {
-    /// A text.
+    /// A string.
     Str(&'a str),
-    /// A whole number.
+    /// An integer.
     Int(i64),
     /// A floating-point number.
     Double(f64),
@@ -93,9 +93,9 @@ pub enum DataValue<'a> {
 /// A silence (`MeshSilence`).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SilenceRecord<'a> {
-    /// The silence's name.
+    /// The silence's ID.
     pub id: &'a str,
-    /// The first matcher set once more, for readers that know only one.
+    /// A copy of the first matcher set, for readers that support only one.
     pub matchers: Vec<MatcherRecord<'a>>,
     /// When it begins.
     pub starts_at: Option<Time>,
@@ -105,28 +105,28 @@ pub struct SilenceRecord<'a> {
     pub updated_at: Option<Time>,
     /// Comments in the form that very old versions wrote.
     pub comments: Vec<CommentRecord<'a>>,
-    /// Who made it.
+    /// The author.
     pub created_by: &'a str,
-    /// Why.
+    /// The comment.
     pub comment: &'a str,
-    /// Free names and values.
+    /// The annotations, as names and values.
     pub annotations: Vec<(&'a str, &'a str)>,
     /// The matcher sets.
     pub matcher_sets: Vec<Vec<MatcherRecord<'a>>>,
-    /// When it may be forgotten.
+    /// When the record expires.
     pub expires_at: Option<Time>,
-    /// The fields of later versions, as they came.
+    /// Unknown fields of later versions, preserved verbatim.
     pub others: Vec<u8>,
 }
 
-/// The last field of a log entry, and of a silence, that is known here.
+/// The highest known field numbers of a log entry and of a silence.
 const NFLOG_FIELDS: u32 = 8;
 const SILENCE_FIELDS: u32 = 11;
 
-/// The field of a silence that says for which receivers it is, by matchers of their labels.
+/// The silence field that restricts it to receivers whose labels match.
 const RECEIVER_MATCHERS: u32 = 12;
 
-/// Tells whether fields of later versions make a silence one for some receivers only.
+/// Returns whether the unknown fields of a silence restrict it to some receivers.
 pub fn is_for_some_receivers(others: &[u8]) -> bool {
     let mut reader = Reader::new(others, 0);
     while let Ok(Some((number, _))) = reader.field() {
@@ -137,8 +137,7 @@ pub fn is_for_some_receivers(others: &[u8]) -> bool {
     false
 }
 
-/// Reads the hexadecimal digits as which fields of later versions are kept in texts; nothing of
-/// anything else.
+/// Decodes the hexadecimal string in which unknown fields are stored; empty if it is invalid.
 pub fn from_digits(text: &str) -> Vec<u8> {
     let pairs = text.as_bytes().chunks(2);
     let byte = |pair: &[u8]| match pair {
@@ -148,7 +147,7 @@ pub fn from_digits(text: &str) -> Vec<u8> {
     pairs.map(byte).collect::<Option<Vec<u8>>>().unwrap_or_default()
 }
 
-/// Returns the fields of later versions if that is what the bytes are.
+/// Returns `others` if it consists only of valid fields numbered above `known`, else nothing.
 fn checked(others: &[u8], known: u32) -> &[u8] {
     let mut reader = Reader::new(others, 0);
     loop {
@@ -163,7 +162,7 @@ fn checked(others: &[u8], known: u32) -> &[u8] {
 /// A matcher of a silence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MatcherRecord<'a> {
-    /// How it compares.
+    /// The operator.
     pub kind: MatcherKind,
     /// The label's name.
     pub name: &'a str,
@@ -171,7 +170,7 @@ pub struct MatcherRecord<'a> {
     pub pattern: &'a str,
 }
 
-/// How a matcher compares. The numbers are those on the wire.
+/// A matcher's operator. The numbers are those on the wire.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MatcherKind {
     /// `=`
@@ -187,13 +186,13 @@ pub enum MatcherKind {
 /// A comment in the old form.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CommentRecord<'a> {
-    /// Who wrote it.
+    /// The author.
     pub author: &'a str,
-    /// What it says.
+    /// The comment.
     pub comment: &'a str,
 }
 
-/// What is wrong with a list, and where.
+/// A decoding error in a list of records, with its location.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("record {index} at offset {at}: {problem}")]
 pub struct MeshError {
@@ -201,20 +200,20 @@ pub struct MeshError {
     pub index: usize,
     /// The offset of its length.
     pub at: usize,
-    /// What is wrong with it.
+    /// The error.
     pub problem: Problem,
 }
 
-/// What is wrong with a record.
+/// A decoding error in one record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Problem {
-    /// Its bytes are no message. Offsets are those in the list.
+    /// The record is not valid protobuf. Offsets are relative to the list.
     #[error(transparent)]
     Protobuf(#[from] ProtobufError),
-    /// It is larger than we take.
+    /// The record exceeds the size limit.
     #[error("{0} bytes, above the limit of {MESH_RECORD_BYTES_MAX}")]
     TooLarge(usize),
-    /// It has more matchers, annotations or comments than we take.
+    /// The record has too many matchers, annotations or comments.
     #[error("more than {MESH_ITEMS_MAX} elements")]
     TooMany,
     /// The entry, its receiver, or the silence is missing. The text is Alertmanager's.
@@ -312,7 +311,7 @@ impl<'a> NflogRecord<'a> {
         if has_entry && has_receiver { Ok(record) } else { Err(Problem::Incomplete) }
     }
 
-    /// Reads the inner message; tells whether there was a receiver.
+    /// Reads the inner message; returns whether it had a receiver.
     fn read_entry(&mut self, mut reader: Reader<'a>) -> Result<bool, Problem> {
         let mut has_receiver = false;
         let mut firing = Vec::new();
@@ -518,7 +517,7 @@ fn read_comment<'a>(reader: Reader<'a>) -> Result<CommentRecord<'a>, Problem> {
     Ok(CommentRecord { author, comment })
 }
 
-/// Reads the texts of the fields 1 and 2.
+/// Reads the strings in fields 1 and 2.
 fn read_texts<'a>(mut reader: Reader<'a>) -> Result<(&'a str, &'a str), Problem> {
     let mut texts = ("", "");
     while let Some(field) = reader.field()? {

@@ -1,10 +1,10 @@
-//! The dialect of msgpack that memberlist speaks: maps of named fields, byte strings in the old
-//! "raw" form, whole numbers, flags and nil.
+//! The dialect of msgpack that memberlist uses: maps of named fields, byte strings in the old "raw"
+//! form, integers, booleans and nil.
 //!
-//! The reader takes everything that any version of Go's codec ever wrote: every family of whole
-//! numbers, raw, str and bin, nil for any value, structures as maps in any order or as arrays. It
-//! works on a slice, calls itself nowhere and allocates no more than the slice holds. The writer
-//! writes what every version can read.
+//! The reader accepts everything that any version of Go's codec ever wrote: every integer family,
+//! raw, str and bin, nil for any value, and structures as maps in any order or as arrays. It works
+//! on a slice, does not recurse and allocates no more than the slice holds. The writer's output is
+//! readable by every version.
 
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
@@ -21,7 +21,7 @@ pub enum MsgpackError {
     Unexpected {
         /// Where the value begins.
         at: usize,
-        /// What should have been there.
+        /// The expected kind of value.
         expected: &'static str,
     },
 }
@@ -44,14 +44,14 @@ impl<'a> Reader<'a> {
         self.at
     }
 
-    /// Reads a structure: calls `field` with the name of each field that is there.
+    /// Reads a structure: calls `field` with the name of each field that is present.
     ///
     /// `names` are the fields in the order of their declaration, which gives the elements of an
     /// array their names. A map's unknown keys and an array's excess elements are skipped; a nil
     /// has no fields. `field` must read the value.
     ///
     /// # Errors
-    /// The bytes are no structure, or `field` failed.
+    /// The value is not a structure, or `field` failed.
     pub fn fields(
         &mut self,
         names: &[&'static str],
@@ -85,10 +85,10 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    /// Reads a whole number that fits `T`; nil is 0.
+    /// Reads an integer that fits `T`; nil is 0.
     ///
     /// # Errors
-    /// There is none, it is negative, or it is too large.
+    /// The value is not an integer, is negative, or is too large.
     pub fn uint<T: TryFrom<u64>>(&mut self) -> Result<T, MsgpackError> {
         let start = self.at;
         let number = match self.byte()? {
@@ -112,10 +112,10 @@ impl<'a> Reader<'a> {
         T::try_from(number).map_err(|_| unexpected(start, "a smaller number"))
     }
 
-    /// Reads a flag; 1 is true, 0 and nil are false.
+    /// Reads a boolean; 1 is true, 0 and nil are false.
     ///
     /// # Errors
-    /// There is none.
+    /// The value is not a boolean.
     pub fn flag(&mut self) -> Result<bool, MsgpackError> {
         let start = self.at;
         match self.byte()? {
@@ -128,7 +128,7 @@ impl<'a> Reader<'a> {
     /// Reads a byte string: raw, str, bin, or an array of numbers below 256; nil is empty.
     ///
     /// # Errors
-    /// There is none.
+    /// The value is not a byte string.
     pub fn raw(&mut self) -> Result<Cow<'a, [u8]>, MsgpackError> {
         let start = self.at;
         let marker = self.byte()?;
@@ -152,10 +152,10 @@ impl<'a> Reader<'a> {
         self.take(len).map(Cow::Borrowed)
     }
 
-    /// Reads a text of at most `max` bytes; nil is empty.
+    /// Reads a string of at most `max` bytes; nil is empty.
     ///
     /// # Errors
-    /// There is none, it is longer, or it is not UTF-8.
+    /// The value is not a string, is too long, or is not UTF-8.
     pub fn text(&mut self, max: usize) -> Result<String, MsgpackError> {
         let start = self.at;
         let raw = self.raw()?;
@@ -168,7 +168,7 @@ impl<'a> Reader<'a> {
     /// Skips one value, however deep it is.
     ///
     /// # Errors
-    /// The bytes are no value.
+    /// The bytes are not a valid value.
     pub fn skip(&mut self) -> Result<(), MsgpackError> {
         // Values still to skip. Each takes a byte at least, so a huge count ends with the slice.
         let mut left: u64 = 1;
@@ -230,7 +230,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Makes the error for a value at `at` that should have been something else.
+/// Returns the error for an unexpected value at `at`.
 pub const fn unexpected(at: usize, expected: &'static str) -> MsgpackError {
     MsgpackError::Unexpected { at, expected }
 }
@@ -253,7 +253,7 @@ impl<'a> Writer<'a> {
         self.out.push(0x80 | len);
     }
 
-    /// Writes a field that is a whole number.
+    /// Writes a field that is an integer.
     pub fn uint(&mut self, key: &str, number: u64) {
         self.raw_value(key.as_bytes());
         let (marker, width) = match number {
@@ -267,7 +267,7 @@ impl<'a> Writer<'a> {
         self.out.extend_from_slice(&number.to_be_bytes()[8 - width..]);
     }
 
-    /// Writes a field that is a flag.
+    /// Writes a field that is a boolean.
     pub fn flag(&mut self, key: &str, flag: bool) {
         self.raw_value(key.as_bytes());
         self.out.push(if flag { 0xc3 } else { 0xc2 });
@@ -279,7 +279,7 @@ impl<'a> Writer<'a> {
         self.out.push(0xc0);
     }
 
-    /// Writes a field that is a byte string or a text, of less than 4 GiB.
+    /// Writes a field that is a string or byte string, of less than 4 GiB.
     pub fn raw(&mut self, key: &str, bytes: &[u8]) {
         self.raw_value(key.as_bytes());
         self.raw_value(bytes);
@@ -426,7 +426,7 @@ mod tests {
         }
 
         #[test]
-        fn what_is_written_reads_back(
+        fn values_round_trip(
             number: u64, flag: bool, raw in proptest::collection::vec(any::<u8>(), 0..300),
         ) {
             let mut out = Vec::new();

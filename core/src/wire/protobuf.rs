@@ -1,13 +1,13 @@
-//! The parts of protobuf that Alertmanager's state uses: numbers, texts, messages, packed lists.
+//! The parts of protobuf that Alertmanager's state uses: numbers, strings, messages, packed lists.
 //!
-//! The reader hands out one field after the other as slices of what it reads; who reads a message
-//! takes the fields it knows, by number and kind, and leaves the rest. It allocates nothing.
+//! The reader returns one field at a time, borrowed from its input, and allocates nothing. Callers
+//! pick the fields they know by number and wire type, and skip the rest.
 
 use alloc::vec::Vec;
 
 use thiserror::Error;
 
-/// Why bytes are no message. The offset is that of the damage.
+/// A protobuf decoding error, with the offset of the malformed data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum ProtobufError {
     /// The bytes end within a value.
@@ -22,16 +22,16 @@ pub enum ProtobufError {
         /// Where it begins.
         at: usize,
     },
-    /// There is no such field number or kind of value.
+    /// The field number or wire type is invalid.
     #[error("invalid field at offset {at}")]
     Field {
         /// Where the field begins.
         at: usize,
     },
-    /// A text is not UTF-8.
+    /// A string is not UTF-8.
     #[error("invalid UTF-8 at offset {at}")]
     Text {
-        /// Where the text begins.
+        /// Where the string begins.
         at: usize,
     },
 }
@@ -39,13 +39,13 @@ pub enum ProtobufError {
 /// A field's value.
 #[derive(Clone, Debug)]
 pub enum Value<'a> {
-    /// A whole number, flag or enumeration.
+    /// A varint: an integer, boolean or enumeration.
     Number(u64),
     /// Eight bytes: a floating-point number.
     Fixed64(u64),
     /// Four bytes.
     Fixed32(u32),
-    /// A text, byte string, message, or packed list.
+    /// A string, byte string, message, or packed list.
     Bytes(Reader<'a>),
 }
 
@@ -54,7 +54,7 @@ pub enum Value<'a> {
 pub struct Reader<'a> {
     bytes: &'a [u8],
     at: usize,
-    /// The offset of `bytes` in what was read at first.
+    /// The offset of `bytes` in the outermost input.
     base: usize,
 }
 
@@ -64,22 +64,22 @@ impl<'a> Reader<'a> {
         Self { bytes, at: 0, base }
     }
 
-    /// Returns the offset of what is read next.
+    /// Returns the offset of the next unread byte.
     pub const fn offset(&self) -> usize {
         self.base + self.at
     }
 
-    /// Tells whether everything was read.
+    /// Returns whether everything was read.
     pub const fn is_empty(&self) -> bool {
         self.at == self.bytes.len()
     }
 
-    /// Returns what is not read yet.
+    /// Returns the unread bytes.
     pub fn as_bytes(&self) -> &'a [u8] {
         &self.bytes[self.at..]
     }
 
-    /// Returns what is not read yet as a text.
+    /// Returns the unread bytes as a string.
     ///
     /// # Errors
     /// It is not UTF-8.
@@ -90,7 +90,7 @@ impl<'a> Reader<'a> {
     /// Reads the next field: its number and its value; `None` at the end.
     ///
     /// # Errors
-    /// The bytes are no field.
+    /// The bytes are not a valid field.
     pub fn field(&mut self) -> Result<Option<(u32, Value<'a>)>, ProtobufError> {
         if self.is_empty() {
             return Ok(None);
@@ -109,10 +109,10 @@ impl<'a> Reader<'a> {
         Ok(Some((number, value)))
     }
 
-    /// Reads a length and as many bytes.
+    /// Reads a length-delimited value.
     ///
     /// # Errors
-    /// The bytes end before.
+    /// The input is truncated.
     pub fn delimited(&mut self) -> Result<Self, ProtobufError> {
         let at = self.offset();
         let len = usize::try_from(self.varint()?).unwrap_or(usize::MAX);
@@ -122,10 +122,10 @@ impl<'a> Reader<'a> {
         Ok(Self { bytes, at: 0, base })
     }
 
-    /// Reads a number of the variable-length form.
+    /// Reads a varint.
     ///
     /// # Errors
-    /// The bytes end before, or it has more than 64 bits.
+    /// The input is truncated, or the number has more than 64 bits.
     pub fn varint(&mut self) -> Result<u64, ProtobufError> {
         let at = self.offset();
         let mut number = 0;
@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Appends a number in the variable-length form.
+/// Appends a varint.
 pub fn write_varint(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
@@ -163,39 +163,39 @@ pub fn write_varint(out: &mut Vec<u8>, mut number: u64) {
     out.push(number as u8);
 }
 
-/// Appends a field that is a number, also when it is 0.
+/// Appends a varint field, even if it is 0.
 pub fn write_set_number(out: &mut Vec<u8>, field: u32, number: u64) {
     write_varint(out, u64::from(field) << 3);
     write_varint(out, number);
 }
 
-/// Appends a field that is a number; 0 is left out.
+/// Appends a varint field; 0 is omitted.
 pub fn write_number(out: &mut Vec<u8>, field: u32, number: u64) {
     if number != 0 {
         write_set_number(out, field, number);
     }
 }
 
-/// Appends a field that is a floating-point number, also when it is 0.
+/// Appends a double field, even if it is 0.
 pub fn write_set_double(out: &mut Vec<u8>, field: u32, number: f64) {
     write_varint(out, u64::from(field) << 3 | 1);
     out.extend_from_slice(&number.to_le_bytes());
 }
 
-/// Appends a field that is a number in eight bytes, also when it is 0.
+/// Appends a fixed64 field, even if it is 0.
 pub fn write_set_fixed(out: &mut Vec<u8>, field: u32, number: u64) {
     write_varint(out, u64::from(field) << 3 | 1);
     out.extend_from_slice(&number.to_le_bytes());
 }
 
-/// Appends a field that is a text or byte string, also when it is empty.
+/// Appends a string or bytes field, even if it is empty.
 pub fn write_set_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
     write_varint(out, u64::from(field) << 3 | 2);
     write_varint(out, bytes.len() as u64);
     out.extend_from_slice(bytes);
 }
 
-/// Appends a field that is a text or byte string; an empty one is left out.
+/// Appends a string or bytes field; an empty one is omitted.
 pub fn write_bytes(out: &mut Vec<u8>, field: u32, bytes: &[u8]) {
     if !bytes.is_empty() {
         write_set_bytes(out, field, bytes);
@@ -215,11 +215,11 @@ pub fn write_message(out: &mut Vec<u8>, field: u32, write: impl FnOnce(&mut Vec<
     write_delimited(out, write);
 }
 
-/// Appends a length and as many bytes, which `write` appends.
+/// Appends the bytes that `write` appends, prefixed with their length.
 pub fn write_delimited(out: &mut Vec<u8>, write: impl FnOnce(&mut Vec<u8>)) {
     let start = out.len();
     write(out);
-    // The length is known only now. It is short, and so is what it moves: a record.
+    // The length is known only now. Moving the data to insert it is cheap, since a record is short.
     let end = out.len();
     write_varint(out, (end - start) as u64);
     let width = out.len() - end;
@@ -272,7 +272,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_reads_back(
+        fn values_round_trip(
             field in 1u32..1 << 29, number: u64, double: f64, numbers: Vec<u64>,
             bytes in proptest::collection::vec(any::<u8>(), 0..300),
         ) {

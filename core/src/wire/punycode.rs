@@ -1,5 +1,5 @@
-//! Names of hosts in other letters than ASCII's, as the domain name system knows them (RFC 3492):
-//! `bücher.example` is `xn--bcher-kva.example`.
+//! Punycode (RFC 3492), the DNS encoding of non-ASCII host names: `bücher.example` is
+//! `xn--bcher-kva.example`.
 
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
@@ -11,7 +11,7 @@ const DAMP: u32 = 700;
 const FIRST_BIAS: u32 = 72;
 const FIRST_CODE: u32 = 0x80;
 
-/// Returns a host's name in ASCII, each label for itself; `None` if one cannot be written so.
+/// Converts a host name to ASCII label by label; `None` if a label cannot be encoded.
 pub fn host(name: &str) -> Option<Cow<'_, str>> {
     if name.is_ascii() {
         return Some(Cow::Borrowed(name));
@@ -26,7 +26,7 @@ pub fn host(name: &str) -> Option<Cow<'_, str>> {
     Some(Cow::Owned(labels.collect::<Option<Vec<String>>>()?.join(".")))
 }
 
-/// Encodes a label; `None` when its numbers get too large, as those of no name do.
+/// Encodes a label; `None` on overflow, which no real name causes.
 fn encode(label: &str) -> Option<String> {
     let mut out: String = label.chars().filter(char::is_ascii).collect();
     let basic = u32::try_from(out.len()).ok()?;
@@ -59,7 +59,7 @@ fn encode(label: &str) -> Option<String> {
     Some(out)
 }
 
-/// Writes a number in digits whose range depends on their place.
+/// Writes a generalized variable-length integer, whose digit ranges depend on their position.
 fn write_number(out: &mut String, number: u32, bias: u32) {
     // The letters are the first digits.
     let digit = |value: u32| match value as u8 {

@@ -6,16 +6,16 @@ pub mod invisible;
 
 use alloc::{borrow::Cow, string::String, vec::Vec};
 
-/// Reads a text without its byte-order mark.
+/// Decodes text and strips its byte-order mark.
 ///
 /// # Errors
-/// The bytes are no text; says how many at the beginning are.
+/// The bytes are not valid text; the error is the length of the valid prefix (0 for UTF-16).
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, usize> {
     match bytes {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // No text in UTF-8 has a zero, and nearly every one in UTF-16 begins with a letter of
-        // ASCII.
+        // UTF-8 text contains no zero bytes, and almost all UTF-16 text begins with an ASCII
+        // character.
         [1..=0xff, 0, ..] => utf16(bytes, u16::from_le_bytes),
         [0, 1..=0xff, ..] => utf16(bytes, u16::from_be_bytes),
         _ => {
@@ -61,7 +61,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn texts_come_back(text in "[^\\x00\u{feff}]\\PC{0,20}") {
+        fn text_round_trips(text in "[^\\x00\u{feff}]\\PC{0,20}") {
             prop_assert_eq!(decode(text.as_bytes()), Ok(Cow::Borrowed(&*text)));
             let units = text.encode_utf16().flat_map(u16::to_le_bytes);
             let marked: Vec<u8> = [0xff, 0xfe].into_iter().chain(units).collect();

@@ -150,7 +150,7 @@ fn a_member_that_a_peer_finds_waits_too() {
     let twin = net.add("n00", Vec::new());
     let address = net.nodes[twin].addr;
     let now = net.now();
-    net.nodes[1].cluster.dial(now, address, super::Why::Refresh);
+    net.nodes[1].cluster.dial(now, address, super::SyncReason::Refresh);
     net.drain(1);
     net.run(s(20));
     assert!(net.nodes[twin].cluster.awaits_state());

@@ -1,4 +1,4 @@
-//! One node and what is handed to it.
+//! A single node's handling of its inputs.
 
 use alloc::{format, string::String, vec, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
@@ -40,7 +40,7 @@ fn fresh_names_are_ulids() {
 }
 
 #[test]
-fn streams_are_answered_in_upstreams_form() {
+fn a_tcp_ping_is_acked_and_its_stream_closed() {
     let mut cluster = lone("a");
     effects(&mut cluster);
     let id = StreamId::accepted(1);
@@ -59,13 +59,13 @@ fn streams_are_answered_in_upstreams_form() {
         ] if *a == id && *b == id),
         "{out:?}"
     );
-    // Too much of anything is closed; unknown ids are ignored.
+    // The stream is closed, and data for unknown IDs is ignored.
     cluster.on_stream(NOW, id, StreamEvent::Data(bytes));
     assert_eq!(effects(&mut cluster), []);
 }
 
 #[test]
-fn a_stream_whose_reading_panicked_holds_up_no_other_and_is_closed() {
+fn a_stream_whose_decoding_panicked_blocks_no_other_and_is_closed() {
     let mut cluster = lone("a");
     cluster.set_inline_max(0);
     let ping = Ping { seq_no: 42, node: "a".into(), source: None, source_node: String::new() };
@@ -91,10 +91,10 @@ fn a_stream_whose_reading_panicked_holds_up_no_other_and_is_closed() {
 }
 
 #[test]
-fn pings_for_others_are_not_answered() {
+fn pings_for_other_members_are_not_acked() {
     let mut cluster = lone("a");
     effects(&mut cluster);
-    for (node, answers) in [("b", 0), ("a", 1), ("", 1)] {
+    for (node, acks) in [("b", 0), ("a", 1), ("", 1)] {
         let ping = Message::Ping(Ping {
             seq_no: 1,
             node: node.into(),
@@ -106,7 +106,7 @@ fn pings_for_others_are_not_answered() {
         }
         let sent = effects(&mut cluster);
         let sent = sent.iter().filter(|e| matches!(e, Effect::Datagram { .. })).count();
-        assert_eq!(sent, answers, "{node}");
+        assert_eq!(sent, acks, "{node}");
     }
 }
 
@@ -132,8 +132,8 @@ fn only_merged_records_are_relayed_and_streams_are_not() {
     assert_eq!(cluster.queued(), 1);
 }
 
-/// Returns to whom packets with records went.
-fn told(cluster: &mut Cluster) -> Vec<u16> {
+/// Returns the destination ports of the packets that carried records.
+fn record_ports(cluster: &mut Cluster) -> Vec<u16> {
     let sent = effects(cluster).into_iter().filter_map(|effect| {
         let Effect::Datagram { to, bytes } = effect else { return None };
         let mut messages = vec![];
@@ -143,49 +143,49 @@ fn told(cluster: &mut Cluster) -> Vec<u16> {
     sent.collect()
 }
 
-/// What rode along with answers to one member must not be missing for the others.
+/// Piggybacking on responses to one member must not use up the transmissions for the others.
 #[test]
-fn a_record_goes_to_everybody_however_often_it_rode_along() {
+fn a_record_reaches_every_member_however_often_it_was_piggybacked() {
     let mut cluster = lone("a");
-    hand(&mut cluster, NOW, &alive("b", 1, VSN));
-    hand(&mut cluster, NOW, &alive("c", 2, VSN));
+    receive(&mut cluster, NOW, &alive("b", 1, VSN));
+    receive(&mut cluster, NOW, &alive("c", 2, VSN));
     effects(&mut cluster);
     cluster.broadcast(NOW, KEY, b"1", vec![0; 100]);
     for _ in 0..5 {
         let source = Some(SocketAddr::from(([10, 0, 0, 2], 1)));
         let ping = Ping { seq_no: 1, node: "a".into(), source, source_node: "b".into() };
-        hand(&mut cluster, NOW, &Message::Ping(ping));
+        receive(&mut cluster, NOW, &Message::Ping(ping));
     }
-    assert_eq!(told(&mut cluster), [1; 5]);
+    assert_eq!(record_ports(&mut cluster), [1; 5]);
     let tick = cluster.timers.get(super::super::Timer::Gossip).expect("it ticks");
     cluster.on_timeout(tick);
-    let mut told = told(&mut cluster);
-    told.sort_unstable();
-    assert_eq!(told, [1, 2]);
+    let mut record_ports = record_ports(&mut cluster);
+    record_ports.sort_unstable();
+    assert_eq!(record_ports, [1, 2]);
 }
 
-/// Who died is told for a while, so that it can refute; that takes nothing from the others.
+/// Dead members receive gossip for a while so that they can refute; live ones must still get it.
 #[test]
-fn the_dead_leave_no_living_member_untold() {
+fn gossip_to_dead_members_does_not_starve_live_ones() {
     for seed in 0..20u32 {
         let mut cluster = lone("a");
         for port in 1..6 {
-            hand(&mut cluster, NOW, &alive(&format!("m{port}"), port, VSN));
+            receive(&mut cluster, NOW, &alive(&format!("m{port}"), port, VSN));
         }
         for port in 2..6 {
             let node = format!("m{port}");
             let from = format!("m{}", seed % 2 + 7);
-            hand(&mut cluster, NOW, &Message::Dead(Dead { incarnation: 1, node, from }));
+            receive(&mut cluster, NOW, &Message::Dead(Dead { incarnation: 1, node, from }));
         }
         effects(&mut cluster);
         cluster.broadcast(NOW, KEY, &seed.to_le_bytes(), vec![0; 100]);
         for _ in 0..seed {
-            // Other draws of chance.
+            // Vary the RNG's state.
             cluster.rng.next_u64();
         }
         let tick = cluster.timers.get(super::super::Timer::Gossip).expect("it ticks");
         cluster.on_timeout(tick);
-        assert!(told(&mut cluster).contains(&1), "seed {seed}");
+        assert!(record_ports(&mut cluster).contains(&1), "seed {seed}");
     }
 }
 
@@ -194,20 +194,20 @@ fn alive(name: &str, port: u16, vsn: [u8; 6]) -> Message {
     Message::Alive(Alive { incarnation: 1, node: name.into(), addr, meta: vec![], vsn })
 }
 
-fn hand(cluster: &mut Cluster, now: Instant, message: &Message) {
+fn receive(cluster: &mut Cluster, now: Instant, message: &Message) {
     for packet in packets(b"", &[super::super::gossip::encoded(message)], true) {
         cluster.on_datagram(now, FROM, &packet);
     }
 }
 
 #[test]
-fn strangers_that_come_and_go_leave_little_behind() {
+fn member_churn_leaves_bounded_state() {
     let mut cluster = lone("a");
     let mut now = NOW;
     for i in 0..3000u16 {
         let name = format!("x{i}");
-        hand(&mut cluster, now, &alive(&name, i, VSN));
-        hand(
+        receive(&mut cluster, now, &alive(&name, i, VSN));
+        receive(
             &mut cluster,
             now,
             &Message::Dead(Dead { incarnation: 1, node: name.clone(), from: name }),
@@ -218,20 +218,20 @@ fn strangers_that_come_and_go_leave_little_behind() {
     }
     assert_eq!(cluster.failed_peers(), crate::limits::GOSSIP_FAILED_PEERS_MAX);
     assert!(cluster.members.len() < 700, "{}", cluster.members.len());
-    assert!(cluster.told.len() <= crate::limits::GOSSIP_NAMES_TOLD_MAX);
+    assert!(cluster.logged_topics.len() <= crate::limits::GOSSIP_NAMES_TOLD_MAX);
     assert_eq!(cluster.member_count(), 1);
 }
 
-/// News of members go first, and thousands of strangers are news for minutes.
+/// Membership messages have priority, and thousands of transient members fill packets for minutes.
 #[test]
-fn strangers_do_not_keep_records_back() {
+fn member_churn_does_not_hold_back_records() {
     let mut cluster = lone("a");
-    hand(&mut cluster, NOW, &alive("b", 1, VSN));
+    receive(&mut cluster, NOW, &alive("b", 1, VSN));
     for i in 2..2000u16 {
         let name = format!("x{i}");
-        hand(&mut cluster, NOW, &alive(&name, i, VSN));
+        receive(&mut cluster, NOW, &alive(&name, i, VSN));
         let gone = Dead { incarnation: 1, node: name.clone(), from: name };
-        hand(&mut cluster, NOW, &Message::Dead(gone));
+        receive(&mut cluster, NOW, &Message::Dead(gone));
     }
     effects(&mut cluster);
     cluster.broadcast(NOW, KEY, b"1", vec![0; 100]);
@@ -253,7 +253,7 @@ fn strangers_do_not_keep_records_back() {
 }
 
 #[test]
-fn refused_records_are_counted_and_told_once() {
+fn refused_records_are_counted_and_logged_once() {
     let mut cluster = lone("a");
     effects(&mut cluster);
     for _ in 0..5 {
@@ -264,13 +264,13 @@ fn refused_records_are_counted_and_told_once() {
 }
 
 #[test]
-fn bad_versions_are_not_believed() {
+fn invalid_versions_are_rejected() {
     let mut cluster = lone("a");
     for vsn in [[0; 6], [0, 5, 2, 0, 0, 0], [6, 5, 2, 0, 0, 0], [1, 0, 2, 0, 0, 0]] {
-        hand(&mut cluster, NOW, &alive("b", 1, vsn));
+        receive(&mut cluster, NOW, &alive("b", 1, vsn));
     }
     assert_eq!(cluster.member_count(), 1);
-    // One member with strange versions spoils a full exchange, after our side was given.
+    // One member with incompatible versions fails a full exchange, after the local state was sent.
     effects(&mut cluster);
     let node = |name: &str, vsn| PushNode {
         name: name.into(),
@@ -296,24 +296,24 @@ fn bad_versions_are_not_believed() {
 }
 
 #[test]
-fn an_answer_at_the_deadline_counts() {
-    for answers in [true, false] {
+fn an_ack_at_the_deadline_counts() {
+    for acks in [true, false] {
         let mut cluster = lone("a");
-        hand(&mut cluster, NOW, &alive("b", 1, VSN));
+        receive(&mut cluster, NOW, &alive("b", 1, VSN));
         let mut seq = 0;
         while cluster.probe.is_none() {
             cluster.on_timeout(cluster.deadline().expect("a probe comes").at);
             seq = 1;
         }
         let ends = cluster.timers.get(super::super::Timer::ProbeEnd).expect("it runs");
-        if answers {
+        if acks {
             let ack = crate::wire::memberlist::Ack { seq_no: seq, payload: vec![] };
-            hand(&mut cluster, ends, &Message::Ack(ack));
+            receive(&mut cluster, ends, &Message::Ack(ack));
         }
         cluster.on_timeout(ends);
         let id = cluster.members.id("b").expect("a member");
         let state = cluster.members.get(id).expect("a member").state;
-        assert_eq!(state == NodeState::Alive, answers);
+        assert_eq!(state == NodeState::Alive, acks);
     }
 }
 
@@ -344,7 +344,7 @@ fn messages() -> impl Strategy<Value = Message> {
 
 proptest! {
     #[test]
-    fn nothing_that_arrives_panics(
+    fn no_input_causes_a_panic(
         inputs in proptest::collection::vec(
             prop_oneof![
                 3 => messages().prop_map(Ok),

@@ -34,7 +34,7 @@ pub(super) const fn s(n: u64) -> Duration {
     Duration::from_secs(n)
 }
 
-/// A node and its owner, who keeps records by name and version.
+/// A cluster node and its application, which stores records by name and version.
 pub(super) struct Node {
     pub(super) cluster: Cluster,
     pub(super) addr: SocketAddr,
@@ -42,16 +42,17 @@ pub(super) struct Node {
     pub(super) log: Vec<Event>,
     pub(super) left: Vec<(String, Instant)>,
     pub(super) departed: Option<bool>,
-    /// Whether it gives its state as Alertmanager does: all at once, whatever the peer has.
-    pub(super) gives_all: bool,
+    /// Whether it sends its state as Alertmanager does: all at once, regardless of the peer's
+    /// records.
+    pub(super) sends_all: bool,
     settings: Settings,
     is_up: bool,
 }
 
-/// A record as the whole state lists it.
-struct Kept<'a>(&'a str, u64, usize);
+/// A stored record, as listed in the full state.
+struct StoredRecord<'a>(&'a str, u64, usize);
 
-impl Record for Kept<'_> {
+impl Record for StoredRecord<'_> {
     fn encode(&self, out: &mut Vec<u8>) {
         out.extend(record(self.0, self.1, self.2));
     }
@@ -91,7 +92,7 @@ pub(super) struct Net {
     pub(super) broken_streams: bool,
     pub(super) packets: u64,
     pub(super) streams: u64,
-    /// Bytes of states and their pieces that were given, but for those given all at once.
+    /// Bytes of states and chunks sent, except by nodes that send everything at once.
     pub(super) given: usize,
     pub(super) steps: u64,
     pub(super) trace: u64,
@@ -182,7 +183,7 @@ impl Net {
             log: Vec::new(),
             left: Vec::new(),
             departed: None,
-            gives_all: false,
+            sends_all: false,
             settings,
             is_up: true,
         });
@@ -233,7 +234,7 @@ impl Net {
         self.cuts.clear();
     }
 
-    /// Hands a node a packet from nowhere.
+    /// Delivers a packet to a node from an unknown address.
     pub(super) fn inject(&mut self, node: usize, message: &Message) {
         for packet in packets(b"", &[encoded(message)], true) {
             let from = SocketAddr::from(([10, 7, 7, 7], 7));
@@ -249,22 +250,22 @@ impl Net {
         self.drain(node);
     }
 
-    /// Lets a node have records, as if it had had them before it started.
+    /// Stores records on a node without broadcasting them, as if it had had them at startup.
     pub(super) fn keep(&mut self, node: usize, names: impl Iterator<Item = String>, size: usize) {
         self.nodes[node].records.extend(names.map(|name| (name, (1, size))));
     }
 
     pub(super) fn broadcast(&mut self, node: usize, name: &str, version: u64, size: usize) {
-        let owner = &mut self.nodes[node];
-        owner.records.insert(name.into(), (version, size));
+        let member = &mut self.nodes[node];
+        member.records.insert(name.into(), (version, size));
         let bytes = record(name, version, size);
-        owner.cluster.broadcast(self.now, KEY, name.as_bytes(), bytes);
+        member.cluster.broadcast(self.now, KEY, name.as_bytes(), bytes);
         self.drain(node);
     }
 
-    /// Lets time pass. Arrivals come before timers of the same instant.
-    pub(super) fn run(&mut self, span: Duration) {
-        let end = self.now + span;
+    /// Advances time. Arrivals come before timers of the same instant.
+    pub(super) fn run(&mut self, duration: Duration) {
+        let end = self.now + duration;
         loop {
             let arrival = self.arrivals.keys().next().copied();
             let timer = (0..self.nodes.len())
@@ -306,7 +307,7 @@ impl Net {
         self.drain(to);
     }
 
-    /// Carries out what a node wants.
+    /// Carries out a node's effects.
     pub(super) fn drain(&mut self, node: usize) {
         while let Some(effect) = self.nodes[node].cluster.poll() {
             self.trace = self.trace.rotate_left(5) ^ self.now.as_nanos();
@@ -315,10 +316,10 @@ impl Net {
                 Effect::Stream(id, command) => self.command(node, id, command),
                 Effect::Resolve(id, host) => self.resolving.push((node, id, host)),
                 Effect::Merge { key, data, source } => self.merge(node, &key, &data, source),
-                Effect::WantState(id) if self.nodes[node].gives_all => {
-                    let owner = &self.nodes[node];
+                Effect::WantState(id) if self.nodes[node].sends_all => {
+                    let member = &self.nodes[node];
                     let mut data = Vec::new();
-                    for (name, (version, size)) in &owner.records {
+                    for (name, (version, size)) in &member.records {
                         data.extend(record(name, *version, *size));
                     }
                     self.nodes[node].cluster.provide_state(self.now, id, &[(KEY, data)]);
@@ -339,20 +340,20 @@ impl Net {
     }
 
     fn give(&mut self, node: usize, id: StreamId) {
-        let owner = &mut self.nodes[node];
-        let Some(wanted) = owner.cluster.wanted(id) else { return };
-        let records = owner.records.iter().map(|(name, &(version, size))| Listed {
+        let member = &mut self.nodes[node];
+        let Some(wanted) = member.cluster.wanted(id) else { return };
+        let records = member.records.iter().map(|(name, &(version, size))| Listed {
             key: KEY,
             rank: u8::from(!name.starts_with("first")),
             name: xxh64(name.as_bytes()),
             version,
             changed_at: Timestamp::from_nanos(version.cast_signed()),
-            record: Kept(name, version, size),
+            record: StoredRecord(name, version, size),
         });
         let given = wanted.give(&[KEY], records.collect());
         assert!(given.state_bytes <= 20 << 20, "Alertmanager 0.34 refuses {}", given.state_bytes);
         self.given += given.state_bytes;
-        owner.cluster.give_state(self.now, given);
+        member.cluster.give_state(self.now, given);
     }
 
     fn merge(&mut self, node: usize, key: &str, data: &[u8], source: Source) {
@@ -364,10 +365,10 @@ impl Net {
             rest = others;
             let version = u64::from_le_bytes(one[4..12].try_into().expect("8 bytes"));
             let name = core::str::from_utf8(&one[13..13 + usize::from(one[12])]).expect("a name");
-            let owner = &mut self.nodes[node];
-            if !owner.has(name, version) {
-                owner.records.insert(name.into(), (version, len));
-                owner.cluster.relay(self.now, KEY, name.as_bytes(), one.to_vec(), source);
+            let member = &mut self.nodes[node];
+            if !member.has(name, version) {
+                member.records.insert(name.into(), (version, len));
+                member.cluster.relay(self.now, KEY, name.as_bytes(), one.to_vec(), source);
             }
         }
     }
@@ -410,12 +411,12 @@ impl Net {
             self.ends.insert((node, id), (other, theirs));
             self.ends.insert((other, theirs), (node, id));
             let from = self.nodes[node].addr;
-            self.tell((other, theirs), StreamEvent::Accepted { from });
-            return self.tell((node, id), StreamEvent::Connected);
+            self.deliver((other, theirs), StreamEvent::Accepted { from });
+            return self.deliver((node, id), StreamEvent::Connected);
         }
         let Some(&end) = self.ends.get(&(node, id)) else {
             if matches!(command, StreamCommand::Write(_)) {
-                self.tell((node, id), StreamEvent::Failed("reset".into()));
+                self.deliver((node, id), StreamEvent::Failed("reset".into()));
             }
             return;
         };
@@ -425,18 +426,18 @@ impl Net {
         match command {
             StreamCommand::Open { .. } => {}
             StreamCommand::Write(bytes) => {
-                for piece in bytes.chunks(16_000) {
-                    self.tell(end, StreamEvent::Data(piece.to_vec()));
+                for chunk in bytes.chunks(16_000) {
+                    self.deliver(end, StreamEvent::Data(chunk.to_vec()));
                 }
             }
             StreamCommand::Close => {
                 self.ends.remove(&(node, id));
-                self.tell(end, StreamEvent::Closed);
+                self.deliver(end, StreamEvent::Closed);
             }
         }
     }
 
-    fn tell(&mut self, (to, id): (usize, StreamId), event: StreamEvent) {
+    fn deliver(&mut self, (to, id): (usize, StreamId), event: StreamEvent) {
         let at = self.now + self.delay();
         let last = self.last.entry((to, id)).or_default();
         let at = at.max(*last);
@@ -449,7 +450,7 @@ fn addr(node: usize) -> SocketAddr {
     SocketAddr::from(([10, 0, 0, node as u8 + 1], 9094))
 }
 
-/// A record: its length, version and name, and padding that hardly shrinks.
+/// Encodes a record: its length, version and name, and padding that hardly compresses.
 fn record(name: &str, version: u64, size: usize) -> Vec<u8> {
     let len = (13 + name.len()).max(size);
     let mut out = vec![];

@@ -1,4 +1,4 @@
-//! States larger than one exchange carries: who gets them, from whom, and what a node does without.
+//! Chunked transfer of states too large for one exchange, and settling when the transfer fails.
 
 use alloc::{format, string::String, vec};
 
@@ -7,9 +7,9 @@ use crate::event::Event;
 
 /// Bytes of a record.
 const SIZE: usize = 16 << 10;
-/// Records that members of one kind give each other in pieces: 10 MiB.
+/// A number of records that campana members transfer in chunks: 10 MiB.
 const MANY: usize = 640;
-/// Records that not even one exchange with the others carries: 22 MiB.
+/// A number of records too large even for one exchange with Alertmanager: 22 MiB.
 const TOO_MANY: usize = 1408;
 
 fn names(count: usize) -> impl Iterator<Item = String> {
@@ -30,7 +30,7 @@ fn has_all(net: &Net, node: usize, count: usize) -> bool {
 }
 
 #[test]
-fn who_joins_gets_all_of_it_once_and_settles_then() {
+fn a_joining_member_gets_the_state_once_and_then_settles() {
     let mut net = pair(1, MANY);
     let peers = vec![net.nodes[0].addr, net.nodes[1].addr];
     let joined = net.add("n02", peers);
@@ -41,11 +41,11 @@ fn who_joins_gets_all_of_it_once_and_settles_then() {
     assert_eq!(net.nodes[joined].cluster.states_missing(), 0);
     let whole = MANY * SIZE;
     assert!((whole..whole + whole / 4).contains(&net.given), "{} bytes", net.given);
-    // Members with the same records tell each other so, and no more.
+    // Members with the same records exchange only digests.
     let before = net.given;
     net.run(s(600));
     assert!(net.given - before < 2 * SIZE, "{} bytes", net.given - before);
-    // What one of them alone has travels alone.
+    // A record that only one member has does not cause a transfer of the whole state.
     net.keep(0, vec![String::from("late")].into_iter(), SIZE);
     let before = net.given;
     net.run(s(600));
@@ -54,7 +54,7 @@ fn who_joins_gets_all_of_it_once_and_settles_then() {
 }
 
 #[test]
-fn what_matters_most_comes_first() {
+fn high_priority_records_are_sent_first() {
     let mut net = pair(2, MANY);
     net.keep(0, vec![String::from("first")].into_iter(), SIZE);
     let peers = vec![net.nodes[0].addr];
@@ -66,24 +66,24 @@ fn what_matters_most_comes_first() {
 }
 
 #[test]
-fn members_that_never_ask_are_brought_the_rest() {
+fn chunks_are_pushed_to_members_that_never_request_them() {
     let mut net = pair(3, TOO_MANY);
     let peers = vec![net.nodes[0].addr, net.nodes[1].addr];
     let old = net.add("n02", peers);
-    net.nodes[old].gives_all = true;
+    net.nodes[old].sends_all = true;
     net.run(s(9));
     assert!(has_all(&net, old, TOO_MANY));
     let before = net.given;
     net.run(s(60));
-    // Each exchange gives it as much as it takes at once, and no more is brought.
+    // Each exchange sends as much as the member accepts at once, and nothing more is pushed.
     assert!(net.given - before < 5 * (17 << 20), "{} bytes", net.given - before);
 }
 
 #[test]
-fn a_state_that_comes_all_at_once_is_taken() {
+fn a_large_unchunked_state_is_accepted() {
     let mut net = pair(4, TOO_MANY);
-    net.nodes[0].gives_all = true;
-    net.nodes[1].gives_all = true;
+    net.nodes[0].sends_all = true;
+    net.nodes[1].sends_all = true;
     let peers = vec![net.nodes[0].addr];
     let joined = net.add("n02", peers);
     net.run(s(12));
@@ -96,7 +96,7 @@ fn broken_streams_delay_and_lose_nothing() {
     let peers = vec![net.nodes[0].addr];
     let joined = net.add("n02", peers);
     net.run(ms(12));
-    assert!(!has_all(&net, joined, MANY), "it is at it");
+    assert!(!has_all(&net, joined, MANY), "the transfer is in progress");
     net.broken_streams = true;
     net.run(s(30));
     assert!(!net.nodes[joined].cluster.is_settled());
@@ -107,19 +107,19 @@ fn broken_streams_delay_and_lose_nothing() {
 }
 
 #[test]
-fn another_member_gives_what_the_first_did_not() {
+fn another_member_completes_an_interrupted_transfer() {
     let mut net = pair(6, MANY);
     let peers = vec![net.nodes[0].addr];
     let joined = net.add("n02", peers);
     net.run(ms(12));
-    assert!(!has_all(&net, joined, MANY), "it is at it");
+    assert!(!has_all(&net, joined, MANY), "the transfer is in progress");
     net.crash(0);
     net.run(s(30));
     assert!(has_all(&net, joined, MANY) && net.nodes[joined].cluster.is_settled());
 }
 
 #[test]
-fn without_anybody_who_gives_it_the_wait_ends() {
+fn settling_times_out_if_no_member_has_the_missing_state() {
     let mut net = Net::new(1, 7);
     net.run(s(20));
     net.keep(0, names(MANY), SIZE);
@@ -133,12 +133,12 @@ fn without_anybody_who_gives_it_the_wait_ends() {
     let node = &net.nodes[joined];
     assert!(node.cluster.is_settled() && !has_all(&net, joined, MANY));
     assert_eq!(node.cluster.states_missing(), 1);
-    let told = |event: &Event| matches!(event, Event::StateMissing { members: 1, .. });
-    assert_eq!(node.log.iter().filter(|event| told(event)).count(), 1);
+    let is_expected = |event: &Event| matches!(event, Event::StateMissing { members: 1, .. });
+    assert_eq!(node.log.iter().filter(|event| is_expected(event)).count(), 1);
 }
 
 #[test]
-fn a_record_that_nobody_takes_is_told_and_spoils_no_other() {
+fn an_oversized_record_is_logged_and_affects_no_other() {
     let mut net = pair(8, 3);
     net.keep(0, vec![String::from("huge")].into_iter(), 5 << 20);
     let peers = vec![net.nodes[0].addr];
@@ -149,7 +149,7 @@ fn a_record_that_nobody_takes_is_told_and_spoils_no_other() {
     net.broadcast(0, "huge", 2, 5 << 20);
     net.run(s(5));
     assert!(!net.nodes[1].has("huge", 2));
-    let told =
+    let is_expected =
         |event: &&Event| matches!(event, Event::RecordTooLarge { record, .. } if record == "huge");
-    assert_eq!(net.nodes[0].log.iter().filter(told).count(), 1);
+    assert_eq!(net.nodes[0].log.iter().filter(is_expected).count(), 1);
 }

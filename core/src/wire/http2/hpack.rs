@@ -1,19 +1,20 @@
-//! Header blocks of HTTP/2 (RFC 7541): written plainly, read with all that peers may use.
+//! HPACK header blocks (RFC 7541): encoded as literals, decoded with every feature that peers may
+//! use.
 
 use alloc::{collections::VecDeque, vec::Vec};
 
 use super::huffman;
 
-/// The size of the table of a decoder, which peers may fill: the standard's default.
+/// The size of the decoder's dynamic table: the standard's default.
 const TABLE_SIZE: usize = 4096;
 
-/// What a field takes of the table besides its texts.
+/// The size of a table entry in addition to its name and value.
 const FIELD_OVERHEAD: usize = 32;
 
-/// A header line: name and value.
+/// A header field: name and value.
 pub type Field = (Vec<u8>, Vec<u8>);
 
-/// Appends a header line to a block, so that nobody on the way keeps it in a table.
+/// Appends a header field to a block as a never-indexed literal.
 pub fn encode(out: &mut Vec<u8>, name: &str, value: &str) {
     out.push(0x10);
     for text in [name, value] {
@@ -22,7 +23,7 @@ pub fn encode(out: &mut Vec<u8>, name: &str, value: &str) {
     }
 }
 
-/// Appends a number whose first byte has `bits` bits for it; the others are zero.
+/// Appends an integer with a prefix of `bits` bits; the other bits of the first byte are zero.
 fn number(out: &mut Vec<u8>, bits: u32, value: usize) {
     let max = (1 << bits) - 1;
     if value < max {
@@ -37,12 +38,12 @@ fn number(out: &mut Vec<u8>, bits: u32, value: usize) {
     out.push(rest as u8);
 }
 
-/// Reads the blocks of one connection, in their order.
+/// Decodes the header blocks of one connection, in order.
 #[derive(Debug)]
 pub struct Decoder {
-    /// The latest first.
+    /// The dynamic table, newest first.
     table: VecDeque<Field>,
-    /// What the fields of the table take.
+    /// The current size of the dynamic table.
     size: usize,
     size_max: usize,
 }
@@ -54,8 +55,8 @@ impl Default for Decoder {
 }
 
 impl Decoder {
-    /// Reads a block of which all lines together take at most `max` bytes; `None` if it is none.
-    /// After that the decoder is of no use any more.
+    /// Decodes a block whose fields total at most `max` bytes. Returns `None` if it is invalid or
+    /// too large; the decoder is unusable after that.
     pub fn decode(&mut self, block: &[u8], max: usize) -> Option<Vec<Field>> {
         let mut at = block;
         let mut fields = Vec::new();
@@ -65,17 +66,17 @@ impl Decoder {
                 0x80.. => self.field(integer(&mut at, 7)?)?,
                 0x40..0x80 => {
                     let field = self.literal(&mut at, 6, max)?;
-                    self.keep(field.clone());
+                    self.insert(field.clone());
                     field
                 }
                 0x20..0x40 => {
-                    // A change of the table's size stands before all lines.
+                    // A table size update must precede all fields.
                     let size = integer(&mut at, 5)?;
                     if size > TABLE_SIZE || !fields.is_empty() {
                         return None;
                     }
                     self.size_max = size;
-                    self.shrink(0);
+                    self.evict(0);
                     continue;
                 }
                 _ => self.literal(&mut at, 4, max)?,
@@ -97,7 +98,7 @@ impl Decoder {
         Some((name, text(at, max)?))
     }
 
-    /// Returns a field of the two tables, counted from 1.
+    /// Returns a field of the static or dynamic table by its one-based index.
     fn field(&self, index: usize) -> Option<Field> {
         let index = index.checked_sub(1)?;
         match STATIC.get(index) {
@@ -106,17 +107,17 @@ impl Decoder {
         }
     }
 
-    fn keep(&mut self, field: Field) {
+    fn insert(&mut self, field: Field) {
         let size = field.0.len() + field.1.len() + FIELD_OVERHEAD;
-        self.shrink(size);
+        self.evict(size);
         if size <= self.size_max {
             self.size += size;
             self.table.push_front(field);
         }
     }
 
-    /// Makes room for so many bytes, if there can be.
-    fn shrink(&mut self, room: usize) {
+    /// Evicts entries until `room` bytes are free or the table is empty.
+    fn evict(&mut self, room: usize) {
         while self.size + room > self.size_max
             && let Some((name, value)) = self.table.pop_back()
         {
@@ -125,7 +126,7 @@ impl Decoder {
     }
 }
 
-/// Takes a number whose first byte has `bits` bits for it.
+/// Decodes an integer with a prefix of `bits` bits.
 fn integer(at: &mut &[u8], bits: u32) -> Option<usize> {
     let mut next = || {
         let (&first, rest) = at.split_first()?;
@@ -149,14 +150,14 @@ fn integer(at: &mut &[u8], bits: u32) -> Option<usize> {
 }
 
 fn text(at: &mut &[u8], max: usize) -> Option<Vec<u8>> {
-    let is_packed = *at.first()? & 0x80 != 0;
+    let is_huffman = *at.first()? & 0x80 != 0;
     let length = integer(at, 7)?;
     let (text, rest) = at.split_at_checked(length)?;
     *at = rest;
-    if is_packed { huffman::decode(text, max) } else { (length <= max).then(|| text.to_vec()) }
+    if is_huffman { huffman::decode(text, max) } else { (length <= max).then(|| text.to_vec()) }
 }
 
-/// The table that everybody has (appendix A).
+/// The static table (appendix A).
 const STATIC: [(&str, &str); 61] = [
     (":authority", ""),
     (":method", "GET"),
@@ -263,13 +264,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_much_or_too_little_is_refused() {
+    fn oversized_and_malformed_blocks_are_rejected() {
         let refuses = |text: &str| Decoder::default().decode(&hex(text), 200).is_none();
         assert!(refuses("80"), "no field 0");
         assert!(refuses("be"), "an empty table");
         assert!(refuses("00"), "no name");
         assert!(refuses("0003 61"), "a name cut off");
-        assert!(refuses("7fff ffff ffff 00"), "a number without end");
+        assert!(refuses("7fff ffff ffff 00"), "an unterminated integer");
         assert!(refuses("3fe2 1f"), "a table larger than ours");
         assert!(refuses("8282 8282 8282 82"), "too long a block");
         assert!(refuses("8220"), "a change of size after a line");
@@ -278,7 +279,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read(
+        fn header_blocks_round_trip(
             lines in proptest::collection::vec(("[a-z-]{1,200}", "[ -~]{0,300}"), 0..8),
         ) {
             let mut block = Vec::new();

@@ -1,8 +1,8 @@
-//! The Huffman code of header texts (RFC 7541, appendix B).
+//! The Huffman code of header strings (RFC 7541, appendix B).
 //!
-//! The code is canonical: codes of one length follow each other in the order of their symbols, and
-//! those of the next length after them. So the number of codes of each length and the symbols in
-//! order say all.
+//! The code is canonical: codes of one length are consecutive in the order of their symbols, and
+//! those of the next length follow. So the number of codes of each length and the ordered symbols
+//! define it completely.
 
 use alloc::vec::Vec;
 
@@ -12,7 +12,7 @@ const COUNTS: [u16; 31] = [
     29, 0, 4,
 ];
 
-/// The symbols in the order of their codes. 256 stands for the end of a text.
+/// The symbols in the order of their codes. 256 is the end-of-string symbol (EOS).
 const SYMBOLS: [u16; 257] = [
     48, 49, 50, 97, 99, 101, 105, 111, 115, 116, 32, 37, 45, 46, 47, 51, 52, 53, 54, 55, 56, 57,
     61, 65, 95, 98, 100, 102, 103, 104, 108, 109, 110, 112, 114, 117, 58, 66, 67, 68, 69, 70, 71,
@@ -29,7 +29,7 @@ const SYMBOLS: [u16; 257] = [
     29, 30, 31, 127, 220, 249, 10, 13, 22, 256,
 ];
 
-/// Decodes a text; `None` if it is none.
+/// Decodes a string; `None` if it is invalid or longer than `max`.
 pub(super) fn decode(bytes: &[u8], max: usize) -> Option<Vec<u8>> {
     let mut out = Vec::new();
     let mut code = 0_u32;
@@ -53,7 +53,7 @@ pub(super) fn decode(bytes: &[u8], max: usize) -> Option<Vec<u8>> {
             first += count;
         }
     }
-    // What is left of the last byte are the first bits of the end's code, which are all ones.
+    // The padding must be a prefix of the EOS code, which is all ones.
     (length < 8 && code == (1 << length) - 1).then_some(out)
 }
 
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_of_the_standard_are_read() {
+    fn the_rfc_examples_are_decoded() {
         let text = [0xf1, 0xe3, 0xc2, 0xe5, 0xf2, 0x3a, 0x6b, 0xa0, 0xab, 0x90, 0xf4, 0xff];
         assert_eq!(decode(&text, 100).as_deref(), Some(&b"www.example.com"[..]));
         let text = [0xa8, 0xeb, 0x10, 0x64, 0x9c, 0xbf];
@@ -70,7 +70,7 @@ mod tests {
         assert_eq!(decode(&text, 7), None, "too long");
         assert_eq!(decode(&[], 0).as_deref(), Some(&b""[..]));
         assert_eq!(decode(&[0xff], 9), None, "a whole byte of padding");
-        assert_eq!(decode(&[0xff, 0xff, 0xff, 0xff], 9), None, "the end itself");
+        assert_eq!(decode(&[0xff, 0xff, 0xff, 0xff], 9), None, "the EOS symbol");
         assert_eq!(decode(&[0x00], 9), None, "padding of zeros");
     }
 }

@@ -1,24 +1,24 @@
-//! JSON texts that grow by members and elements.
+//! An incremental JSON writer.
 
 use alloc::{format, string::String};
 use core::fmt;
 
 use super::write_escaped;
 
-/// What is escaped in texts besides what JSON asks for.
+/// The characters to escape in strings in addition to those that JSON requires.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Escape {
-    /// `<`, `>`, `&`, U+2028 and U+2029, as Go does unless told otherwise.
+    /// `<`, `>`, `&`, U+2028 and U+2029, as Go does by default.
     #[default]
     Html,
-    /// U+2028 and U+2029 only, as Go does when it is told not to escape HTML.
+    /// U+2028 and U+2029 only, as Go does with `SetEscapeHTML(false)`.
     Separators,
     /// Nothing.
     Nothing,
 }
 
 impl Escape {
-    /// Returns what stands for what Go would write as `escaped`.
+    /// Returns the output for a character that Go would write as `escaped`.
     fn of(self, escaped: &'static str) -> &'static str {
         match (self, escaped) {
             (Self::Html, _) => escaped,
@@ -32,16 +32,16 @@ impl Escape {
     }
 }
 
-/// A JSON text that grows. Commas come by themselves.
+/// An incremental JSON writer. It inserts commas automatically.
 #[derive(Clone, Debug, Default)]
 pub struct Json {
-    /// What is written so far.
+    /// The output so far.
     pub text: String,
     escape: Escape,
 }
 
 impl Json {
-    /// Begins a text.
+    /// Creates an empty writer.
     pub const fn new(escape: Escape) -> Self {
         Self { text: String::new(), escape }
     }
@@ -72,18 +72,18 @@ impl Json {
         self.text.push(bracket);
     }
 
-    /// Ends it.
+    /// Ends an object or a list.
     pub fn close(&mut self, bracket: char) {
         self.text.push(bracket);
     }
 
-    /// Writes a text.
+    /// Writes a string.
     pub fn string(&mut self, text: &str) {
         self.begin();
         write_escaped(&mut self.text, text, |escaped| self.escape.of(escaped));
     }
 
-    /// Writes what is JSON already.
+    /// Writes a value that is already encoded as JSON.
     pub fn raw(&mut self, json: &str) {
         self.begin();
         self.text.push_str(json);
@@ -95,7 +95,7 @@ impl Json {
         self.text.push(':');
     }
 
-    /// Writes a member that is a text.
+    /// Writes a member that is a string.
     pub fn text(&mut self, name: &str, text: &str) {
         self.key(name);
         self.string(text);
@@ -107,19 +107,19 @@ impl Json {
         self.raw(&format!("{number}"));
     }
 
-    /// Writes a member that is a truth value.
+    /// Writes a member that is a boolean.
     pub fn truth(&mut self, name: &str, is_true: bool) {
         self.key(name);
         self.raw(if is_true { "true" } else { "false" });
     }
 
-    /// Writes a member that is a list of texts.
+    /// Writes a member that is a list of strings.
     pub fn texts<'a>(&mut self, name: &str, texts: impl IntoIterator<Item = &'a str>) {
         self.key(name);
         self.list(texts, Self::string);
     }
 
-    /// Writes a member that is an object of texts.
+    /// Writes a member that is an object of strings.
     pub fn map<'a>(&mut self, name: &str, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) {
         self.key(name);
         self.object(|json| pairs.into_iter().for_each(|(name, value)| json.text(name, value)));
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_escaped_as_it_is_asked_for() {
+    fn strings_are_escaped_as_configured() {
         for (escape, want) in [
             (Escape::Html, r#""\u003ca\u0026\u003e\"\\\u0001\n\u2028é""#),
             (Escape::Separators, r#""<a&>\"\\\u0001\n\u2028é""#),

@@ -11,7 +11,7 @@ use crate::{
     wire::msgpack::{MsgpackError, Reader, Writer, unexpected},
 };
 
-/// The bytes that say of which kind a message is.
+/// The message type bytes.
 pub(super) mod kind {
     pub(in super::super) const PING: u8 = 0;
     pub(in super::super) const INDIRECT_PING: u8 = 1;
@@ -29,8 +29,8 @@ pub(super) mod kind {
     pub(in super::super) const LABEL: u8 = 244;
 }
 
-/// Appends a message as it stands in a packet or in a part of a compound: its kind, then its body.
-/// Empty byte strings are written as empty ones, not as nil.
+/// Appends a message as encoded in a packet or in a part of a compound: its type, then its body.
+/// Empty byte strings are written as empty, not as nil.
 pub fn encode_message(message: &Message, out: &mut Vec<u8>) {
     match message {
         Message::Ping(ping) => {
@@ -179,7 +179,7 @@ fn write_accusation(incarnation: u32, node: &str, from: &str, out: &mut Vec<u8>)
     w.raw("Node", node.as_bytes());
 }
 
-/// Reads what `Suspect` and `Dead` consist of: the incarnation, the member meant, the accuser.
+/// Reads the fields of `Suspect` and `Dead`: the incarnation, the accused member and the accuser.
 pub(super) fn read_accusation(r: &mut Reader<'_>) -> Result<(u32, String, String), MsgpackError> {
     let mut incarnation = 0;
     let mut node = String::new();
@@ -302,8 +302,8 @@ fn write_ip(key: &str, ip: IpAddr, w: &mut Writer<'_>) {
     }
 }
 
-/// Reads an address; `None` when its length is not one of an address. IPv4 within IPv6 becomes
-/// plain IPv4, so that one host has one address.
+/// Reads an IP address; `None` if its length is invalid. An IPv4-mapped IPv6 address becomes plain
+/// IPv4, so that one host has one address.
 fn read_ip(r: &mut Reader<'_>) -> Result<Option<IpAddr>, MsgpackError> {
     let raw = r.raw()?;
     Ok(match raw.len() {
@@ -313,7 +313,7 @@ fn read_ip(r: &mut Reader<'_>) -> Result<Option<IpAddr>, MsgpackError> {
     })
 }
 
-/// The fields that say where a ping came from, which old versions do not send.
+/// The fields that identify a ping's sender, which old versions do not send.
 #[derive(Default)]
 struct Source {
     ip: Option<IpAddr>,

@@ -6,7 +6,7 @@ use thiserror::Error;
 
 use super::body::kind;
 
-/// Why a packet or stream is not one of this cluster. The label is no secret and no protection.
+/// Why a packet or stream does not belong to this cluster. The label is not a security measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum LabelError {
     /// There is no label, but the cluster has one.
@@ -15,7 +15,7 @@ pub enum LabelError {
     /// It is another cluster's label; or this cluster has none.
     #[error("cluster label mismatch; check --cluster.label")]
     Foreign,
-    /// The label is empty, or the bytes end within it.
+    /// The label is empty or truncated.
     #[error("malformed cluster label")]
     Damaged,
 }
@@ -34,7 +34,7 @@ pub const fn label_bytes(label: &[u8]) -> usize {
     if label.is_empty() { 0 } else { 2 + label.len() }
 }
 
-/// Checks the label of complete bytes and returns what follows it.
+/// Checks the label of a complete message and returns the bytes after it.
 pub(super) fn strip_label<'a>(label: &[u8], bytes: &'a [u8]) -> Result<&'a [u8], LabelError> {
     if bytes.first() != Some(&kind::LABEL) {
         return if label.is_empty() { Ok(bytes) } else { Err(LabelError::Missing) };

@@ -1,22 +1,22 @@
 //! LZW as Go's `compress/lzw` writes it: least significant bit first, literals of 8 bits.
 //!
-//! A code stands for a sequence of bytes that was seen before: a shorter sequence, and one byte
-//! more. The codes are kept in a table of places by hash, made for the length of the input: a
-//! packet is compressed within microseconds, and clearing tables would be most of that.
+//! A code represents a byte sequence that was seen before: a shorter sequence plus one byte. The
+//! codes are kept in a hash table sized for the input, because a packet is compressed within
+//! microseconds and clearing a full-size table would take most of that time.
 
 use alloc::{vec, vec::Vec};
 
-/// Says that the codes begin anew.
+/// The code that resets the table.
 const CLEAR: u32 = 256;
-/// Says that the codes are at their end.
+/// The code that ends the data.
 const END: u32 = 257;
-/// Codes have 12 bits at most; with this one they begin anew.
+/// Codes have at most 12 bits; the table is reset at this one.
 const LAST: u32 = 4095;
-/// Bits of the first code.
+/// The initial code width in bits.
 const WIDTH: u32 = 9;
-/// Places of the largest table, in powers of two: less than half of them are ever taken.
+/// Log2 of the maximum number of table slots; fewer than half of them are ever used.
 const TABLE_BITS_MAX: u32 = 13;
-/// Places of the smallest one.
+/// Log2 of the minimum number of table slots.
 const TABLE_BITS_MIN: u32 = 6;
 
 /// Appends `plain` compressed.
@@ -43,15 +43,15 @@ pub(super) fn compress(plain: &[u8], out: &mut Vec<u8>) {
     bits.finish();
 }
 
-/// The codes by what they stand for.
+/// A hash table from sequences to their codes.
 struct Codes {
-    /// The sequence, as the code of all but its last byte and that byte, above the 12 bits of its
-    /// code; 0 is an empty place.
-    places: Vec<u32>,
+    /// Each slot holds a sequence (the code of its prefix, and its last byte) above the 12 bits of
+    /// its own code; 0 is an empty slot.
+    slots: Vec<u32>,
     shift: u32,
-    /// The code that was given last.
+    /// The last code assigned.
     last: u32,
-    /// From this code on codes are a bit longer.
+    /// The code at which the width grows by one bit.
     overflow: u32,
 }
 
@@ -59,28 +59,28 @@ impl Codes {
     fn new(len: usize) -> Self {
         let wanted = usize::BITS - len.leading_zeros() + 1;
         let bits = wanted.clamp(TABLE_BITS_MIN, TABLE_BITS_MAX);
-        Self { places: vec![0; 1 << bits], shift: 32 - bits, last: END, overflow: 1 << WIDTH }
+        Self { slots: vec![0; 1 << bits], shift: 32 - bits, last: END, overflow: 1 << WIDTH }
     }
 
-    /// Returns the code of a sequence; one that has none gets the next, to be counted by
-    /// [`step`](Self::step).
+    /// Returns the code of a sequence. A new sequence gets the next code, which
+    /// [`step`](Self::step) then counts.
     fn find_or_insert(&mut self, sequence: u32) -> Option<u32> {
-        let mask = self.places.len() - 1;
+        let mask = self.slots.len() - 1;
         let mut at = (sequence.wrapping_mul(0x9e37_79b1) >> self.shift) as usize;
         loop {
-            let place = &mut self.places[at & mask];
-            if *place >> 12 == sequence && *place != 0 {
-                return Some(*place & LAST);
+            let slot = &mut self.slots[at & mask];
+            if *slot >> 12 == sequence && *slot != 0 {
+                return Some(*slot & LAST);
             }
-            if *place == 0 {
-                *place = sequence << 12 | (self.last + 1);
+            if *slot == 0 {
+                *slot = sequence << 12 | (self.last + 1);
                 return None;
             }
             at += 1;
         }
     }
 
-    /// Goes on to the next code, and begins anew where there is none.
+    /// Advances to the next code, and resets the table if the codes are exhausted.
     fn step(&mut self, bits: &mut Bits<'_>) {
         self.last += 1;
         if self.last == self.overflow {
@@ -91,12 +91,12 @@ impl Codes {
             bits.write(CLEAR);
             bits.width = WIDTH;
             (self.last, self.overflow) = (END, 1 << WIDTH);
-            self.places.fill(0);
+            self.slots.fill(0);
         }
     }
 }
 
-/// Codes on their way to bytes.
+/// Packs codes into bytes.
 struct Bits<'a> {
     out: &'a mut Vec<u8>,
     waiting: u64,
@@ -140,7 +140,7 @@ mod tests {
         assert!(back == plain, "{} bytes came back as {}", plain.len(), back.len());
     }
 
-    /// Bytes that repeat themselves now and then, from a generator of our own.
+    /// Generates pseudo-random bytes from an alphabet of `letters` values.
     fn text(len: usize, letters: u64) -> Vec<u8> {
         let mut x = 1u64;
         let next = |x: &mut u64| {
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn every_length_up_to_several_tables_comes_back() {
+    fn every_length_up_to_several_tables_round_trips() {
         for letters in [1, 2, 7, 256] {
             let whole = text(40_000, letters);
             (0..600).for_each(|len| check(&whole[..len]));
@@ -171,7 +171,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn everything_comes_back(plain in list_of(any::<u8>(), 0..3000), times in 1usize..9) {
+        fn any_input_round_trips(plain in list_of(any::<u8>(), 0..3000), times in 1usize..9) {
             check(&plain.repeat(times));
         }
     }

@@ -18,13 +18,13 @@ const STEP: usize = 4096;
 /// Why compressed bytes could not be unpacked.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum UnpackError {
-    /// The algorithm is not LZW. The text is the one memberlist answers with.
+    /// The algorithm is not LZW. The message is the one that memberlist responds with.
     #[error("cannot decompress unknown algorithm {0}")]
     Algorithm(u64),
-    /// The bytes are no LZW.
+    /// The bytes are not valid LZW.
     #[error("compressed data is corrupt")]
     Damaged,
-    /// More came out than allowed.
+    /// The decompressed data exceeds the limit.
     #[error("compressed data expands to more than {limit} bytes")]
     TooLarge {
         /// How many bytes were allowed.
@@ -59,7 +59,7 @@ pub(super) fn read_packed<'a>(r: &mut Reader<'a>) -> Result<(u64, Cow<'a, [u8]>)
     Ok((algorithm, packed))
 }
 
-/// Unpacks what [`read_packed`] gave into at most `limit` bytes.
+/// Decompresses the result of [`read_packed`] into at most `limit` bytes.
 pub(super) fn unpack(algorithm: u64, packed: &[u8], limit: usize) -> Result<Vec<u8>, UnpackError> {
     if algorithm != LZW {
         return Err(UnpackError::Algorithm(algorithm));

@@ -16,18 +16,18 @@ use crate::{
     wire::msgpack::{MsgpackError, Reader},
 };
 
-/// Most messages in one compound: their number is one byte.
+/// The maximum number of messages in a compound: the count is one byte.
 pub const COMPOUND_PARTS_MAX: usize = 255;
 
-/// Bytes that a compound takes beside its parts: its kind and their number.
+/// The size of a compound's header: its type and the number of parts.
 const COMPOUND_HEADER: usize = 2;
 
-/// Bytes that each part of a compound takes beside the message: its length.
+/// The overhead of each part of a compound: its length prefix.
 pub const PART_OVERHEAD: usize = 2;
 
-/// Bytes from which on compressing is tried, which memberlist always does. Pings and their answers
-/// have less: compressed they save a few bytes at most, and cost both sides most of what the packet
-/// costs at all.
+/// The minimum size at which compression is tried; memberlist always tries. Pings and acks are
+/// smaller: compressing them saves a few bytes at most, and would be most of the packet's cost on
+/// both sides.
 const PACKED_FROM: usize = 128;
 
 /// Why a packet, or a part of it, was dropped.
@@ -39,7 +39,7 @@ pub enum PacketError {
     /// A packet, or a part of one, has no bytes.
     #[error("empty message")]
     Empty,
-    /// The checksum does not fit the bytes.
+    /// The checksum does not match.
     #[error("checksum does not match")]
     Checksum,
     /// There is no such kind of message, or it does not belong in a packet.
@@ -64,16 +64,16 @@ pub enum PacketError {
     Nesting,
 }
 
-/// Returns the bytes there are for messages in a packet; each takes [`PART_OVERHEAD`] more than
-/// itself.
+/// Returns the bytes available for messages in a packet; each needs [`PART_OVERHEAD`] in addition
+/// to its length.
 pub const fn packet_room(label: &[u8]) -> usize {
     GOSSIP_PACKET_BYTES - COMPOUND_HEADER - label_bytes(label)
 }
 
-/// Tells whether packets to a member of these versions carry a checksum.
+/// Returns whether packets to a member of these versions carry a checksum.
 ///
-/// memberlist adds it only where it sends to a member that it knows as one: gossip, and the ping of
-/// a suspect. What goes to a bare address (pings, answers) has none.
+/// memberlist adds one only when it sends to a known member: gossip, and the ping of a suspected
+/// member. Packets to a bare address (pings, acks) have none.
 pub const fn takes_checksum(vsn: &Vsn) -> bool {
     vsn[1] >= 5
 }
@@ -81,10 +81,10 @@ pub const fn takes_checksum(vsn: &Vsn) -> bool {
 /// Frames messages that [`encode_message`](super::encode_message) wrote as packets: one, unless
 /// there are more than [`COMPOUND_PARTS_MAX`] parts.
 ///
-/// Several parts make a compound, a single one stands alone. As in memberlist, the result is
-/// compressed if that makes it smaller, unless it is small anyway; then it gets the checksum if
-/// `checksum` asks for one and the label, of at most 255 bytes, if there is one. The caller keeps
-/// the parts within [`packet_room`].
+/// Several parts form a compound; a single one is sent as is. As in memberlist, the result is
+/// compressed if that makes it smaller, unless it is small anyway. Then the checksum is added if
+/// `checksum` is set, and the label, of at most 255 bytes, if there is one. The caller keeps the
+/// parts within [`packet_room`].
 pub fn packets<'a, P: AsRef<[u8]>>(
     label: &'a [u8],
     parts: &'a [P],
@@ -123,8 +123,8 @@ fn packet<P: AsRef<[u8]>>(label: &[u8], parts: &[P], checksum: bool) -> Vec<u8> 
 /// Reads a packet and appends its messages to `out`.
 ///
 /// # Errors
-/// The first thing that was wrong. As in memberlist, a part of a compound that cannot be read does
-/// not spoil the others: what could be read is in `out` even then.
+/// The first error. As in memberlist, a malformed part of a compound does not affect the others:
+/// the decodable messages are in `out` even then.
 pub fn decode_packet(
     label: &[u8],
     bytes: &[u8],
@@ -156,7 +156,7 @@ fn decode_layer(
     if kind == kind::COMPRESS {
         let (algorithm, packed) = read_packed(&mut Reader::new(rest))
             .map_err(|error| PacketError::Body { kind, error })?;
-        // What fails has cost its share too: nothing more is unpacked after it.
+        // A failure uses up the budget, so nothing more is decompressed after it.
         let limit = core::mem::take(unpack_budget);
         let plain = unpack(algorithm, &packed, limit)?;
         *unpack_budget = limit - plain.len();

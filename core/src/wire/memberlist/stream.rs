@@ -37,12 +37,12 @@ pub enum StreamError {
         /// What is wrong.
         error: MsgpackError,
     },
-    /// Something is larger than we take.
+    /// A size or count exceeds its limit.
     #[error("{what} above the limit of {limit}")]
     TooLarge {
         /// What is too large.
         what: &'static str,
-        /// The most there may be.
+        /// The limit.
         limit: usize,
     },
     /// Compressed bytes could not be unpacked.
@@ -54,7 +54,7 @@ pub enum StreamError {
 }
 
 impl StreamError {
-    /// Tells whether the peer may have sent what it should, and this node does not take as much.
+    /// Returns whether the message may be valid but exceeds a limit of this node.
     pub const fn is_too_large(&self) -> bool {
         matches!(self, Self::TooLarge { .. } | Self::Unpack(UnpackError::TooLarge { .. }))
     }
@@ -62,9 +62,9 @@ impl StreamError {
 
 /// Returns the bytes of a stream that holds `message`, always compressed, as memberlist does.
 ///
-/// The dialler's stream begins with the cluster's label, of at most 255 bytes; for an answer
-/// `label` is empty. An ack without payload has nil there. The time it takes follows the size:
-/// with much state this is no work for between two inputs.
+/// The dialler's stream begins with the cluster's label, of at most 255 bytes; for a response
+/// `label` is empty. An empty ack payload is written as nil. The time is proportional to the size,
+/// so a large state should not be encoded on the event loop.
 pub fn encode_stream(label: &[u8], message: &StreamMessage) -> Vec<u8> {
     let packed = pack(&encode_plain(message));
     let mut out = Vec::with_capacity(2 + label.len() + packed.len());
@@ -73,8 +73,8 @@ pub fn encode_stream(label: &[u8], message: &StreamMessage) -> Vec<u8> {
     out
 }
 
-/// As [`encode_stream`], but not compressed. Every memberlist reads that, too, and whoever does it
-/// between two inputs is done a few times sooner.
+/// Like [`encode_stream`], but uncompressed. Every memberlist version accepts that too, and
+/// decoding it blocks an event loop for a fraction of the time.
 pub fn encode_stream_plainly(label: &[u8], message: &StreamMessage) -> Vec<u8> {
     let mut out = Vec::new();
     write_label(label, &mut out);
@@ -124,43 +124,42 @@ fn encode_plain(message: &StreamMessage) -> Vec<u8> {
     out
 }
 
-/// Reads the one message of a stream from bytes that arrive in any pieces.
+/// Decodes the single message of a stream from bytes that arrive in arbitrary chunks.
 ///
-/// Memory follows what has arrived, up to the limits; what a length merely announces is never
-/// allocated.
+/// Memory use is proportional to the bytes received, up to the limits; nothing is allocated for a
+/// length that is merely announced.
 #[derive(Debug)]
 pub struct StreamReader {
     label: Vec<u8>,
-    /// What has arrived; from the kind of the message on once the label is read.
+    /// The bytes received; starts at the message type once the label is read.
     buffer: Vec<u8>,
-    /// The bytes in the buffer from which on it is worth trying again.
+    /// The buffer length at which decoding is attempted again.
     wanted: usize,
     stage: Stage,
 }
 
 #[derive(Debug)]
 enum Stage {
-    /// The label, or that there is none.
+    /// The optional label.
     Label,
     /// The kind of the message.
     Kind,
     /// A compressed message.
     Packed,
-    /// A message as it is.
+    /// An uncompressed message.
     Plain(Plain),
     /// The message, or an error, was returned.
     Done,
 }
 
 impl StreamReader {
-    /// Starts before the first byte. `label` is what the stream must begin with: the cluster's
-    /// label on a stream that was accepted, empty for the answer on one that was dialled.
+    /// Creates a reader. `label` is the expected prefix: the cluster's label on an accepted stream,
+    /// and empty for the response on a dialled one.
     pub fn new(label: &[u8]) -> Self {
         Self { label: label.to_vec(), buffer: Vec::new(), wanted: 1, stage: Stage::Label }
     }
 
-    /// Takes the next bytes. Returns the message when it is complete, or what is wrong, once;
-    /// whatever comes after that is ignored.
+    /// Adds received bytes. Returns the complete message or an error once; later bytes are ignored.
     pub fn push(&mut self, bytes: &[u8]) -> Option<Result<StreamMessage, StreamError>> {
         if self.is_done() {
             return None;
@@ -175,27 +174,28 @@ impl StreamReader {
         None
     }
 
-    /// Makes room for so many bytes more.
+    /// Reserves capacity for `bytes` more bytes.
     pub(crate) fn reserve(&mut self, bytes: usize) {
         self.buffer.reserve(bytes);
     }
 
-    /// Returns how many bytes have to come at least before it can read on.
+    /// Returns the minimum number of further bytes needed to make progress.
     pub(crate) const fn missing(&self) -> usize {
         self.wanted.saturating_sub(self.buffer.len())
     }
 
-    /// Returns how many bytes are held.
+    /// Returns the number of buffered bytes.
     pub const fn held(&self) -> usize {
         self.buffer.len()
     }
 
-    /// Tells whether the message, or an error, was returned. A stream that ends before is cut off.
+    /// Returns whether the message, or an error, was returned. A stream that ends earlier is
+    /// truncated.
     pub const fn is_done(&self) -> bool {
         matches!(self.stage, Stage::Done)
     }
 
-    /// Reads on. `None` means that a stage is over or that `wanted` was raised.
+    /// Continues decoding. `None` means that a stage is complete or that `wanted` was raised.
     fn step(&mut self) -> Result<Option<StreamMessage>, StreamError> {
         match &mut self.stage {
             Stage::Label => self.label()?,
@@ -207,11 +207,11 @@ impl StreamReader {
             }
             Stage::Packed => match packed(&self.buffer[1..])? {
                 Step::Ready(message) => return Ok(Some(message)),
-                Step::Wants(body) => self.wanted = 1 + body,
+                Step::Needs(body) => self.wanted = 1 + body,
             },
             Stage::Plain(plain) => match plain.step(&self.buffer[1..])? {
                 Step::Ready(message) => return Ok(Some(message)),
-                Step::Wants(body) => self.wanted = 1 + body,
+                Step::Needs(body) => self.wanted = 1 + body,
             },
             Stage::Done => {}
         }
@@ -237,15 +237,15 @@ impl StreamReader {
     }
 }
 
-/// How far reading got.
+/// The progress of decoding.
 enum Step<T> {
-    /// To the end.
+    /// The value is complete.
     Ready(T),
-    /// Until the bytes ended: there must be this many.
-    Wants(usize),
+    /// The input is incomplete: at least this many bytes are needed in total.
+    Needs(usize),
 }
 
-/// Reads a structure at `at`, and where it ends.
+/// Reads a structure at `at`, and returns it with its end offset.
 fn structure<T>(
     bytes: &[u8],
     at: usize,
@@ -258,7 +258,7 @@ fn structure<T>(
     match read(&mut reader) {
         Ok(value) => Ok(Step::Ready((value, at + reader.position()))),
         Err(MsgpackError::Short(missing)) if missing <= limit - window.len() => {
-            Ok(Step::Wants(at + window.len() + missing))
+            Ok(Step::Needs(at + window.len() + missing))
         }
         Err(MsgpackError::Short(_)) => Err(StreamError::TooLarge { what: "structure", limit }),
         Err(error) => Err(StreamError::Body { kind, error }),
@@ -271,26 +271,26 @@ fn packed(bytes: &[u8]) -> Result<Step<StreamMessage>, StreamError> {
     let mut reader = Reader::new(bytes);
     let (algorithm, packed) = match read_packed(&mut reader) {
         Ok(found) => found,
-        // Only the compressed bytes may be long. Other values end after a number of tries that
-        // the sender chooses, each as long as all that came before.
+        // Only the compressed bytes may be long. With other values the sender could force any
+        // number of attempts, each of which parses all earlier bytes again.
         Err(MsgpackError::Short(missing))
             if reader.position() <= GOSSIP_STRUCT_BYTES_MAX
                 && missing <= limit.saturating_sub(bytes.len()) =>
         {
-            return Ok(Step::Wants(bytes.len() + missing));
+            return Ok(Step::Needs(bytes.len() + missing));
         }
         Err(MsgpackError::Short(_)) => {
             return Err(StreamError::TooLarge { what: "compressed bytes", limit });
         }
         Err(error) => return Err(StreamError::Body { kind: kind::COMPRESS, error }),
     };
-    let earned = packed.len().saturating_mul(GOSSIP_UNPACKED_FACTOR_MAX);
-    let allowed = earned.clamp(GOSSIP_UNPACKED_FREE_BYTES, GOSSIP_STREAM_BYTES_MAX);
+    let proportional = packed.len().saturating_mul(GOSSIP_UNPACKED_FACTOR_MAX);
+    let allowed = proportional.clamp(GOSSIP_UNPACKED_FREE_BYTES, GOSSIP_STREAM_BYTES_MAX);
     let plain = unpack(algorithm, &packed, allowed)?;
     let (&kind, body) = plain.split_first().ok_or(StreamError::Truncated)?;
     match Plain::new(kind).step(body)? {
         Step::Ready(message) => Ok(Step::Ready(message)),
-        Step::Wants(_) => Err(StreamError::Truncated),
+        Step::Needs(_) => Err(StreamError::Truncated),
     }
 }
 
@@ -298,13 +298,13 @@ fn packed(bytes: &[u8]) -> Result<Step<StreamMessage>, StreamError> {
 #[derive(Debug)]
 struct Plain {
     kind: u8,
-    /// Where the next thing begins, after the byte of the kind.
+    /// The offset of the next item, counted from after the type byte.
     at: usize,
     head: Option<Head>,
     nodes: Vec<PushNode>,
 }
 
-/// What a header announces.
+/// The header of a push/pull or user message.
 #[derive(Clone, Copy, Debug, Default)]
 struct Head {
     join: bool,
@@ -329,13 +329,13 @@ impl Plain {
         Ok(message)
     }
 
-    /// Reads a header and what it announces.
+    /// Reads a header and the data it announces.
     fn long(&mut self, body: &[u8]) -> Result<Step<StreamMessage>, StreamError> {
         let kind = self.kind;
         let head = match self.head {
             Some(head) => head,
             None => match self.structure(body, |r| read_head(kind, r))? {
-                Step::Wants(bytes) => return Ok(Step::Wants(bytes)),
+                Step::Needs(bytes) => return Ok(Step::Needs(bytes)),
                 Step::Ready(head) => head,
             },
         };
@@ -350,12 +350,12 @@ impl Plain {
         self.head = Some(head);
         while kind == kind::PUSH_PULL && self.nodes.len() < head.nodes {
             match self.structure(body, body::read_node)? {
-                Step::Wants(bytes) => return Ok(Step::Wants(bytes)),
+                Step::Needs(bytes) => return Ok(Step::Needs(bytes)),
                 Step::Ready(node) => self.nodes.push(node),
             }
         }
         let Some(bytes) = body.get(self.at..self.at + head.bytes) else {
-            return Ok(Step::Wants(self.at + head.bytes));
+            return Ok(Step::Needs(self.at + head.bytes));
         };
         let bytes = bytes.to_vec();
         Ok(Step::Ready(match kind {
@@ -384,7 +384,7 @@ impl<T> Step<T> {
     fn map<U>(self, f: impl FnOnce(T) -> U) -> Step<U> {
         match self {
             Self::Ready(value) => Step::Ready(f(value)),
-            Self::Wants(bytes) => Step::Wants(bytes),
+            Self::Needs(bytes) => Step::Needs(bytes),
         }
     }
 }

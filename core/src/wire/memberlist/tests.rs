@@ -1,4 +1,4 @@
-//! Recorded packets and streams, and laws.
+//! Tests with recorded packets and streams, and property tests.
 
 use alloc::{format, string::ToString as _, vec};
 use core::net::{IpAddr, Ipv4Addr};
@@ -104,7 +104,7 @@ fn layers(label: &[u8], packet: &[u8]) -> (bool, Vec<Vec<u8>>) {
     (checksum, parts)
 }
 
-/// Writes nil metadata, which only Go's codec tells from empty one, as empty.
+/// Rewrites nil metadata as empty; only Go's codec distinguishes the two.
 fn without_nil(bytes: &[u8]) -> Vec<u8> {
     let mut out = bytes.to_vec();
     for at in 0..out.len().saturating_sub(5) {
@@ -283,7 +283,7 @@ fn structures_of_the_newer_codec_are_read() {
 }
 
 #[test]
-fn what_alertmanager_tolerates_is_tolerated() {
+fn encodings_that_alertmanager_accepts_are_accepted() {
     // A structure as an array, with its fields in the order of declaration.
     let expected = Ping { seq_no: 42, node: "alpha".into(), source: None, source_node: "".into() };
     for text in [
@@ -295,8 +295,8 @@ fn what_alertmanager_tolerates_is_tolerated() {
     ] {
         let bytes = hex(&text.replace(' ', ""));
         assert_eq!(decoded(b"", &bytes), Ok(vec![Message::Ping(expected.clone())]), "{text}");
-        let answer = read_stream(b"", &bytes);
-        assert_eq!(answer, Some(Ok(StreamMessage::Ping(expected.clone()))), "{text}");
+        let result = read_stream(b"", &bytes);
+        assert_eq!(result, Some(Ok(StreamMessage::Ping(expected.clone()))), "{text}");
     }
     assert_eq!(decoded(b"", &hex("0281a55365714e6f01")), Ok(vec![ack(1)]));
     // A ping on a stream with no name, and a member without versions.
@@ -377,7 +377,7 @@ fn bombs_are_refused() {
     let too_large = |limit| UnpackError::TooLarge { limit };
     let refused = Err(PacketError::Unpack(too_large(GOSSIP_UNPACKED_BYTES_MAX)));
     assert_eq!(decoded(b"", &bomb), refused);
-    // The parts of a compound share one allowance.
+    // The parts of a compound share one decompression budget.
     let half = pack(&vec![kind::USER; GOSSIP_UNPACKED_BYTES_MAX / 2 + 1]);
     let mut out = Vec::new();
     let packet = packets(b"", &[half.clone(), half.clone(), half], false).next().unwrap();
@@ -385,7 +385,7 @@ fn bombs_are_refused() {
     let refused = matches!(result, Err(PacketError::Unpack(UnpackError::TooLarge { limit }))
         if limit < GOSSIP_UNPACKED_BYTES_MAX / 2);
     assert!(refused && out.len() == 1, "{result:?}");
-    // Streams: what comes out, and what is announced.
+    // Streams: limits on the decompressed size and on announced lengths.
     let bomb = pack(&vec![kind::USER; GOSSIP_UNPACKED_FREE_BYTES + 1]);
     let refused = StreamError::Unpack(too_large(GOSSIP_UNPACKED_FREE_BYTES));
     assert_eq!(read_stream(b"", &bomb), Some(Err(refused)));
@@ -494,7 +494,7 @@ fn stream_message() -> impl Strategy<Value = StreamMessage> {
     ]
 }
 
-/// Changes, cuts or extends bytes at places given by `edits`.
+/// Changes, truncates or extends bytes at the offsets in `edits`.
 fn mutated(mut bytes: Vec<u8>, edits: &[(usize, u8)]) -> Vec<u8> {
     for &(at, byte) in edits {
         let at = at % (bytes.len() + 1);
@@ -522,8 +522,8 @@ proptest! {
     }
 
     #[test]
-    fn streams_read_back_from_any_pieces(
-        message in stream_message(), label in "[a-z]{0,9}", packed: bool, piece in 1usize..200,
+    fn streams_round_trip_with_any_chunk_size(
+        message in stream_message(), label in "[a-z]{0,9}", packed: bool, chunk in 1usize..200,
     ) {
         let mut bytes = encode_stream(label.as_bytes(), &message);
         if !packed {
@@ -532,10 +532,10 @@ proptest! {
             bytes.extend(plain);
         }
         let mut reader = StreamReader::new(label.as_bytes());
-        let mut pieces = bytes.chunks(piece).peekable();
-        while let Some(piece) = pieces.next() {
-            let result = reader.push(piece);
-            if pieces.peek().is_some() {
+        let mut chunks = bytes.chunks(chunk).peekable();
+        while let Some(chunk) = chunks.next() {
+            let result = reader.push(chunk);
+            if chunks.peek().is_some() {
                 prop_assert_eq!(result, None);
             } else {
                 prop_assert_eq!(result, Some(Ok(message.clone())));
@@ -546,7 +546,7 @@ proptest! {
     }
 
     #[test]
-    fn packed_bytes_come_back(
+    fn compressed_bytes_round_trip(
         unit in bytes_of(any::<u8>(), 1..3000), times in 1usize..12,
     ) {
         let plain = unit.repeat(times);
@@ -576,13 +576,13 @@ proptest! {
     #[test]
     fn no_stream_makes_the_reader_panic(
         message in stream_message(), edits in bytes_of(any::<(usize, u8)>(), 0..6),
-        noise in bytes_of(any::<u8>(), 0..100), piece in 1usize..100,
+        noise in bytes_of(any::<u8>(), 0..100), chunk in 1usize..100,
     ) {
         let packed = encode_stream(b"", &message);
         for bytes in [unpacked(&packed), packed, noise] {
             let mut reader = StreamReader::new(b"");
-            for piece in mutated(bytes, &edits).chunks(piece) {
-                reader.push(piece);
+            for chunk in mutated(bytes, &edits).chunks(chunk) {
+                reader.push(chunk);
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Recorded records, and laws.
+//! Tests with recorded records, and property tests.
 
 use alloc::{string::String, string::ToString as _, vec};
 
@@ -161,7 +161,7 @@ fn old_fields_are_skipped_and_later_ones_kept() {
     let firing = Cow::Owned(vec![5, 6, 7]);
     let others = vec![0xa2, 0x06, 1, 0];
     assert_eq!(record, NflogRecord { firing, others, ..NflogRecord::default() });
-    // Only what is a field of a later version is written.
+    // Only valid unknown fields are written.
     for others in [&[0x0a, 1, 0][..], &[0xa2, 0x06, 9], &[0xff]] {
         let others = others.to_vec();
         let silence = SilenceRecord { others, ..SilenceRecord::default() };
@@ -171,7 +171,7 @@ fn old_fields_are_skipped_and_later_ones_kept() {
     assert!(is_for_some_receivers(&[0x62, 0]) && !is_for_some_receivers(&[0x6a, 0]));
 }
 
-/// Writes fields from a number on.
+/// Encodes fields with numbers from `first` upwards.
 fn others(first: u32, fields: &[(u8, Vec<u8>)]) -> Vec<u8> {
     encoded(|out| {
         fields.iter().for_each(|(n, bytes)| write_set_bytes(out, first + u32::from(*n), bytes));

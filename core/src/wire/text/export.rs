@@ -1,4 +1,4 @@
-//! Users' text for terminals and spreadsheets, where it must stay text.
+//! Escaping of user-supplied text for terminals and spreadsheets, which must not interpret it.
 
 use alloc::{borrow::Cow, format, string::String};
 

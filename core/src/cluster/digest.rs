@@ -1,30 +1,31 @@
-//! A whole state in few bytes: members see by it which records one of them may miss.
+//! A compact digest of a full state, from which members find the records that one may lack.
 //!
-//! Records fall into buckets by the hashes of their names, and each version of each record gives
-//! its bucket another sum. Who has the same records has the same sums; where two sums differ, the
-//! records of that bucket travel. The hashes are part of the protocol and never change.
+//! Records fall into buckets by the hashes of their names, and a bucket's checksum depends on the
+//! version of each of its records. Members with the same records have the same checksums; if two
+//! checksums differ, the records of that bucket are sent. The hashes are part of the protocol and
+//! never change.
 
 use alloc::{vec, vec::Vec};
 
 use crate::{hash::xxh64, limits::GOSSIP_SUMS_MAX};
 
-/// Records that share a bucket where there are many. Fewer make more sums to send, more make more
-/// records travel for each that is missing.
-const RECORDS_PER_SUM: usize = 16;
+/// The target number of records per bucket. Fewer make the digest larger; more increase the records
+/// sent for each missing one.
+const RECORDS_PER_BUCKET: usize = 16;
 
-/// The sums of one member's records; their number is a power of two.
+/// The bucket checksums of one member's records; their number is a power of two.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Sums(Vec<u64>);
+pub(super) struct Digest(Vec<u64>);
 
-impl Sums {
-    /// Makes the sums for a number of records that are still to be added.
+impl Digest {
+    /// Creates an empty digest sized for `count` records.
     pub(super) fn for_records(count: usize) -> Self {
-        let buckets = (count / RECORDS_PER_SUM).next_power_of_two();
+        let buckets = (count / RECORDS_PER_BUCKET).next_power_of_two();
         Self(vec![0; buckets.min(GOSSIP_SUMS_MAX)])
     }
 
-    /// Makes as many sums as these, of no records yet: only such can be compared.
-    pub(super) fn like(&self) -> Self {
+    /// Creates an empty digest of the same size; only digests of equal size can be compared.
+    pub(super) fn empty_like(&self) -> Self {
         Self(vec![0; self.0.len()])
     }
 
@@ -37,17 +38,17 @@ impl Sums {
         self.0[bucket] = self.0[bucket].wrapping_add(xxh64(&both));
     }
 
-    /// Tells whether two members may have different versions of a record.
+    /// Returns whether two members may have different versions of a record.
     pub(super) fn differ_at(&self, other: &Self, name: u64) -> bool {
         self.0.get(self.bucket(name)) != other.0.get(other.bucket(name))
     }
 
-    /// Returns the sums as they travel.
+    /// Returns the wire encoding.
     pub(super) fn encode(&self) -> Vec<u8> {
         self.0.iter().flat_map(|sum| sum.to_le_bytes()).collect()
     }
 
-    /// Reads the sums of a peer; `None` if they are none.
+    /// Decodes a peer's digest; `None` if it is invalid.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (sums, rest) = bytes.as_chunks::<8>();
         let is_whole = rest.is_empty() && sums.len().is_power_of_two();
@@ -64,16 +65,16 @@ impl Sums {
 mod tests {
     use super::*;
 
-    fn sums(like: &Sums, records: impl Iterator<Item = (u64, u64)>) -> Sums {
-        let mut sums = like.like();
+    fn sums(like: &Digest, records: impl Iterator<Item = (u64, u64)>) -> Digest {
+        let mut sums = like.empty_like();
         records.for_each(|(name, version)| sums.add(name, version));
         sums
     }
 
     #[test]
-    fn only_the_buckets_of_what_changed_differ() {
+    fn only_the_buckets_of_changed_records_differ() {
         let all = || (0..10_000u64).map(|n| (xxh64(&n.to_le_bytes()), 1));
-        let like = Sums::for_records(10_000);
+        let like = Digest::for_records(10_000);
         let one = sums(&like, all());
         let backwards: Vec<_> = all().collect();
         assert_eq!(one, sums(&like, backwards.into_iter().rev()), "the order does not matter");
@@ -88,17 +89,17 @@ mod tests {
     }
 
     #[test]
-    fn sums_travel_and_others_are_refused() {
+    fn digests_round_trip_and_invalid_ones_are_rejected() {
         for count in [0, 1, 16, 33, 5000, usize::MAX / 2] {
-            let mut sums = Sums::for_records(count);
+            let mut sums = Digest::for_records(count);
             sums.add(3, 4);
             let bytes = sums.encode();
             assert!(bytes.len() <= 8 * GOSSIP_SUMS_MAX);
-            assert_eq!(Sums::decode(&bytes), Some(sums), "{count}");
-            assert_eq!(Sums::decode(&bytes[1..]), None);
+            assert_eq!(Digest::decode(&bytes), Some(sums), "{count}");
+            assert_eq!(Digest::decode(&bytes[1..]), None);
         }
         for len in [0, 3 * 8, 16 * GOSSIP_SUMS_MAX] {
-            assert_eq!(Sums::decode(&vec![0; len]), None, "{len}");
+            assert_eq!(Digest::decode(&vec![0; len]), None, "{len}");
         }
     }
 }
