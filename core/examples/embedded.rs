@@ -1,5 +1,5 @@
-//! An alert manager inside of a program: a thread owns the node, and everybody else sends it what
-//! happens. Notifications are printed; a program that sends them answers `Output::Send` as well.
+//! Embeds an alert manager in a program: one thread owns the node, and other threads send it
+//! inputs. Notifications are printed; a program that sends them must also handle `Output::Send`.
 
 #![allow(
     clippy::print_stdout,
@@ -36,7 +36,7 @@ route: {receiver: here, group_by: [alertname], group_wait: 1s}
 receivers: [{name: here, log_configs: [{}]}]
 ";
 
-/// Carries out what the node asks for.
+/// Executes the node's outputs.
 struct Hands {
     inputs: Sender<Input>,
     is_over: bool,
@@ -53,10 +53,10 @@ impl Execute for Hands {
                 self.is_over = true;
                 return;
             }
-            // Nothing is kept over a restart here.
+            // This example persists nothing across restarts.
             Output::Append(append) => Input::Appended(append.id, Ok(())),
             Output::Save(id, ..) => Input::Saved(id, Ok(())),
-            // A program with more to do hands this to another thread.
+            // A busier program would run this on another thread.
             Output::Work(id, work) => Input::Worked(id, work.run()),
             _ => return,
         };

@@ -1,5 +1,6 @@
-//! Who will be told of an alert, when and why, by a configuration file. Without one a small one is
-//! used: `cargo run --example forecast -- alertmanager.yml severity=critical`
+//! Prints which receivers a configuration file would notify of an alert, when and why. Without a
+//! file, a small built-in configuration is used:
+//! `cargo run --example forecast -- alertmanager.yml severity=critical`
 
 #![allow(clippy::print_stdout, clippy::disallowed_methods, reason = "it is a program")]
 
@@ -26,7 +27,7 @@ receivers:
   - {name: pager, webhook_configs: [{url: 'https://pager.example/'}]}
 ";
 
-/// Alerts fire for that long.
+/// How long the alert fires.
 const LASTS: Duration = Duration::from_secs(3 * 3600);
 
 fn main() {

@@ -1,4 +1,4 @@
-//! A node is told of an alert, and tells what to do: print a notification, `group_wait` later.
+//! A node receives an alert and, after `group_wait`, outputs a notification to print.
 
 #![allow(clippy::print_stdout, reason = "it is a program")]
 
@@ -18,7 +18,7 @@ use campana_core::{
 };
 
 fn main() {
-    // The configuration that is used without a file: its receiver prints to the log.
+    // The default configuration, whose receiver prints to the log.
     let options = Arc::new(Options::default());
     let config = load_config(config::default_text().as_bytes(), &options).expect("it is valid");
     let start = Start {
@@ -42,13 +42,13 @@ fn main() {
     for _ in 0..3 {
         while let Some(output) = node.poll() {
             match output {
-                // It writes down what it was told. This disk takes everything.
+                // The node appends to its journal. Report every write as successful.
                 Output::Append(it) => node.handle(now, Input::Appended(it.id, Ok(()))),
                 Output::Work(id, work) => node.handle(now, Input::Worked(id, work.run())),
                 output => println!("{:?} {output:?}", now.instant),
             }
         }
-        // Whoever runs a node sleeps until then. Here that takes no time.
+        // A real runtime would sleep until the deadline. This example advances the clocks.
         let next = node.deadline().expect("there is always something to come").at;
         now = Now { instant: next, wall: now.wall + next.since(now.instant) };
         node.handle(now, Input::Timeout);

@@ -1,9 +1,9 @@
-//! How others are reached: HTTP requests and their proxies, redirects and tokens, mails, gRPC
-//! calls, and where none of them may go.
+//! Outbound protocol clients: HTTP (with proxies, redirects and access tokens), SMTP and gRPC, and
+//! the egress filter that applies to all of them.
 //!
-//! Nothing here knows what is said, or to whom: an integration of [`notify`](crate::notify), the
-//! event recorder and the tracer use it alike. Runtimes carry out what it makes: an [`Exchange`],
-//! or a [`Dialogue`](dialogue::Dialogue) over a connection of its own.
+//! This module is independent of message content and recipients: the integrations in
+//! [`notify`](crate::notify), the event recorder and the tracer all use it. Runtimes perform the
+//! I/O for an [`Exchange`], or for a [`Dialogue`](dialogue::Dialogue) on a dedicated connection.
 
 pub mod conversation;
 pub mod dialogue;

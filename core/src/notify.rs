@@ -1,6 +1,6 @@
-//! What is said: each kind of integration as a step machine that makes the messages of its service.
+//! The integrations: state machines that build the messages for each notification service.
 //!
-//! How they get there is the business of [`client`](crate::client).
+//! The transport protocols are in [`client`](crate::client).
 
 pub mod attempt;
 mod constraint;

@@ -1,6 +1,6 @@
-//! Bodies of the API over a small node, compared with the files of `testdata/api`.
+//! Compares the API's response bodies for a small node with the files in `testdata/api`.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p campana-core --test api_golden` writes the files anew.
+//! `UPDATE_GOLDEN=1 cargo test -p campana-core --test api_golden` regenerates the files.
 #![allow(clippy::disallowed_methods, reason = "tests read and write golden files")]
 
 use std::{

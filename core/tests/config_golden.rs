@@ -1,8 +1,8 @@
-//! Configurations with the expected outcome beside them, as files that a person can read.
+//! Golden tests for configurations, with the expected outcomes in human-readable files.
 //!
-//! `testdata/config/good/NAME.yml` must load and print as `NAME.yml.out`; what is suspicious about
-//! it stands in comments at the end of that file. `testdata/config/bad/NAME.yml` must be refused
-//! with `NAME.yml.err`. With `UPDATE_GOLDEN=1` the expected files are written instead of compared.
+//! `testdata/config/good/NAME.yml` must load and print as `NAME.yml.out`, which ends with its
+//! warnings as comments. `testdata/config/bad/NAME.yml` must be refused with `NAME.yml.err`. With
+//! `UPDATE_GOLDEN=1` the expected files are written instead of compared.
 #![allow(clippy::disallowed_methods, reason = "tests read and write golden files")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
@@ -19,7 +19,7 @@ fn read(text: &[u8], file: &str, mode: Mode) -> Result<Config, ConfigError> {
     load(text, &origin, &Rules { mode, retention: Duration::from_secs(120 * 3600) })
 }
 
-/// The mode is the first word of the file's name, if it is one.
+/// Returns the matcher mode named by the first word of a file name, or the default.
 fn mode_of(name: &str) -> Mode {
     match name.split('-').next() {
         Some("classic") => Mode::Classic,
@@ -43,7 +43,7 @@ fn cases(kind: &str) -> Vec<(String, Vec<u8>, std::path::PathBuf)> {
     cases
 }
 
-/// Compares with the expected file, or writes it; returns what to complain about.
+/// Compares with the expected file, or writes it. Returns a description of any mismatch.
 fn compare(path: &Path, extension: &str, actual: &str) -> Option<String> {
     let expected_path = path.with_extension(extension);
     if env::var_os("UPDATE_GOLDEN").is_some() {
@@ -93,7 +93,7 @@ fn bad_files_are_refused() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 
-/// Ordinary files get the advice that is right, or none.
+/// Ordinary files get exactly the expected lint warning, or none.
 #[test]
 fn ordinary_files_get_no_wrong_advice() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/config/ordinary.yml");
@@ -166,8 +166,8 @@ const EDITS: &str = "[-:#\\[\\]{}&*!|>'\"%@~,? \n\ta-z0-9.<é]{0,6}";
 proptest! {
     #![proptest_config(ProptestConfig::default())]
 
-    /// Whatever is cut out of a good file or put into it: an answer, never a panic, and what loads
-    /// prints to something that loads and prints the same.
+    /// No deletion from or insertion into a good file causes a panic. If the result loads, its
+    /// printed form loads and prints the same.
     #[test]
     fn mutated_files_never_panic(
         text in good_text(),
@@ -185,14 +185,14 @@ proptest! {
         let text: String = chars.into_iter().collect();
         if let Ok(config) = read(text.as_bytes(), "f.yml", Mode::Fallback) {
             let nameless = config.receivers.iter().any(|receiver| receiver.name.is_empty());
-            // As in Alertmanager, an empty text is not printed, and then the default counts again.
+            // As in Alertmanager, an empty string is not printed, so the default applies again.
             let is_empty = text.contains("''") || text.contains("\"\"");
             match read(config.original.as_bytes(), "f.yml", Mode::Fallback) {
                 Ok(_) if is_empty => {}
                 Ok(again) => prop_assert_eq!(again.original, config.original),
                 Err(error) => {
-                    // Alertmanager, too, prints an incident.io receiver without any token in a way
-                    // that it does not read.
+                    // Alertmanager also prints an incident.io receiver without a token in a form
+                    // that it cannot load.
                     let error = error.to_string();
                     let is_known = nameless || error.contains("alert_source_token");
                     prop_assert!(is_known, "{}\n{}", error, config.original);
@@ -201,8 +201,9 @@ proptest! {
         }
     }
 
-    /// Any text comes back from the emitter as it was. Left out are line ends that only YAML 1.1
-    /// has: Alertmanager prints them so that YAML 1.2, as which files are read, sees none.
+    /// Every string survives a round trip through the emitter. Line breaks specific to YAML 1.1 are
+    /// excluded: Alertmanager prints them in a form that YAML 1.2, which the parser follows, does
+    /// not treat as line breaks.
     #[test]
     fn texts_survive_printing(value in prop_oneof![
         "\\PC{0,40}",

@@ -1,6 +1,6 @@
-//! Properties of every kind of integration: a template that fails keeps a page from leaving only
-//! where nobody could guess what it should say, every documented constraint is enforced, and no
-//! printed form shows a secret.
+//! Properties of every kind of integration: a failing template blocks a notification only if its
+//! value cannot be guessed, every documented constraint is enforced, and no printed form shows a
+//! secret.
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use std::{sync::Arc, time::Duration};
@@ -15,8 +15,8 @@ use campana_core::{
     time::{Stamp, Timestamp},
 };
 
-/// Of each kind the least that loads, with `s3cret` in all that is secret, and a text of it that is
-/// a template without being one by default.
+/// For each kind: its list, the minimal settings with `s3cret` in every secret, and one more
+/// templated field to break, typically one whose default is not a template.
 const KINDS: [(&str, &str, &str); 19] = [
     ("discord_configs", "webhook_url: 'http://h.example/s3cret'", "content"),
     (
@@ -56,7 +56,7 @@ const KINDS: [(&str, &str, &str); 19] = [
 
 const BROKEN: &str = "'{{ .Nope }}'";
 
-/// What services go by: where a page goes, and who is told.
+/// The required fields, which decide where a notification goes and who receives it.
 const NEEDED: [(&str, &[&str]); 10] = [
     ("email_configs", &["to", "from"]),
     ("slack_configs", &["channel"]),
@@ -118,13 +118,13 @@ fn job(config: &Config, integration: &Arc<Integration>) -> Job {
     }
 }
 
-/// What an attempt did.
+/// The record of one attempt.
 #[derive(Default)]
 struct Played {
-    /// All that left.
+    /// Everything that was sent.
     sent: String,
     end: Option<Outcome>,
-    /// The texts that something else stood for.
+    /// The fields that were replaced by fallback values.
     replaced: Vec<String>,
     /// The warnings for the operator.
     remarks: Vec<String>,
@@ -132,7 +132,7 @@ struct Played {
     seen: String,
 }
 
-/// Plays one attempt against a side that answers 400 with all it was told.
+/// Runs one attempt against a server that responds with 400 and echoes the request.
 fn play(job: &Job) -> Played {
     let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
     let mut played = Played { seen: format!("{job:?}"), ..Played::default() };
@@ -165,7 +165,7 @@ fn play(job: &Job) -> Played {
     }
 }
 
-/// Checks what becomes of a page when the template of a field fails.
+/// Checks what happens to a notification if the template of a field fails.
 fn try_broken(list: &str, field: &str, text: &str) {
     let config = read(text);
     let needed = NEEDED.iter().find(|(known, _)| *known == list).map_or(&[][..], |(_, it)| it);
@@ -178,7 +178,7 @@ fn try_broken(list: &str, field: &str, text: &str) {
             assert!(is_final, "{end:?} {text}");
             assert_eq!(replaced, Vec::<String>::new());
         } else {
-            // Others than these say the message with their first request.
+            // All other integrations send the message in their first request.
             let is_first = ["jira_configs", "wechat_configs"].contains(&list);
             assert!(is_first || sent.contains("Down"), "{list} {field}: {end:?} {sent}");
             assert!(!sent.is_empty() && replaced.len() == 1, "{replaced:?} {end:?} {text}");
@@ -187,10 +187,10 @@ fn try_broken(list: &str, field: &str, text: &str) {
     }
 }
 
-/// The printed configuration once for every text that is a template by default, with that one
-/// broken, and the field.
+/// For each field whose default is a template, returns the field and the printed configuration with
+/// that template broken.
 fn broken_defaults(original: &str) -> Vec<(String, String)> {
-    // Any text does for a secret, but some of them are URLs.
+    // Any string works as a secret, but some secrets must be URLs.
     let original = original.replace("<secret>", "http://h.example/s3cret");
     let lines: Vec<&str> = original.lines().collect();
     let is_template = |line: &&str| line.split_once(": ").is_some_and(|(_, v)| v.contains("{{"));
@@ -201,7 +201,7 @@ fn broken_defaults(original: &str) -> Vec<(String, String)> {
             let broken = format!("{key}: {BROKEN}");
             let mut lines = lines.clone();
             lines[place] = &broken;
-            // A text of Jira may stand one level down.
+            // A Jira template may be nested one level deeper.
             let is_inner = key.trim() == "template";
             let key = if is_inner { lines[place - 1].trim_end_matches(':') } else { key };
             (key.trim_matches([' ', '-']).to_owned(), lines.join("\n"))
@@ -225,7 +225,7 @@ fn a_broken_template_keeps_a_page_only_where_nobody_could_guess() {
             tried += 1;
         }
         if !field.is_empty() {
-            // A field that the row sets is taken out of it.
+            // If the row already sets the field, remove that setting.
             let others = settings.split(", ").filter(|part| !part.starts_with(*field));
             let others = others.collect::<Vec<_>>().join(", ");
             let settings = format!("{others}, {field}: {BROKEN}");

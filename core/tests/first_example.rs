@@ -1,4 +1,4 @@
-//! The example with which the documentation once began. Programs were written after it.
+//! The documentation's original example, which existing programs are based on.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use campana_core::{
 
 #[test]
 fn an_alert_from_post_to_notification() {
-    // The configuration that is used without a file: its receiver prints to the log.
+    // The default configuration, whose receiver prints to the log.
     let options = Arc::new(Options::default());
     let config = load_config(config::default_text().as_bytes(), &options).expect("it is valid");
 
@@ -36,7 +36,7 @@ fn an_alert_from_post_to_notification() {
     let mut node = Node::new(now, start);
     while let Some(_greeting) = node.poll() {}
 
-    // Something happens: a client posts an alert.
+    // A client posts an alert.
     let mut batch = AlertBatch::new();
     let labels = Labels::from_pairs([("alertname", "Hello")]);
     batch.push_labels(&labels, &Labels::empty(), "", (None, None));
@@ -44,7 +44,7 @@ fn an_alert_from_post_to_notification() {
 
     let mut told = None;
     let alerts = loop {
-        // Drain: carry out what the node asks for.
+        // Drain and execute the node's outputs.
         while let Some(output) = node.poll() {
             match output {
                 Output::Reply(CallId(1), Reply::AlertsPosted(refused)) => {
@@ -58,7 +58,7 @@ fn an_alert_from_post_to_notification() {
         if let Some(alerts) = told.take() {
             break alerts;
         }
-        // Sleep until the deadline, which takes no time here.
+        // Advance the clocks to the deadline instead of sleeping.
         let deadline = node.deadline().expect("the alert's group waits for its flush");
         let slept = deadline.at.since(now.instant);
         now = Now { instant: deadline.at, wall: now.wall + slept };

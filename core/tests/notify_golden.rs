@@ -1,21 +1,20 @@
-//! Notifications as files that a person can read.
+//! Golden tests for notifications, with the expected requests in human-readable files.
 //!
-//! `testdata/notify/NAME.yml` is a configuration; comments at its top say what happens:
+//! `testdata/notify/NAME.yml` is a configuration. Comments at its top describe the scenario:
 //!
 //! - `#! told {…}` an alert as JSON: labels, annotations, generatorURL, startsAt, endsAt
 //! - `#! firing NAME`, `#! resolved NAME` an alert with nothing but a name
-//! - `#! group {…}` the group's labels, `#! reason TEXT` why it is told
-//! - `#! file PATH TEXT` what a file holds; others are missing
-//! - `#! environment NAME VALUE` what the process's environment says
-//! - `#! answer STATUS TEXT` the other side's next answer, `#! header NAME VALUE` a header of it
-//! - `#! broken TEXT` instead of an answer, the connection breaks
-//! - `#! after SECONDS` a second attempt follows, with what the first remembered and stored
-//! - `#! stored KEY VALUE` what the last notification of the group stored
-//! - `#! secret TEXT` what must not be in any printed form of what is left
+//! - `#! group {…}` the group's labels, `#! reason TEXT` the reason for the notification
+//! - `#! file PATH TEXT` a file's content; other files are missing
+//! - `#! environment NAME VALUE` an environment variable
+//! - `#! answer STATUS TEXT` the server's next response, `#! header NAME VALUE` one of its headers
+//! - `#! broken TEXT` a connection error instead of a response
+//! - `#! after SECONDS` another attempt follows, with the cache and stored data of the first
+//! - `#! stored KEY VALUE` data that the group's last notification stored
+//! - `#! secret TEXT` a secret that must not appear in debug output or in the outcome
 //!
-//! What every integration of the only receiver sends (`>`), what the operator is told besides
-//! (`!`), and how it ends (`=`), is in `NAME.yml.out`. With
-//! `UPDATE_GOLDEN=1` that file is written instead of compared.
+//! For each integration of the only receiver, `NAME.yml.out` has the requests (`>`), the warnings
+//! (`!`) and the outcome (`=`). With `UPDATE_GOLDEN=1` that file is written instead of compared.
 #![allow(clippy::disallowed_methods, reason = "tests read and write golden files")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
@@ -155,7 +154,7 @@ impl Case {
         }
     }
 
-    /// Runs the attempts of one integration and writes down what it does.
+    /// Runs the attempts of one integration and appends a transcript to `out`.
     fn play(&self, mut job: Job, out: &mut String) {
         let mut answers: VecDeque<_> = self.answers.iter().cloned().collect();
         let mut memory = Arc::default();
@@ -260,7 +259,7 @@ fn transcript(text: &str, name: &str) -> String {
     let origin = Origin { file: name, directory: "" };
     let rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };
     let config = load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}"));
-    // What receivers need from the disk is made up here.
+    // Complete the configuration without reading any file from disk.
     let config = config.complete(&[]).unwrap();
     let case = Case::read(text);
     let mut out = String::new();

@@ -1,4 +1,4 @@
-//! Programs that were written when `client` was a part of `notify` go on working.
+//! Programs that were written when `client` was a part of `notify` still work.
 
 #![allow(deprecated, unused_qualifications, reason = "old paths are what is tested")]
 

@@ -1,4 +1,4 @@
-//! The examples of `docs/WEBHOOK.md`: each configuration loads, and posts what stands below it.
+//! Checks that each example in `docs/WEBHOOK.md` loads and posts the body shown below it.
 #![allow(clippy::disallowed_methods, reason = "tests read documents")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
@@ -14,7 +14,7 @@ use campana_core::{
     time::{Stamp, Timestamp},
 };
 
-/// What stands in fences of a language, in order.
+/// Returns the fenced code blocks of a language, in order.
 fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
     let fence = format!("```{language}\n");
     text.split(&*fence).skip(1).map(|rest| rest.split("```").next().unwrap()).collect()
@@ -46,7 +46,7 @@ fn told() -> Told {
     }
 }
 
-/// The request of the only receiver; files hold their own name.
+/// Returns the request of the only receiver. Each file contains a URL that ends with its path.
 fn post(config: &Config) -> Exchange {
     let job = Job {
         notification: Arc::new(Notification {

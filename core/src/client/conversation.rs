@@ -1,6 +1,6 @@
-//! Requests that leave one after the other, as one `http_config` says: the files that it names are
-//! read first, then each request gets its token, and its answer, or that there is none, is
-//! understood.
+//! A state machine for a sequence of HTTP requests that share one `http_config`. It reads the
+//! configured files, obtains an access token for each request that needs one, and interprets each
+//! response or transport error.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::fmt;
@@ -22,24 +22,24 @@ use crate::{
     time::{Timestamp, duration::format_go_span},
 };
 
-/// What a conversation is fed.
+/// An input of a [`Conversation`].
 #[derive(Clone)]
 pub enum Fed {
     /// The file's content, or why it could not be read.
     File(Result<Vec<u8>, String>),
-    /// How the exchange went.
+    /// The result of the HTTP exchange.
     Sent(Result<Answer, SendError>),
-    /// It begins.
+    /// The initial input.
     Start,
 }
 
 impl Fed {
-    /// Tells whether it is read in no time.
+    /// Returns whether the input is cheap to process.
     pub(crate) fn is_light(&self) -> bool {
         match self {
             Self::Start | Self::Sent(Err(_)) => true,
             Self::Sent(Ok(answer)) => answer.body.len() <= LIGHT_ANSWER_BYTES_MAX,
-            // What is in it may be a template.
+            // The file may contain a template.
             Self::File(_) => false,
         }
     }
@@ -58,44 +58,45 @@ impl fmt::Debug for Fed {
     }
 }
 
-/// What a conversation needs next.
+/// The next action that a [`Conversation`] needs.
 #[derive(Debug)]
 pub enum Next {
-    /// The content of a file.
+    /// Read this file.
     Read(Arc<str>),
-    /// An HTTP exchange.
+    /// Perform this HTTP exchange.
     Send(Exchange),
-    /// The next request, or the end, now that the files are there or this answer has come.
+    /// The files have been read, or this response has arrived. The caller sends the next request or
+    /// finishes.
     Turn(Option<Answer>),
-    /// Nothing: it is over.
+    /// Finished, with this outcome.
     Done(Outcome),
 }
 
-/// A conversation with one server: plain data between two steps.
+/// The state of a sequence of requests to one server. It is plain data between steps.
 #[derive(Clone, Debug)]
 pub struct Conversation {
-    /// The wall clock when it began.
+    /// The wall-clock time at the start.
     pub(crate) now: Timestamp,
-    /// A number that no other conversation has.
+    /// A number unique to this conversation.
     pub(crate) nonce: u64,
-    /// What earlier conversations remember, and what this one has learned.
+    /// The cache left by earlier conversations, with the changes of this one.
     pub(crate) memory: Arc<Memory>,
     pub(crate) files: Files,
     pub(crate) hidden: Hidden,
-    /// The request whose answer is awaited.
+    /// The request that is awaiting a response.
     request: Option<Box<Request>>,
-    /// The request for a token whose answer is awaited instead.
+    /// The token request in flight, which precedes `request`.
     asking: Option<Asking>,
-    /// The token for what is no request, such as a mail.
+    /// The access token for a protocol other than HTTP, such as SMTP.
     pub(crate) token: Option<Secret>,
-    /// Whether the token is one of this conversation.
+    /// Whether the token was fetched during this conversation.
     is_fresh: bool,
-    /// Whether the memory has changed.
+    /// Whether `memory` has changed.
     has_learned: bool,
 }
 
 impl Conversation {
-    /// Begins a conversation that first reads files.
+    /// Creates a conversation that starts by reading `files`.
     pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>, files: Files) -> Self {
         Self {
             now,
@@ -111,7 +112,7 @@ impl Conversation {
         }
     }
 
-    /// Goes on after what has happened.
+    /// Handles an input and returns the next action.
     pub fn feed(&mut self, sender: &Sender<'_>, fed: Fed) -> Next {
         match fed {
             // An attempt starts over if it has waited for another one to fetch the token.
@@ -130,13 +131,13 @@ impl Conversation {
         }
     }
 
-    /// Sends a request, once there is a token if it needs one.
+    /// Sends a request, after fetching an access token if it needs one.
     pub fn send(&mut self, sender: &Sender<'_>, request: Box<Request>) -> Next {
         self.request = Some(request);
         self.send_with(sender, None)
     }
 
-    /// Gets a token for what is no request. The next turn finds it in `token`.
+    /// Obtains an access token for a protocol other than HTTP, and stores it in `token`.
     pub(crate) fn fetch_token(&mut self, sender: &Sender<'_>) -> Next {
         self.request = None;
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(None) };
@@ -163,7 +164,7 @@ impl Conversation {
         self.asking.map(|_| Client::new(config, &self.files).exclusive())
     }
 
-    /// Returns what the next conversation is to remember, if this one has learned anything.
+    /// Returns the cache for the next conversation, if this one has changed it.
     pub fn learned(&self) -> Option<&Memory> {
         self.has_learned.then_some(&self.memory)
     }
@@ -189,7 +190,7 @@ impl Conversation {
         }
     }
 
-    /// Asks for a token.
+    /// Sends a token request.
     fn ask(&mut self, sender: &Sender<'_>, asking: Asking) -> Next {
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(None) };
         let request = self.request.as_deref();
@@ -210,7 +211,7 @@ impl Conversation {
         }
     }
 
-    /// Takes an answer: of the token's server, or of the other side.
+    /// Handles a response from the token endpoint or from the target server.
     fn hear(&mut self, sender: &Sender<'_>, answer: Answer) -> Next {
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(Some(answer)) };
         let client = Client::new(config, &self.files);
@@ -236,7 +237,7 @@ impl Conversation {
         if answer.status == 401 {
             self.remember(client.forget(&self.memory));
             if !self.is_fresh {
-                // The token was taken back before its time; a new one may do.
+                // The token was revoked before it expired; a new one may work.
                 return self.send_with(sender, None);
             }
         }
@@ -248,15 +249,15 @@ impl Conversation {
         self.has_learned = true;
     }
 
-    /// What error texts about a request begin with.
+    /// Returns the prefix of error messages about the current request.
     fn place(&self) -> String {
         let Some(request) = &self.request else { return String::new() };
         format!("{}{} \"<redacted>\": ", request.prefix, request::title(request.method))
     }
 
-    /// Says what an exchange without an answer means.
+    /// Classifies a transport error.
     fn unsent(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
-        // A mail: its session said what it was doing, and hid what must not be seen.
+        // An SMTP session's error already names the operation and has its secrets redacted.
         let Some(request) = &self.request else {
             // Refused logins are paused, which makes a retry safe.
             return match error.kind {

@@ -1,5 +1,5 @@
-//! Conversations over a connection of their own, as machines that runtimes carry out: a mail that
-//! is handed in, a gRPC call.
+//! The interface of protocol state machines that a runtime drives on a dedicated connection: SMTP
+//! submissions and gRPC calls.
 
 use core::{fmt, time::Duration};
 
@@ -7,17 +7,17 @@ use alloc::vec::Vec;
 
 use super::{Answer, SendError, http::TlsConfig};
 
-/// What a conversation wants done.
+/// The next I/O operation that a [`Dialogue`] needs.
 pub enum Want {
-    /// It is over. Close the connection.
+    /// Finished. Close the connection.
     Done(Result<Answer, SendError>),
-    /// Compress this with gzip, and [`feed`](Dialogue::feed) it.
+    /// Compress these bytes with gzip, and [`feed`](Dialogue::feed) the result.
     Pack(Vec<u8>),
-    /// Wait that long for at least one byte, and [`feed`](Dialogue::feed) it.
+    /// Read at least one byte within this timeout, and [`feed`](Dialogue::feed) the data.
     Read(Duration),
-    /// Make TLS with the server as [`Dialogue::tls`] says.
+    /// Perform a TLS handshake with the settings from [`Dialogue::tls`].
     StartTls,
-    /// Write all of it.
+    /// Write all of these bytes.
     Write(Vec<u8>),
 }
 
@@ -33,33 +33,32 @@ impl fmt::Debug for Want {
     }
 }
 
-/// A conversation. The runtime connects to [`place`](Self::place), and then does what
-/// [`next`](Self::next) asks for until that is [`Want::Done`]; what goes wrong on the way it
-/// reports with [`broken`](Self::broken).
+/// A client protocol state machine. The runtime connects to [`place`](Self::place), and then
+/// performs each operation that [`next`](Self::next) returns, until [`Want::Done`]. It reports I/O
+/// errors with [`broken`](Self::broken).
 pub trait Dialogue: Send {
     /// Returns the server's name or address, and its port.
     fn place(&self) -> (&str, u16);
 
-    /// Returns how TLS is to be made. It always names the server.
+    /// Returns the TLS settings. The server name is always set.
     fn tls(&self) -> TlsConfig;
 
-    /// Returns the protocol that the server has to know where TLS is made (ALPN), if any.
+    /// Returns the ALPN protocol that the server must support, if any.
     fn protocol(&self) -> Option<&'static [u8]>;
 
-    /// Returns what to do next, the last thing having been done. The first call says that the
-    /// connection is there.
+    /// Returns the next operation, once the previous one has completed. The first call signals that
+    /// the connection is established.
     fn next(&mut self) -> Want;
 
-    /// Takes bytes of the server; none means that it closed the connection.
+    /// Handles bytes from the server. An empty slice means that the server closed the connection.
     fn feed(&mut self, bytes: &[u8]);
 
-    /// Takes the news that the last thing asked for cannot be done. The error's text must not hold
-    /// a credential.
+    /// Reports that the last operation failed. The error message must not contain a credential.
     fn broken(&mut self, error: &SendError);
 
-    /// Returns how it ended, once it is done or broken.
+    /// Returns the result, once the dialogue has finished or failed.
     ///
     /// # Errors
-    /// Why it did not do what it was for, or why nobody knows.
+    /// The reason why it failed, or why its outcome is unknown.
     fn result(&self) -> Result<Answer, SendError>;
 }

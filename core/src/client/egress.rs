@@ -1,9 +1,9 @@
-//! Where notifications may not go: networks that the operator denies.
+//! The egress filter: networks that the operator forbids notifications to connect to.
 //!
-//! Whoever writes receivers, or answers with redirects, chooses what the server connects to, and
-//! the server may reach what they do not: the metadata service of a cloud hands out credentials to
-//! whoever asks. The guard looks at addresses, after names were resolved and right before a
-//! connection is made, so no name and no redirect gets around it.
+//! Anyone who can configure a receiver or respond with a redirect chooses what campana connects to,
+//! including hosts that they cannot reach themselves. A cloud's metadata service, for example,
+//! returns credentials to any caller. The filter checks addresses after name resolution and just
+//! before connecting, so neither a host name nor a redirect can bypass it.
 
 use alloc::{
     format,
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{SendError, SendErrorKind, way::Way};
 
-/// Words that stand for ranges. The first is denied whenever the guard is on.
+/// Named sets of ranges. The first is denied whenever the filter is enabled.
 const WORDS: [(&str, &[&str]); 3] = [
     (
         "metadata",
@@ -30,19 +30,19 @@ const WORDS: [(&str, &[&str]); 3] = [
             "192.0.0.192/32",
         ],
     ),
-    // To the unspecified address Linux connects as to itself.
+    // On Linux, connecting to the unspecified address reaches the local host.
     ("loopback", &["127.0.0.0/8", "::1/128", "0.0.0.0/8", "::/128"]),
     ("private", &["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]),
 ];
 
-/// Which addresses notifications may not go to.
+/// The addresses that notifications may not connect to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Egress {
     denied: Vec<Range>,
     allowed: Vec<Range>,
 }
 
-/// Addresses that begin with the same bits.
+/// A CIDR range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Range {
     is_v4: bool,
@@ -51,7 +51,7 @@ struct Range {
 }
 
 impl Range {
-    /// Reads `10.0.0.0/8` or a single address; bits behind the prefix do not matter.
+    /// Parses `10.0.0.0/8` or a single address. Host bits are ignored.
     fn parse(text: &str) -> Option<Self> {
         let (address, prefix) = match text.split_once('/') {
             Some((address, prefix)) => (address, Some(prefix)),
@@ -75,7 +75,7 @@ impl Range {
     }
 }
 
-/// Returns the family, the bits and how many these are.
+/// Returns whether the address is IPv4, its bits, and its width in bits.
 fn split(ip: IpAddr) -> (bool, u128, u8) {
     match ip {
         IpAddr::V4(ip) => (true, u128::from(ip.to_bits()), 32),
@@ -83,8 +83,7 @@ fn split(ip: IpAddr) -> (bool, u128, u8) {
     }
 }
 
-/// Returns the IPv4 address that an IPv6 address stands for: mapped, compatible, and those of
-/// translators (NAT64) and tunnels (6to4).
+/// Returns the IPv4 address embedded in an IPv4-mapped, IPv4-compatible, NAT64 or 6to4 address.
 fn inner(ip: Ipv6Addr) -> Option<Ipv4Addr> {
     let v4 =
         |high: u16, low: u16| Some(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)));
@@ -98,11 +97,11 @@ fn inner(ip: Ipv6Addr) -> Option<Ipv4Addr> {
 }
 
 impl Egress {
-    /// Reads lists of ranges, words for ranges, and addresses, separated by commas. With anything
-    /// to deny, `metadata` is denied too. What is allowed is an exception.
+    /// Parses comma-separated lists of CIDR ranges, named ranges and addresses. If anything is
+    /// denied, `metadata` is denied too. `allowed` lists exceptions.
     ///
     /// # Errors
-    /// The first part that is no range.
+    /// An entry is not a valid range, or there are exceptions without a deny list.
     pub fn parse(denied: &[String], allowed: &[String]) -> Result<Self, String> {
         let mut egress = Self { denied: ranges(denied)?, allowed: ranges(allowed)? };
         if egress.denied.is_empty() && !egress.allowed.is_empty() {
@@ -117,7 +116,7 @@ impl Egress {
     /// Checks an address that is about to be connected to.
     ///
     /// # Errors
-    /// That it is denied, as an error that trying again does not help against.
+    /// The address is denied. The error is not retryable.
     pub fn check(&self, ip: IpAddr) -> Result<(), SendError> {
         let within = |ranges: &[Range], ip| ranges.iter().any(|range| range.contains(ip));
         let denies = |ip| within(&self.denied, ip) && !within(&self.allowed, ip);
@@ -132,10 +131,10 @@ impl Egress {
         Err(SendError { kind: SendErrorKind::Invalid, message })
     }
 
-    /// Leaves out the addresses of a host that are denied.
+    /// Removes the denied addresses from those of a host.
     ///
     /// # Errors
-    /// As [`check`](Self::check), when no other is left.
+    /// As [`check`](Self::check), if all of the addresses are denied.
     pub fn pass(
         &self,
         addresses: impl IntoIterator<Item = SocketAddr>,
@@ -154,8 +153,8 @@ impl Egress {
         }
     }
 
-    /// Checks the target of a request that a proxy connects to: an address must not be denied. The
-    /// names that a proxy resolves are the proxy's to check.
+    /// Checks the target of a proxied request if it is an IP address. Host names are resolved by
+    /// the proxy, which is responsible for checking them.
     ///
     /// # Errors
     /// As [`check`](Self::check).

@@ -1,4 +1,4 @@
-//! What leaves and what comes back: one HTTP request to a receiver and how it went.
+//! An outbound HTTP request, and its response or transport error.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::{fmt, time::Duration};
@@ -14,26 +14,26 @@ pub struct Exchange {
     pub method: &'static str,
     /// The absolute `http` or `https` URL.
     pub url: Secret,
-    /// Header lines in order, without `Host` and `Content-Length`, which the client adds.
+    /// The headers in order, without `Host` and `Content-Length`, which the client adds.
     pub headers: Vec<(Arc<str>, Secret)>,
     /// The body.
     pub body: Arc<[u8]>,
-    /// The integration's own limit for one attempt; the delivery's deadline holds besides.
+    /// The integration's timeout for one attempt. The delivery deadline also applies.
     pub timeout: Option<Duration>,
     /// TLS and redirect settings.
     pub http: Arc<HttpConfig>,
-    /// Which proxy it goes through.
+    /// The proxy selection rules.
     pub proxies: Arc<Proxies>,
-    /// Whether the body of a good answer matters; otherwise the status decides alone.
+    /// Whether the body of a 2xx response is needed; otherwise the status alone decides.
     pub reads_answer: bool,
-    /// What is to be signed before it goes out; its body is made of it.
+    /// The JWT assertion to sign before sending. The body is built from it.
     pub signing: Option<Box<Signing>>,
-    /// Whether its body is to be compressed before it goes out.
+    /// Whether to compress the body before sending.
     pub gzip: bool,
 }
 
 impl Exchange {
-    /// Compresses the body with gzip where that is asked for.
+    /// Compresses the body with `gzip`, if compression is requested.
     #[must_use]
     pub fn packed(mut self, gzip: impl FnOnce(&[u8]) -> Vec<u8>) -> Self {
         if core::mem::take(&mut self.gzip) {
@@ -43,10 +43,10 @@ impl Exchange {
         self
     }
 
-    /// Has `sign` sign what has to be signed, and makes the body of it.
+    /// Signs the pending assertion, if any, with `sign`, and builds the body from it.
     ///
     /// # Errors
-    /// Those of `sign`, in words that hold no key.
+    /// The error of `sign`, whose message must not contain the key.
     pub fn signed(
         mut self,
         sign: impl FnOnce(&Signing) -> Result<Vec<u8>, String>,
@@ -62,13 +62,13 @@ impl Exchange {
         Ok(self)
     }
 
-    /// Says what an answer is worth whose body broke off or did not come in time.
+    /// Handles a response whose body was cut off or timed out.
     ///
-    /// Where the status alone decides it stands, without the body, which explains nothing by
-    /// halves. Only a 2xx that is of no use without its body counts as no answer.
+    /// If the status alone decides the outcome, the response is returned with an empty body, since
+    /// a partial body explains nothing.
     ///
     /// # Errors
-    /// That one; `error` says how it broke.
+    /// `error`, if the response is a 2xx whose body is needed.
     pub fn broken_off(&self, answer: Answer, error: SendError) -> Result<Answer, SendError> {
         if self.reads_answer && (200..300).contains(&answer.status) {
             let message = format!("could not read response body: {}", error.message);
@@ -78,15 +78,15 @@ impl Exchange {
     }
 }
 
-/// An assertion that waits for its signature: the body is `before`, `input`, a dot, the signature
-/// in base64 for URLs, and `after`. Runtimes sign, since core has no keys in a usable form.
+/// A JWT assertion awaiting its signature. The request body is `before`, `input`, a dot, the
+/// signature in base64url, and `after`. Runtimes sign, because the core cannot use RSA keys.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Signing {
     /// `RS256`, `RS384` or `RS512`.
     pub algorithm: Arc<str>,
     /// The RSA key, in PEM.
     pub key: Secret,
-    /// What is signed.
+    /// The signing input.
     pub input: String,
     pub(super) before: String,
     pub(super) after: String,
@@ -98,15 +98,15 @@ impl fmt::Debug for Signing {
     }
 }
 
-/// An answer of the other side, whatever its status. Shows no header and no body: they may hold
+/// An HTTP response with any status. `Debug` omits the headers and the body, which may contain
 /// tokens.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Answer {
     /// The status code.
     pub status: u16,
-    /// Header lines; names in lower case.
+    /// The headers, with names in lower case.
     pub headers: Vec<(String, String)>,
-    /// The body, cut at [`crate::limits::ANSWER_BYTES_MAX`].
+    /// The body, truncated to [`crate::limits::ANSWER_BYTES_MAX`].
     pub body: Vec<u8>,
 }
 
@@ -126,23 +126,23 @@ impl Answer {
     }
 }
 
-/// Why there was no answer.
+/// A transport error: no response was received.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SendError {
     /// The kind, which decides the `reason` label of metrics.
     pub kind: SendErrorKind,
-    /// What happened, in words; never holds the URL or a credential.
+    /// The error message. It never contains the URL or a credential.
     pub message: String,
 }
 
 /// The kinds of [`SendError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SendErrorKind {
-    /// The core asked for an end.
+    /// The core canceled the request.
     Canceled,
     /// The connection could not be made or broke.
     Connection,
-    /// The request itself is unusable, such as a malformed URL. Trying again cannot help.
+    /// The request is invalid, for example because of a malformed URL. A retry cannot succeed.
     Invalid,
     /// The deadline or the attempt's own timeout passed.
     Timeout,

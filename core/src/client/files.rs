@@ -9,7 +9,7 @@ use super::{
 };
 use crate::wire::text;
 
-/// The files that one attempt reads, each once, and what they hold without the blanks around it.
+/// The files that one attempt reads, each once, and their contents with whitespace trimmed.
 ///
 /// They are read for every attempt, so that a rotated secret is picked up at once.
 #[derive(Clone, Debug, Default)]
@@ -21,17 +21,17 @@ pub struct Files {
 #[derive(Clone, Debug)]
 struct Wanted {
     path: Arc<str>,
-    /// What the file is for, as error texts say it.
+    /// The file's purpose, as named in error messages.
     role: &'static str,
     /// Whether it belongs to the integration; otherwise, to its `http_config`.
     is_own: bool,
-    /// Whether it may be missing; it counts as empty then.
+    /// Whether the file may be missing, in which case it is treated as empty.
     is_optional: bool,
 }
 
 impl Files {
-    /// Lists what to read: the integration's own files, each with its key in the configuration,
-    /// then those of its `http_config`.
+    /// Lists the files to read: the integration's own, each with its configuration key, then those
+    /// of its `http_config`.
     pub fn new<'a>(
         own: impl IntoIterator<Item = (&'static str, &'a str)>,
         http: &HttpConfig,
@@ -78,7 +78,7 @@ impl Files {
         self
     }
 
-    /// Makes the same list with made-up contents, for trials.
+    /// As [`new`](Self::new), with placeholder contents for sample renders.
     pub fn made_up<'a>(
         own: impl IntoIterator<Item = (&'static str, &'a str)>,
         http: &HttpConfig,
@@ -88,17 +88,17 @@ impl Files {
         files
     }
 
-    /// Returns the file to read next; `None` once all are there.
+    /// Returns the next file to read, or `None` once all have been read.
     pub fn missing(&self) -> Option<Arc<str>> {
         self.wanted.get(self.contents.len()).map(|wanted| wanted.path.clone())
     }
 
-    /// Takes the content of the file that [`missing`](Self::missing) named.
+    /// Stores the content of the file that [`missing`](Self::missing) returned.
     ///
     /// # Errors
-    /// The outcome of the attempt, when the file could not be read or is not UTF-8. As in
-    /// Alertmanager, it is final for the integration's own files and tried again for those of
-    /// `http_config`.
+    /// The outcome of the attempt, if the file could not be read or is not UTF-8. As in
+    /// Alertmanager, the failure is permanent for the integration's own files and retryable for
+    /// those of `http_config`.
     pub fn put(&mut self, content: Result<Vec<u8>, String>) -> Result<(), Outcome> {
         let Some(Wanted { path, role, is_own, is_optional }) = self.wanted.get(self.contents.len())
         else {
@@ -124,10 +124,10 @@ impl Files {
         }
     }
 
-    /// Returns a secret's text: its own, or its file's.
+    /// Returns the value of a secret, whether inline or from a file.
     ///
     /// # Panics
-    /// When the file has not been put in.
+    /// If the file has not been read.
     pub fn secret<'a>(&'a self, source: &'a SecretSource) -> &'a str {
         match source {
             SecretSource::Inline(secret) => secret.expose(),
@@ -135,15 +135,15 @@ impl Files {
         }
     }
 
-    /// Returns what a file holds, without the blanks around it.
+    /// Returns a file's content with whitespace trimmed.
     ///
     /// # Panics
-    /// When the file has not been put in.
+    /// If the file has not been read.
     pub fn content(&self, path: &str) -> &str {
         self.find(path).expect("requests are made once all files are there")
     }
 
-    /// Returns the same, unless the file has not been put in.
+    /// As [`content`](Self::content), but returns `None` if the file has not been read.
     pub fn find(&self, path: &str) -> Option<&str> {
         let place = self.wanted.iter().position(|wanted| *wanted.path == *path);
         place.and_then(|place| self.contents.get(place)).map(Secret::expose)

@@ -1,8 +1,7 @@
-//! One gRPC call, the client's side, as a machine without I/O: bytes of the server in, bytes for it
-//! out, over a connection of its own.
+//! A sans-IO client for one unary gRPC call on a dedicated connection.
 //!
-//! A [`Dialogue`] that the runtime carries out. The call ends with the server's word for
-//! how it went (`grpc-status`); what it answers besides does not matter and is passed over.
+//! The runtime drives it as a [`Dialogue`]. The server's `grpc-status` is the result of the call;
+//! the response message is discarded.
 
 #[cfg(test)]
 mod tests;
@@ -27,10 +26,10 @@ use crate::{
     wire::http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
 };
 
-/// The stream of the call.
+/// The HTTP/2 stream ID of the call.
 const STREAM: u32 = 1;
 
-/// What a call needs to know.
+/// The settings of a gRPC call.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The server's name or address, without brackets.
@@ -39,36 +38,36 @@ pub struct Settings {
     pub port: u16,
     /// Host and port as configured.
     pub authority: String,
-    /// How TLS is made; `None` speaks without.
+    /// The TLS settings; `None` for plaintext.
     pub tls: Option<TlsConfig>,
     /// The method: `/package.Service/Method`.
     pub path: &'static str,
     /// Whether the message is compressed.
     pub gzip: bool,
-    /// Header lines besides those of gRPC itself; names in lower case.
+    /// Custom headers, with names in lower case.
     pub headers: Vec<(Arc<str>, Secret)>,
 }
 
-/// A call on its way.
+/// A gRPC call in progress.
 pub struct Call {
     settings: Settings,
     state: State,
-    /// What the server said and nobody has read.
+    /// Received bytes that have not been parsed yet.
     heard: Vec<u8>,
-    /// How much it said.
+    /// The total number of bytes received.
     heard_bytes: usize,
-    /// What it is to be told.
+    /// Bytes waiting to be written.
     out: Vec<u8>,
-    /// The message, and before it is begun, without its head.
+    /// The request message. `begin` prepends the gRPC message header.
     message: Vec<u8>,
     sent: usize,
-    /// What may be sent on the connection, and on the stream.
+    /// The send windows of the connection and of the stream.
     windows: [i64; 2],
-    /// The window of a new stream, by the server's settings.
+    /// The initial stream window from the server's SETTINGS.
     window: i64,
     payload_max: usize,
     decoder: hpack::Decoder,
-    /// A header block that goes on in the next frame, and whether it ends the stream.
+    /// A header block that continues in the next frame, and whether it ends the stream.
     block: Option<(Vec<u8>, bool)>,
     has_settings: bool,
     status: Option<u16>,
@@ -79,9 +78,9 @@ pub struct Call {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// The connection is not there yet.
+    /// The connection is not established yet.
     Dialing,
-    /// TLS is being made.
+    /// The TLS handshake is in progress.
     Securing,
     /// The message is being compressed.
     Packing,
@@ -90,7 +89,7 @@ enum State {
 }
 
 impl Call {
-    /// Makes a call of which nothing has happened yet.
+    /// Creates a call that has not started.
     pub fn new(settings: Settings, message: Vec<u8>) -> Self {
         Self {
             settings,
@@ -113,12 +112,12 @@ impl Call {
         }
     }
 
-    /// Returns the message, for whoever looks at what is sent.
+    /// Returns the request message, for inspection.
     pub fn message(&self) -> &[u8] {
         &self.message
     }
 
-    /// Returns what the call is made with.
+    /// Returns the settings of the call.
     pub const fn settings(&self) -> &Settings {
         &self.settings
     }
@@ -128,13 +127,14 @@ impl Call {
         self.broken(&SendError { kind: SendErrorKind::Connection, message });
     }
 
-    /// Says what comes before the message, and as much of that as may be said.
+    /// Queues the preface, the SETTINGS and HEADERS frames, and as much of the message as flow
+    /// control allows.
     fn begin(&mut self, packed: u8) {
         self.state = State::Talking;
         let length = (self.message.len() as u32).to_be_bytes();
         self.message.splice(..0, [packed].into_iter().chain(length));
         self.out.extend_from_slice(http2::PREFACE);
-        // Nothing is to be pushed, and header lists are to be short.
+        // Disable server push and limit the size of header lists.
         let mut settings = Vec::new();
         for (id, value) in [(2_u16, 0), (6, GRPC_HEADERS_MAX as u32)] {
             settings.extend_from_slice(&id.to_be_bytes());
@@ -152,7 +152,7 @@ impl Call {
         self.send_message();
     }
 
-    /// Returns the block of header lines.
+    /// Returns the HPACK-encoded request headers.
     fn head(&self) -> Vec<u8> {
         let settings = &self.settings;
         let mut block = Vec::new();
@@ -177,7 +177,7 @@ impl Call {
         block
     }
 
-    /// Says as much of the message as the windows leave room for.
+    /// Queues as much of the message as the flow-control windows allow.
     fn send_message(&mut self) {
         while self.state == State::Talking && self.sent < self.message.len() {
             let [connection, stream] = self.windows;
@@ -195,7 +195,7 @@ impl Call {
         }
     }
 
-    /// Takes a frame.
+    /// Handles a received frame.
     fn hear(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if !self.has_settings && (frame.kind != kind::SETTINGS || frame.has(flag::ACK)) {
             return Err("the first frame is not SETTINGS");
@@ -274,7 +274,7 @@ impl Call {
                 5 if !(16_384..1 << 24).contains(&value) => {
                     return Err("invalid maximum frame size");
                 }
-                // Longer frames would gain nothing.
+                // Larger frames would gain nothing.
                 _ => {}
             }
         }
@@ -289,7 +289,7 @@ impl Call {
         if more > 0 && *window <= WINDOW_MAX { Ok(()) } else { Err("invalid WINDOW_UPDATE") }
     }
 
-    /// Passes over data of the answer, and makes room for more.
+    /// Discards response data and replenishes the receive windows.
     fn hear_data(&mut self, frame: &Frame) -> Result<(), &'static str> {
         frame.content().ok_or("too much padding")?;
         if self.status.is_none() {
@@ -333,7 +333,7 @@ impl Call {
         }
         match self.status {
             None => return Err("missing :status header"),
-            // The answer is still to come.
+            // An informational response; the final one follows.
             Some(100..200) => self.status = None,
             Some(_) => {}
         }
@@ -343,7 +343,7 @@ impl Call {
         Ok(())
     }
 
-    /// Ends the call with what the server said.
+    /// Finishes the call with the status from the server.
     fn end(&mut self) {
         let status = self.status.unwrap_or_default();
         let error = match self.grpc_status {
@@ -449,7 +449,7 @@ impl Dialogue for Call {
     }
 }
 
-/// The words for `grpc-status`.
+/// The names of the `grpc-status` codes.
 const CODES: [&str; 17] = [
     "OK",
     "Canceled",
@@ -470,7 +470,7 @@ const CODES: [&str; 17] = [
     "Unauthenticated",
 ];
 
-/// Reads a text of which some bytes are written as `%` and two digits.
+/// Decodes `%XX` escapes.
 fn percent_decoded(bytes: &[u8]) -> String {
     let digit = |byte: &u8| char::from(*byte).to_digit(16);
     let mut out = Vec::new();

@@ -1,4 +1,4 @@
-//! What may stand in a header line.
+//! Validation and canonicalization of HTTP headers.
 
 use alloc::{
     format,
@@ -10,7 +10,8 @@ use super::{
     outcome::{fail, retry},
 };
 
-/// Writes a header's name as Go does: `x-api-key` as `X-Api-Key`. What is no name stays as it is.
+/// Canonicalizes a header name as Go does: `x-api-key` becomes `X-Api-Key`. An invalid name is
+/// returned unchanged.
 pub(crate) fn canonical(name: &str) -> String {
     if !is_token(name) {
         return name.to_string();
@@ -25,14 +26,14 @@ pub(crate) fn canonical(name: &str) -> String {
         .collect()
 }
 
-/// Tells whether a text can be the name of a header, or a method.
+/// Returns whether a string is a valid header name or method.
 pub(crate) fn is_token(name: impl AsRef<[u8]>) -> bool {
     let name = name.as_ref();
     let marks = b"!#$%&'*+-.^_`|~";
     !name.is_empty() && name.iter().all(|b| b.is_ascii_alphanumeric() || marks.contains(b))
 }
 
-/// Tells whether a name and a value can make a header line.
+/// Returns whether a header name and value are both valid.
 pub(super) fn is_line(name: &str, value: &str) -> bool {
     is_token(name) && is_value(value)
 }
@@ -41,7 +42,7 @@ fn is_value(value: &str) -> bool {
     value.bytes().all(|b| (b >= 0x20 || b == b'\t') && b != 0x7f)
 }
 
-/// Refuses what would break out of a header line.
+/// Rejects a name or value that would allow header injection.
 pub(super) fn check_line(name: &str, value: &str) -> Result<(), Outcome> {
     if !is_token(name) {
         return Err(fail(format!("invalid header field name {name:?}")));

@@ -1,15 +1,15 @@
-//! What error texts must not show, even where the other side echoes it.
+//! Redaction of secrets in error messages, including secrets that a server echoes.
 
 use alloc::{string::String, vec::Vec};
 
 use super::Secret;
 
-/// The shortest secret that is looked for; hiding shorter ones would garble harmless text.
+/// The minimum length of a redacted secret. Redacting shorter ones would garble harmless text.
 const SECRET_BYTES_MIN: usize = 4;
-/// The same for the path and query of a URL, which may be as harmless as `/alerts`.
+/// The minimum length of a redacted URL path and query, which may be as harmless as `/alerts`.
 const PATH_BYTES_MIN: usize = 8;
 
-/// The secrets of one request.
+/// The secrets to redact from the errors of one request.
 #[derive(Clone, Debug, Default)]
 pub struct Hidden(Vec<Secret>);
 
@@ -21,7 +21,7 @@ impl Hidden {
         }
     }
 
-    /// Adds a URL, and its path and query, which is what servers echo.
+    /// Adds a URL, and separately its path and query, which servers tend to echo.
     pub fn add_url(&mut self, url: &str) {
         self.add(url);
         let Some((_, rest)) = url.split_once("://") else { return };
@@ -32,7 +32,7 @@ impl Hidden {
         }
     }
 
-    /// Returns a text with every secret replaced by `<redacted>`.
+    /// Returns `text` with every secret replaced by `<redacted>`.
     pub fn hide(&self, text: &str) -> String {
         // Longer ones first, since one secret may be a part of another.
         let mut secrets: Vec<&str> = self.0.iter().map(Secret::expose).collect();
@@ -43,7 +43,7 @@ impl Hidden {
     }
 }
 
-/// Cuts a text to at most `max` bytes of whole characters; an ellipsis shows the cut.
+/// Truncates `text` to at most `max` bytes at a character boundary, ending with an ellipsis.
 pub fn shorten(mut text: String, max: usize) -> String {
     if text.len() > max {
         let marker = "…";

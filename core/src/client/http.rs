@@ -1,4 +1,4 @@
-//! `http_config`: how an integration talks HTTP, as plain data.
+//! `http_config`: the HTTP client settings of an integration, as plain data.
 
 mod print;
 pub mod read;
@@ -8,23 +8,23 @@ use alloc::{boxed::Box, sync::Arc, vec::Vec};
 use super::{Secret, SecretSource};
 use crate::schema::Any;
 
-/// How an integration talks HTTP.
+/// The HTTP client settings of an integration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HttpConfig {
     /// What the `Authorization` header carries.
     pub auth: Auth,
-    /// How TLS connections are made; `None` means the system's roots and no client certificate.
+    /// The TLS settings; `None` means the system's root certificates and no client certificate.
     pub tls: Option<TlsConfig>,
-    /// Whether redirects are followed; if not, a 3xx is the final answer.
+    /// Whether redirects are followed; if not, a 3xx is the final response.
     pub follow_redirects: bool,
-    /// Whether HTTP/2 may be spoken where the other side offers it over TLS. The runtime on threads
-    /// speaks HTTP/1.1 either way, which every receiver understands.
+    /// Whether to use HTTP/2 if the server offers it over TLS. The threaded runtime always uses
+    /// HTTP/1.1, which every receiver supports.
     pub enable_http2: bool,
-    /// Through which proxy requests go.
+    /// The proxy settings.
     pub proxy: ProxyConfig,
-    /// Further headers, sorted by name as written.
+    /// Custom headers, sorted by name as written.
     pub headers: Vec<(Arc<str>, Header)>,
-    /// Whether there is a section for them, which is printed even if it is empty.
+    /// Whether the `http_headers` section is present. It is printed even if it is empty.
     pub has_headers: bool,
 }
 
@@ -59,72 +59,73 @@ pub enum Auth {
     Scheme {
         /// The scheme, `Bearer` unless configured; never `Basic`.
         kind: Arc<str>,
-        /// The credentials; without any, the header is the scheme and a blank.
+        /// The credentials; without any, the header is the scheme and a space.
         credentials: Option<SecretSource>,
     },
-    /// A token that another server gives out.
+    /// An access token from an OAuth 2 token endpoint.
     OAuth2(Box<OAuth2>),
 }
 
-/// How an access token is got.
+/// The OAuth 2 settings for obtaining an access token.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct OAuth2 {
-    /// The client's name.
+    /// The client ID.
     pub client_id: Arc<str>,
-    /// The client's secret.
+    /// The client secret.
     pub client_secret: Option<SecretSource>,
-    /// The name of the client's key, for `kid`.
+    /// The ID of the client's key, for `kid`.
     pub key_id: Arc<str>,
     /// The client's RSA key in PEM, to sign assertions with.
     pub key: Option<SecretSource>,
-    /// The grant type as written; anything but [`JWT_BEARER`] asks for client credentials.
+    /// The grant type as written; anything but [`JWT_BEARER`] means client credentials.
     pub grant_type: Arc<str>,
-    /// How assertions are signed, as written: `RS256`, which an empty text means too, `RS384` or
+    /// The signature algorithm for assertions, as written: `RS256` (also if empty), `RS384` or
     /// `RS512`.
     pub signature_algorithm: Arc<str>,
-    /// Who issues assertions, where it is not the client.
+    /// The `iss` claim of assertions; the client ID if empty.
     pub issuer: Arc<str>,
-    /// Whom assertions are for, where it is not the token's server.
+    /// The `aud` claim of assertions; the token URL if empty.
     pub audience: Arc<str>,
-    /// Further claims of assertions: a map, or nothing.
+    /// Additional claims of assertions: a map, or null.
     pub claims: Any,
-    /// What a person agreed to once, which buys tokens from then on. Campana's own.
+    /// A refresh token from a user's one-time consent, which is exchanged for access tokens. A
+    /// campana extension.
     pub refresh_token: Option<SecretSource>,
-    /// What the token is to allow.
+    /// The scopes to request.
     pub scopes: Vec<Arc<str>>,
-    /// Where tokens are given out, as written.
+    /// The token endpoint, as written.
     pub token_url: Arc<str>,
-    /// Further parameters of the request for a token, sorted by name.
+    /// Additional parameters of the token request, sorted by name.
     pub endpoint_params: Vec<(Arc<str>, Arc<str>)>,
-    /// How TLS connections to the token's server are made.
+    /// The TLS settings for the token endpoint.
     pub tls: Option<TlsConfig>,
-    /// Through which proxy the token's server is asked.
+    /// The proxy settings for the token endpoint.
     pub proxy: ProxyConfig,
 }
 
-/// The grant type that proves who the client is by an assertion it has signed.
+/// The grant type in which the client authenticates with a signed JWT assertion.
 pub const JWT_BEARER: &str = "urn:ietf:params:oauth:grant-type:jwt-bearer";
 
-/// Through which proxy requests go, as configured; which one it is for a URL decides
-/// [`Proxies`](super::proxy::Proxies).
+/// The proxy settings as configured. [`Proxies`](super::proxy::Proxies) selects the proxy for a
+/// URL.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProxyConfig {
-    /// The proxy, which may hold a user and a password. An empty text is none.
+    /// The proxy URL, which may contain a user name and password. Empty means no proxy.
     pub url: Option<Secret>,
-    /// The targets that are reached without it, separated by commas.
+    /// The targets that bypass the proxy, separated by commas.
     pub no_proxy: Arc<str>,
-    /// Whether the process's environment says it instead.
+    /// Whether to take the settings from environment variables instead.
     pub from_environment: bool,
-    /// Header lines of the `CONNECT` request, sorted by name as written.
+    /// The headers of the `CONNECT` request, sorted by name as written.
     pub connect_header: Vec<(Arc<str>, Vec<Secret>)>,
 }
 
-/// A text written in the configuration, or the file that holds it.
+/// A string that is given inline in the configuration or in a file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TextSource {
-    /// The text itself.
+    /// The inline value.
     Inline(Arc<str>),
-    /// The path of a file; blanks around its content do not belong to the text.
+    /// The path of a file, whose content is trimmed of whitespace.
     File(Arc<str>),
 }
 
@@ -139,10 +140,10 @@ pub struct Header {
     pub files: Vec<Arc<str>>,
 }
 
-/// How TLS connections are made.
+/// The TLS client settings.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TlsConfig {
-    /// The authorities to trust instead of the system's.
+    /// The CA certificates to trust instead of the system's.
     pub ca: Option<TextSource>,
     /// The client certificate; comes with `key`.
     pub cert: Option<TextSource>,
@@ -152,9 +153,9 @@ pub struct TlsConfig {
     pub server_name: Option<Arc<str>>,
     /// Whether the server's certificate is not checked at all.
     pub insecure_skip_verify: bool,
-    /// The lowest version to speak; TLS 1.2 unless configured.
+    /// The minimum version; TLS 1.2 by default.
     pub min_version: Option<TlsVersion>,
-    /// The highest version to speak.
+    /// The maximum version.
     pub max_version: Option<TlsVersion>,
 }
 

@@ -1,4 +1,4 @@
-//! What an integration remembers from one attempt to the next, such as an access token.
+//! A cache that an integration keeps between attempts, for example for an access token.
 //!
 //! Entries named by an `Account` are shared by all integrations that use the account.
 
@@ -42,17 +42,17 @@ pub(crate) struct Exclusive {
     pub(crate) wait_max: Duration,
 }
 
-/// Secrets by name, each until a time.
+/// A cache of named secrets, each with an expiry time.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Memory(BTreeMap<String, Entry>);
 
 impl Memory {
-    /// Returns what is remembered under a name, unless its time is over.
+    /// Returns the secret stored under `name`, unless it has expired.
     pub fn recall(&self, name: &str, now: Timestamp) -> Option<&Secret> {
         self.0.get(name).filter(|(_, until)| now < *until).map(|(secret, _)| secret)
     }
 
-    /// Returns a memory with one thing more, or another value for it.
+    /// Returns a copy with an entry added or replaced.
     #[must_use]
     pub fn with(&self, name: &str, secret: Secret, until: Timestamp) -> Self {
         let mut memory = self.clone();
@@ -60,7 +60,7 @@ impl Memory {
         memory
     }
 
-    /// Returns a memory without one thing.
+    /// Returns a copy with an entry removed.
     #[must_use]
     pub fn without(&self, name: &str) -> Self {
         let mut memory = self.clone();

@@ -1,4 +1,4 @@
-//! OAuth 2: the request for an access token, and what its answer means. As Go's client does it.
+//! OAuth 2 token requests and responses, compatible with Go's client.
 
 #[cfg(test)]
 mod tests;
@@ -35,17 +35,17 @@ use crate::{
     time::Timestamp,
 };
 
-/// How long before its end a token is not used any more.
+/// How long before its expiry a token stops being used.
 const MARGIN: Duration = Duration::from_secs(10);
-/// How long an assertion is valid.
+/// How long an assertion is valid, in seconds.
 const ASSERTION_AGE: u64 = 600;
-/// The account's entries: the access token, how its server wants to be asked, and the refresh token
-/// that has replaced the configured one.
+/// The names of the account's entries: the access token, the authentication style of the token
+/// endpoint, and the refresh token that has replaced the configured one.
 const TOKEN: &str = "access token";
 const STYLE: &str = "style";
 const REFRESH: &str = "refresh token";
 
-/// One integration's settings, with what its files hold.
+/// The OAuth 2 settings of one integration, with the secrets read from its files.
 pub(crate) struct Client<'a> {
     config: &'a OAuth2,
     secret: &'a str,
@@ -53,23 +53,23 @@ pub(crate) struct Client<'a> {
     refresh: &'a str,
 }
 
-/// A request for a token under way.
+/// How a token request authenticates the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Asking {
-    /// Who we are stands in the body, and not in `Authorization`.
+    /// Whether the client credentials are in the body instead of the `Authorization` header.
     in_body: bool,
-    /// Whether the other way may be tried after this one.
+    /// Whether the style is being probed, so that the other one may be tried next.
     is_guess: bool,
 }
 
-/// What an answer for a request for a token means.
+/// The interpretation of a token response.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Told {
-    /// The value of `Authorization`, and what is to be remembered.
+    /// The value of `Authorization`, and the updated cache.
     Token(Secret, Memory),
-    /// Ask again like this.
+    /// Repeat the request with this style.
     Again(Asking),
-    /// There will be no token; says why.
+    /// The request failed with this error.
     Refused(String),
 }
 
@@ -112,7 +112,7 @@ impl<'a> Client<'a> {
         Exclusive { account: self.account(), token_account: None, wait_max }
     }
 
-    /// Returns a text that changes with the settings and with the secrets.
+    /// Returns a string that changes with the settings and with the secrets.
     pub(crate) fn fingerprint(&self) -> String {
         self.entry(&self.mark())
     }
@@ -122,7 +122,7 @@ impl<'a> Client<'a> {
         memory.without(&self.entry(TOKEN))
     }
 
-    /// What a token belongs to: another secret needs another token.
+    /// Returns a hash of the credentials, so that a changed secret invalidates the cached token.
     fn mark(&self) -> String {
         let mut text = format!("{}\n{}\n{}", self.config.client_id, self.secret, self.key);
         if !self.refresh.is_empty() {
@@ -131,13 +131,13 @@ impl<'a> Client<'a> {
         sha256_hex(&text)
     }
 
-    /// Returns the value of `Authorization` for a token that is still good.
+    /// Returns the value of `Authorization` for a cached token that is still valid.
     pub(super) fn recall(&self, memory: &Memory, now: Timestamp) -> Option<Secret> {
         let (mark, value) = memory.recall(&self.entry(TOKEN), now)?.expose().split_once(' ')?;
         (mark == self.mark()).then(|| Secret::new(value))
     }
 
-    /// Says how to ask for a token first.
+    /// Returns the authentication style to try first.
     pub(super) fn first(&self, memory: &Memory, now: Timestamp) -> Asking {
         let known =
             memory.recall(&self.entry(STYLE), now).and_then(|style| style.expose().split_once(' '));
@@ -150,10 +150,10 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// Makes the request for a token.
+    /// Builds the token request.
     ///
     /// # Errors
-    /// What makes it impossible.
+    /// The token URL, the proxy, a parameter or the claims are invalid.
     pub(super) fn ask(
         &self,
         asking: Asking,
@@ -228,7 +228,7 @@ impl<'a> Client<'a> {
         for (name, value) in &self.config.endpoint_params {
             match form.iter_mut().find(|(known, _)| *known == &**name) {
                 None => form.push((name, value.to_string())),
-                // Some servers want another word there.
+                // Some servers require a different grant type.
                 Some((known, own)) if *known == "grant_type" => *own = value.to_string(),
                 Some(_) => return Err(format!("oauth2: cannot overwrite parameter {name:?}")),
             }
@@ -279,7 +279,7 @@ impl<'a> Client<'a> {
         })
     }
 
-    /// Says what the token's server has answered.
+    /// Interprets a response from the token endpoint.
     pub(super) fn read(
         &self,
         asking: Asking,
@@ -319,7 +319,7 @@ impl<'a> Client<'a> {
     }
 }
 
-/// What a request for a token depends on besides the settings.
+/// The inputs of a token request other than the settings.
 pub(super) struct Circumstances<'a> {
     pub(super) environment: &'a Environment,
     pub(super) user_agent: &'a str,
@@ -329,7 +329,7 @@ pub(super) struct Circumstances<'a> {
     pub(super) memory: &'a Memory,
 }
 
-/// A UUID that no other assertion has.
+/// Returns a unique UUID for the `jti` claim.
 fn unique(of: &Circumstances<'_>) -> String {
     let digest = Sha256::digest(format!("{} {}", of.nonce, of.now.as_nanos()));
     let mut bytes = [0; 16];
@@ -337,7 +337,7 @@ fn unique(of: &Circumstances<'_>) -> String {
     uuid::Builder::from_random_bytes(bytes).into_uuid().to_string()
 }
 
-/// Writes a form.
+/// Encodes a form as `application/x-www-form-urlencoded`.
 fn encode(form: &[(&str, String)]) -> String {
     let mut out = String::new();
     for (name, value) in form {
@@ -349,11 +349,11 @@ fn encode(form: &[(&str, String)]) -> String {
 }
 
 struct Token {
-    /// As `Authorization` carries it.
+    /// The value of `Authorization`.
     value: String,
-    /// How long it is good; 0 means for ever.
+    /// The lifetime; 0 means that the token does not expire.
     seconds: u64,
-    /// What buys the next one, where that has changed.
+    /// The new refresh token, if the server rotated it.
     refresh: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! How an attempt to tell others something ended.
+//! The outcome of a delivery attempt.
 
 use alloc::string::{String, ToString as _};
 use core::fmt;
@@ -8,20 +8,20 @@ pub use crate::metrics::FailureReason as Cause;
 /// How one attempt ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// The other side took it.
+    /// The server accepted the notification.
     Delivered,
-    /// It failed in a way that another attempt may mend.
+    /// The attempt failed and may be retried.
     Retry {
-        /// What went wrong, without secrets.
+        /// The error message, without secrets.
         error: String,
         /// The class for metrics.
         cause: Cause,
-        /// How long the other side asked to be left alone.
+        /// How long the server asked the client to wait.
         retry_after: Option<core::time::Duration>,
     },
-    /// It failed for good.
+    /// The attempt failed permanently.
     Fail {
-        /// What went wrong, without secrets.
+        /// The error message, without secrets.
         error: String,
         /// The class for metrics.
         cause: Cause,
@@ -29,7 +29,7 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// Puts a text in front of the error, if there is one.
+    /// Prepends `prefix` to the error message, if there is one.
     #[must_use]
     pub fn with_prefix(mut self, prefix: &str) -> Self {
         match &mut self {
@@ -40,12 +40,12 @@ impl Outcome {
     }
 }
 
-/// Makes the final end of an attempt.
+/// Returns a permanent failure.
 pub fn fail(error: impl fmt::Display) -> Outcome {
     Outcome::Fail { error: error.to_string(), cause: Cause::Other }
 }
 
-/// Makes the end of an attempt that another one may mend.
+/// Returns a retryable failure.
 pub fn retry(error: impl fmt::Display) -> Outcome {
     Outcome::Retry { error: error.to_string(), cause: Cause::Other, retry_after: None }
 }

@@ -1,4 +1,4 @@
-//! Which proxy a request goes through: a pure decision, as Go's clients make it.
+//! Proxy selection, compatible with Go's HTTP client. Performs no I/O.
 
 mod exceptions;
 #[cfg(test)]
@@ -17,43 +17,43 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use self::exceptions::Exceptions;
 use super::{Environment, Secret, http::ProxyConfig, url::decode};
 
-/// What decides which proxy a request goes through.
+/// The rules that select the proxy for a request.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Proxies {
     http: Option<Arc<Proxy>>,
     https: Option<Arc<Proxy>>,
-    /// `None`: every request goes through it, even to this host itself.
+    /// `None` means that every request is proxied, even one to localhost.
     exceptions: Option<Exceptions>,
 }
 
 /// A proxy.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Proxy {
-    /// How it is spoken to.
+    /// The proxy protocol.
     pub kind: ProxyKind,
     /// Its host, an IPv6 address without its brackets.
     pub host: String,
     /// Its port.
     pub port: u16,
-    /// Who we are to it: user and password.
+    /// The user name and password for the proxy.
     pub(super) user: Option<(Secret, Secret)>,
-    /// Header lines of `CONNECT` requests, sorted.
+    /// The headers of `CONNECT` requests, sorted.
     pub(super) connect_header: Vec<(Arc<str>, Secret)>,
 }
 
-/// How a proxy is spoken to.
+/// A proxy protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProxyKind {
     /// HTTP.
     Http,
-    /// HTTP under TLS.
+    /// HTTP over TLS.
     Https,
     /// SOCKS version 5; the proxy resolves names.
     Socks5,
 }
 
 impl Proxies {
-    /// Takes the settings, and the environment where they refer to it.
+    /// Builds the rules from the settings, and from the environment if the settings refer to it.
     ///
     /// # Errors
     /// A proxy's URL cannot be used. The error never quotes it.
@@ -83,14 +83,14 @@ impl Proxies {
         Ok(Self { http: Some(proxy.clone()), https: Some(proxy), exceptions })
     }
 
-    /// Returns the proxy for requests to a host, `None` where they go directly.
+    /// Returns the proxy for requests to a host, or `None` for a direct connection.
     pub fn of(&self, https: bool, host: &str, port: u16) -> Option<&Arc<Proxy>> {
         let proxy = if https { self.https.as_ref() } else { self.http.as_ref() };
         let direct = self.exceptions.as_ref().is_some_and(|but| but.hold(host, port));
         proxy.filter(|_| !direct)
     }
 
-    /// Returns what error texts must not show.
+    /// Returns the secrets to redact from error messages.
     pub(super) fn secrets(&self) -> impl Iterator<Item = &str> {
         let proxies = self.http.iter().chain(&self.https);
         proxies.flat_map(|proxy| {
@@ -101,7 +101,7 @@ impl Proxies {
 }
 
 impl Proxy {
-    /// Takes a URL that may lack its scheme.
+    /// Parses a URL whose scheme defaults to `http`.
     fn guess(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Arc<Self>, String> {
         let has_host = url.split_once("://").is_some_and(|(_, rest)| !rest.is_empty());
         let url = if has_host { url.to_owned() } else { format!("http://{url}") };
@@ -142,7 +142,7 @@ impl Proxy {
         Ok(Self { kind, host: host.to_owned(), port, user, connect_header })
     }
 
-    /// Returns what `Proxy-Authorization` carries, if we have a name there.
+    /// Returns the value of `Proxy-Authorization`, if the proxy URL has credentials.
     pub(super) fn authorization(&self) -> Option<Secret> {
         let (user, password) = self.user.as_ref()?;
         let pair = format!("{}:{}", user.expose(), password.expose());

@@ -1,4 +1,4 @@
-//! Redirects: where an answer sends a request, and what goes along.
+//! HTTP redirects: the next request, and which headers and body it keeps.
 
 mod login;
 
@@ -18,7 +18,7 @@ use crate::limits::{REDIRECTS_MAX, SEE_OTHER_WAIT};
 /// The header that [`Redirects`] adds to the result of a request that was accepted with 303.
 const SEE_OTHER: &str = "campana-see-other";
 
-/// Header lines that say who we are, and so are only for the host they were meant for.
+/// Headers that carry credentials, which are sent only to the original host and its subdomains.
 const CREDENTIALS: [&str; 6] = [
     "authorization",
     "cookie",
@@ -28,11 +28,11 @@ const CREDENTIALS: [&str; 6] = [
     "www-authenticate",
 ];
 
-/// Header lines that describe a body.
+/// Headers that describe a body.
 const OF_BODY: [&str; 4] =
     ["content-encoding", "content-language", "content-location", "content-type"];
 
-/// Google's scripts take what is posted, and then lead to another host for their answer.
+/// Google Apps Script processes the POST, then redirects to another host for the response.
 const SCRIPTS: (&str, &str) = ("script.google.com", "script.googleusercontent.com");
 
 /// A request and the redirects that follow it. A runtime sends [`request`](Self::request) and
@@ -100,7 +100,7 @@ impl Redirects {
         Some(self.conclude(Err(error)))
     }
 
-    /// Makes the final result from that of the last request.
+    /// Derives the final result from that of the last request.
     fn conclude(&self, result: Result<Answer, SendError>) -> Result<Answer, SendError> {
         let body = match result {
             Ok(answer) if is_success(&answer) => {
@@ -140,12 +140,12 @@ impl Answer {
 }
 
 impl Exchange {
-    /// Returns the request that an answer to this one asks for, or `None` when the answer is final:
-    /// it is no redirect, says not where to, or redirects are not followed.
+    /// Returns the request that follows a response to this one, or `None` if the response is final:
+    /// it is not a redirect, it has no `Location`, or redirects are disabled.
     ///
     /// A 303 is followed with GET. 307 and 308 repeat the request. So do 301 and 302 on the same
-    /// host, as for a server that moved to TLS: a GET would lose the body. Credentials go along
-    /// only to the host of `first`, the request that began the chain, and to hosts below.
+    /// host, as for a server that moved to TLS: a GET would lose the body. Credentials are sent
+    /// only to the host of `first`, the request that began the chain, and to its subdomains.
     ///
     /// [`Redirects`] also handles the failure of a request that follows a 303.
     ///
@@ -166,8 +166,8 @@ impl Exchange {
         matches!(self.method, "GET" | "HEAD")
     }
 
-    /// Returns whether the URL is typical of a login page, and ends otherwise than the
-    /// configured one.
+    /// Returns whether the URL is typical of a login page, and its last segment differs from that
+    /// of the configured URL.
     fn has_login_url(&self, first: &Self) -> bool {
         let name = login::page_name(self.url.expose());
         name.is_some() && name != login::page_name(first.url.expose())
@@ -231,7 +231,7 @@ const fn failure(message: String) -> SendError {
     SendError { kind: SendErrorKind::Connection, message }
 }
 
-/// Returns the absolute URL that `location` means on a page at `base`, itself absolute.
+/// Resolves `location` against the absolute URL `base`.
 fn resolve(base: &str, location: &str) -> Result<String, String> {
     let has_scheme = location.split(['/', '?', '#']).next().is_some_and(|s| s.contains(':'));
     if has_scheme {
@@ -268,12 +268,13 @@ fn normal(path: &str) -> String {
     format!("/{}{query}", kept.join("/"))
 }
 
-/// Tells whether `other` may see what is meant for `home`: it is the same host or one below.
+/// Returns whether `other` may receive the credentials for `home`: it is the same host or a
+/// subdomain.
 fn trusts(home: &str, other: &str) -> bool {
     let home = home.to_ascii_lowercase();
     let other = other.to_ascii_lowercase();
     let below = other.strip_suffix(&*home).is_some_and(|rest| rest.ends_with('.'));
-    // An address has no hosts below it.
+    // An IP address has no subdomains.
     let is_name = !home.starts_with('[') && home.bytes().any(|b| b.is_ascii_alphabetic());
     home == other || (below && is_name)
 }
@@ -337,7 +338,7 @@ mod tests {
                 ("POST", "http://x/", &b"body"[..])
             );
             assert_eq!(names(&next), ["Content-Type", "User-Agent", "X-Own"]);
-            // Back home, what was dropped stays dropped.
+            // Dropped credentials are not restored on a redirect back to the original host.
             let back = next.redirected(&first, &answer(307, "https://h/")).expect("followed");
             assert_eq!(names(&back.expect("a target")), ["Content-Type", "User-Agent", "X-Own"]);
         }
@@ -364,7 +365,7 @@ mod tests {
         Ok(Answer { status, headers: Vec::new(), body: body.into() })
     }
 
-    /// Returns the final result of a POST, which the last of these results has to bring.
+    /// Returns the final result of a POST. Only the last of `results` may end the chain.
     fn chain(results: &[Result<Answer, SendError>]) -> Result<Answer, SendError> {
         let mut redirects = Redirects::new(exchange("https://h/a"));
         let (last, before) = results.split_last().expect("a result");
@@ -410,7 +411,7 @@ mod tests {
         let hook = exchange("http://h/hooks/sso");
         assert!(!exchange("https://h/hooks/sso/").has_login_url(&hook));
         assert!(exchange("https://h/login").has_login_url(&hook));
-        // Other redirects promise nothing, and a page without a redirect is not inspected.
+        // Other redirects do not imply acceptance, and a page without a redirect is not inspected.
         assert_eq!(chain(&[Ok(answer(307, "/1")), down()]), down());
         assert_eq!(chain(&[Ok(answer(307, "/1")), page(404, "")]), page(404, ""));
         assert_eq!(chain(&[page(200, "<form>Sign in")]), page(200, "<form>Sign in"));

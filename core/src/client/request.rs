@@ -1,4 +1,4 @@
-//! One HTTP request: what is asked for, how it goes out, and what its answer means.
+//! Builds an HTTP request, applies `http_config` to it, and classifies the response.
 
 mod retry_after;
 #[cfg(test)]
@@ -24,36 +24,36 @@ use crate::{
     time::Timestamp,
 };
 
-/// A request before `http_config` has its say.
+/// An HTTP request before `http_config` is applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
     /// The method.
     pub method: &'static str,
     /// The URL.
     pub url: Secret,
-    /// `Content-Type`; empty leaves it out.
+    /// `Content-Type`; omitted if empty.
     pub content_type: &'static str,
-    /// `User-Agent` where it is not the usual one.
+    /// `User-Agent`, if it differs from the default.
     pub user_agent: Option<&'static str>,
-    /// Header lines of its own. `Authorization` here wins over the configured one.
+    /// Request-specific headers. `Authorization` here overrides the configured one.
     pub headers: Vec<(&'static str, Secret)>,
     /// The body.
     pub body: Vec<u8>,
-    /// What the body carries that error texts must not show, even if the other side echoes it.
+    /// Secrets in the request to redact from error messages, even if the server echoes them.
     pub secrets: Vec<Secret>,
-    /// The integration's own limit for one attempt.
+    /// The integration's timeout for one attempt.
     pub timeout: Option<Duration>,
-    /// What error texts begin with, blank included.
+    /// The prefix of error messages, including the trailing space.
     pub prefix: String,
-    /// Whether a broken or refused connection is worth another attempt.
+    /// Whether a broken or refused connection is retried.
     pub retries_transport: bool,
-    /// Whether the body of a 2xx answer matters. If so, one that breaks off counts as a broken
-    /// connection; otherwise the status decides alone.
+    /// Whether the body of a 2xx response is needed. If so, a body that is cut off counts as a
+    /// broken connection; otherwise the status alone decides.
     pub reads_answer: bool,
 }
 
 impl Request {
-    /// Makes a request without a body.
+    /// Creates a request without a body.
     pub fn new(method: &'static str, url: impl Into<Arc<str>>) -> Self {
         Self {
             method,
@@ -70,7 +70,7 @@ impl Request {
         }
     }
 
-    /// Makes a `POST` of a JSON text; the line feed at its end, which Go writes, is added.
+    /// Creates a `POST` with a JSON body, and appends a line feed as Go does.
     pub fn post_json(url: impl Into<Arc<str>>, json: String) -> Self {
         let mut body = json;
         if !body.ends_with('\n') {
@@ -79,14 +79,14 @@ impl Request {
         Self { body: body.into_bytes(), ..Self::new("POST", url) }
     }
 
-    /// Adds what error texts must not show.
+    /// Adds a secret to redact from error messages.
     #[must_use]
     pub fn secret(mut self, text: impl Into<Arc<str>>) -> Self {
         self.secrets.push(Secret::new(text));
         self
     }
 
-    /// Adds a header line.
+    /// Adds a header.
     #[must_use]
     pub fn header(mut self, name: &'static str, value: impl Into<Arc<str>>) -> Self {
         self.headers.push((name, Secret::new(value)));
@@ -94,12 +94,12 @@ impl Request {
     }
 }
 
-/// Who sends a request, and how it talks HTTP.
+/// The sender of a request, with its HTTP client settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Sender<'a> {
-    /// What error texts call it.
+    /// The sender's name in error messages.
     pub name: &'static str,
-    /// How it talks HTTP.
+    /// The HTTP client settings.
     pub http: &'a Arc<HttpConfig>,
     /// `User-Agent`, unless the request has its own.
     pub user_agent: &'a Arc<str>,
@@ -107,15 +107,15 @@ pub struct Sender<'a> {
     pub environment: &'a Environment,
 }
 
-/// Makes the request as it goes out, and adds to the list of what error texts must not show.
+/// Builds the outgoing request, and adds its secrets to `hidden`.
 ///
-/// The header lines are `Content-Type`, `User-Agent`, `Authorization`, the integration's own and
-/// the configured ones. An `Authorization` of the integration wins over a user in the URL, and that
-/// over the configured one, as in Go. A token that was asked for wins over all of them.
+/// The headers are `Content-Type`, `User-Agent`, `Authorization`, the integration's own and the
+/// configured ones. The precedence for `Authorization` is `token`, the integration's own header,
+/// the user in the URL, and then the configured credentials, as in Go.
 ///
 /// # Errors
-/// The outcome of the attempt, when the URL or a header cannot be used. Values may come from files,
-/// which may be mended; so those are tried again.
+/// The outcome of the attempt, if the URL or a header is invalid. An invalid header value is
+/// retryable, since it may come from a file that can be corrected.
 pub fn exchange(
     request: &Request,
     sender: &Sender<'_>,
@@ -178,11 +178,11 @@ pub fn title(method: &str) -> String {
     format!("{first}{}", rest.to_ascii_lowercase())
 }
 
-/// Says what an answer means.
+/// Classifies a response.
 ///
-/// 2xx is success. 5xx, 429 and the codes in `also_retry` are tried again; every other code is
-/// final. After 429 ("too many requests") Alertmanager gives up with some services, and the alert
-/// waits for the group's next flush. `Retry-After` may be a time, so `now` counts.
+/// 2xx is success. 5xx, 429 and the codes in `also_retry` are retried; every other code is a
+/// permanent failure. After a 429, Alertmanager gives up for some services, and the alert waits for
+/// the group's next flush. `now` is needed because `Retry-After` may be a date.
 pub fn judge(
     now: Timestamp,
     answer: &Answer,
@@ -242,7 +242,7 @@ fn authorization(
             hidden.add(credentials);
             format!("{kind} {credentials}")
         }
-        // The token comes with the request.
+        // The caller passes in the access token.
         (None, Auth::OAuth2(_)) => return None,
     };
     hidden.add(value.rsplit(' ').next().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! Values that must not be seen: passwords, tokens, URLs that carry a key.
+//! Secret values: passwords, tokens and URLs that contain a key.
 
 use alloc::{borrow::ToOwned as _, collections::BTreeMap, format, string::String, sync::Arc};
 use core::fmt;
@@ -14,27 +14,27 @@ use crate::{
 /// What every printed form of a secret shows.
 pub const MASK: &str = "<secret>";
 
-/// A text that prints, formats and serializes as `<secret>`; only [`Secret::expose`] gives it out.
+/// A string that formats and serializes as `<secret>`. Only [`Secret::expose`] reveals it.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct Secret(Arc<str>);
 
 impl Secret {
-    /// Makes a secret.
+    /// Creates a secret.
     pub fn new(text: impl Into<Arc<str>>) -> Self {
         Self(text.into())
     }
 
-    /// Returns the text, for the request that needs it.
+    /// Returns the plaintext value.
     pub fn expose(&self) -> &str {
         &self.0
     }
 
-    /// Tells whether there is no text.
+    /// Returns whether the value is empty.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Tells whether this is the mask itself, read back from a printed configuration.
+    /// Returns whether the value is the mask itself, read back from a printed configuration.
     pub fn is_masked(&self) -> bool {
         &*self.0 == MASK
     }
@@ -75,7 +75,7 @@ impl Field for Secret {
     }
 }
 
-/// What the process's environment says: the variables that matter to requests, by their names.
+/// The environment variables that affect requests, by name.
 pub type Environment = BTreeMap<String, Secret>;
 
 /// A URL that carries a key; empty when it is not set.
@@ -120,9 +120,9 @@ impl Field for TemplateUrl {
                 Ok(())
             }
             Some(text) if text.contains("{{") => {
-                // The text of the error may quote the template, and so a key in it. As in
-                // Alertmanager, only Go's own functions are known here; further ones work in a URL
-                // that is read from a file.
+                // The error message could quote the template, and so a key in it. As in
+                // Alertmanager, only Go's built-in functions are accepted here; the others work in
+                // a URL that is read from a file.
                 template::Set::check_bare(text).map_err(|_| {
                     at.fail(
                         "invalid template syntax: the URL is not a valid template with Go's \
@@ -153,9 +153,9 @@ impl Field for TemplateUrl {
     }
 }
 
-/// The true text of a secret in a binary form: `#[serde(with = "secret::exposed")]`.
+/// Serializes a secret in plaintext, for binary formats: `#[serde(with = "secret::exposed")]`.
 ///
-/// It exists so that every place which stores a secret says so.
+/// The attribute makes every place that stores a secret explicit.
 pub mod exposed {
     use alloc::string::String;
 
@@ -163,7 +163,7 @@ pub mod exposed {
 
     use super::Secret;
 
-    /// Writes the true text.
+    /// Serializes the plaintext value.
     ///
     /// # Errors
     /// The serializer's.
@@ -171,7 +171,7 @@ pub mod exposed {
         serializer.serialize_str(secret.expose())
     }
 
-    /// Reads the true text.
+    /// Deserializes the plaintext value.
     ///
     /// # Errors
     /// The deserializer's.
@@ -187,7 +187,7 @@ pub mod exposed {
 pub enum SecretSource {
     /// The secret itself.
     Inline(Secret),
-    /// The path of a file; blanks around its content do not belong to the secret.
+    /// The path of a file, whose content is trimmed of whitespace.
     File(Arc<str>),
 }
 

@@ -1,15 +1,14 @@
-//! SMTP, the client's side, as a machine without I/O: bytes of the server in, bytes for it out.
+//! A sans-IO SMTP client.
 //!
-//! A [`Session`] hands in one mail. The runtime connects, then does what [`Session::next`] asks for
-//! until that is [`Want::Done`]; what goes wrong on the way it reports with [`Session::broken`].
-//! From the server's word that it has the mail on, nothing can make it a failure any more.
+//! A [`Session`] submits one email. The runtime connects, then performs each operation that
+//! [`Session::next`] returns, until [`Want::Done`]. It reports I/O errors with [`Session::broken`].
+//! Once the server has accepted the email, no later error fails the session.
 //!
 //! A temporary reply (4xx) about the sender, a recipient or the message is not a connection error:
 //! the server works. The session's result is then an [`Answer`] with that code as its status.
 //!
-//! One command at a time: bytes that come before they are asked for could be taken for the answer
-//! to what follows, so they end the session. That also covers what somebody between client and
-//! server puts in front of the encrypted part.
+//! Commands are not pipelined. Unsolicited bytes could be mistaken for the reply to the next
+//! command, so they end the session. This also prevents plaintext injection before STARTTLS.
 
 mod auth;
 mod reply;
@@ -39,27 +38,27 @@ use crate::limits::{
     ERROR_DETAIL_BYTES_MAX, SMTP_ACCEPT_WAIT, SMTP_FAREWELL_WAIT, SMTP_REPLY_WAIT,
 };
 
-/// What a session needs to know.
+/// The settings of an SMTP session.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The server's name or address, without brackets.
     pub host: String,
     /// The port.
     pub port: u16,
-    /// What the server is greeted with.
+    /// The host name to send in EHLO or HELO.
     pub hello: String,
-    /// How TLS is made.
+    /// The TLS settings.
     pub tls: TlsConfig,
-    /// When TLS is made.
+    /// When TLS starts.
     pub security: Security,
-    /// Who the client is, unless it has no account.
+    /// The credentials; `None` skips authentication.
     pub login: Option<Login>,
 }
 
 /// When TLS begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Security {
-    /// With the connection.
+    /// Immediately after connecting.
     Implicit,
     /// By STARTTLS, which the server has to offer.
     Required,
@@ -67,7 +66,7 @@ pub enum Security {
     None,
 }
 
-/// What a session hands in.
+/// The email that a session submits.
 #[derive(Clone, Default)]
 pub struct Mail {
     /// The sender's address.
@@ -78,7 +77,7 @@ pub struct Mail {
     pub content: Vec<u8>,
 }
 
-/// One mail on its way to a server.
+/// An SMTP session that submits one email.
 pub struct Session {
     settings: Settings,
     mail: Mail,
@@ -87,29 +86,29 @@ pub struct Session {
     offers: Offers,
     is_secured: bool,
     hidden: Hidden,
-    /// The recipients that were taken since the last `MAIL`.
+    /// The recipients accepted since the last `MAIL`.
     taken: Vec<String>,
-    /// Those that do not have the mail.
+    /// The recipients that were rejected or deferred.
     refused: Vec<Refused>,
     /// Whether other recipients got the mail in an earlier session.
     is_follow_up: bool,
     result: Option<Result<Answer, SendError>>,
 }
 
-/// A recipient that the server does not take.
+/// A recipient that the server rejected or deferred.
 #[derive(Clone, Debug)]
 struct Refused {
     address: String,
     code: u16,
-    /// What the server says.
+    /// The server's reply.
     why: String,
 }
 
-/// The header of a session's answer that names a recipient who was refused while others have the
-/// mail, and why; as many as there are.
+/// The header of a session's result for each recipient who was rejected while others got the email:
+/// the address and the reason.
 pub const REFUSED: &str = "refused";
 
-/// The header of a session's answer for each recipient who was deferred with 4xx: the address, a
+/// The header of a session's result for each recipient who was deferred with 4xx: the address, a
 /// line feed, and the server's reply.
 pub(crate) const TRY_LATER: &str = "try-later";
 
@@ -117,25 +116,25 @@ pub(crate) const TRY_LATER: &str = "try-later";
 /// own code is not used, since 502 to 504 would be taken for an outage.
 pub(crate) const ALL_REFUSED: u16 = 550;
 
-/// The code for more recipients than a server takes in one go.
+/// The reply code for too many recipients in one transaction.
 const TOO_MANY: u16 = 452;
 
-/// Where a session stands.
+/// The I/O state of a session.
 enum State {
-    /// The connection is not there yet.
+    /// The connection is not established yet.
     Dialing,
-    /// TLS is to be made next.
+    /// The TLS handshake is next.
     Upgrading,
-    /// TLS is being made.
+    /// The TLS handshake is in progress.
     Securing,
-    /// There is something to write, whose answer is awaited then.
+    /// These bytes are to be written, after which a reply is expected.
     Speaking(Vec<u8>, Stage),
-    /// An answer is awaited.
+    /// Waiting for a reply.
     Listening(Stage),
     Over,
 }
 
-/// What the server's next answer is about.
+/// The protocol step that the server's next reply belongs to.
 #[derive(Clone, Debug)]
 enum Stage {
     Greeting,
@@ -144,7 +143,7 @@ enum Stage {
     StartTls,
     Auth(Exchange),
     Mail,
-    /// The recipient of this number.
+    /// The recipient at this index.
     Rcpt(usize),
     Data,
     Content,
@@ -152,7 +151,7 @@ enum Stage {
 }
 
 impl Stage {
-    /// What error texts begin with.
+    /// Returns the operation's name, which prefixes error messages.
     fn doing(&self) -> String {
         match self {
             Self::Greeting => "create SMTP client",
@@ -168,7 +167,7 @@ impl Stage {
         .to_string()
     }
 
-    /// How long the server may think.
+    /// Returns how long to wait for the reply.
     const fn patience(&self) -> Duration {
         match self {
             Self::Content => SMTP_ACCEPT_WAIT,
@@ -178,7 +177,7 @@ impl Stage {
     }
 }
 
-/// What the server says it can do.
+/// The extensions that the server advertises.
 #[derive(Clone, Debug, Default)]
 struct Offers {
     start_tls: bool,
@@ -189,7 +188,7 @@ struct Offers {
 }
 
 impl Offers {
-    /// Reads the answer to EHLO. Its first line is the server's name.
+    /// Parses the reply to EHLO. Its first line is the server's name.
     fn read(reply: &Reply) -> Self {
         let mut offers = Self::default();
         for line in reply.lines.iter().skip(1) {
@@ -210,7 +209,7 @@ impl Offers {
 }
 
 impl Session {
-    /// Makes a session of which nothing has happened yet.
+    /// Creates a session that has not started.
     pub fn new(settings: Settings, mail: Mail) -> Self {
         let mut hidden = Hidden::default();
         if let Some(login) = &settings.login {
@@ -242,12 +241,12 @@ impl Session {
         (&self.settings.host, self.settings.port)
     }
 
-    /// Returns what the server is greeted with.
+    /// Returns the host name that is sent in EHLO or HELO.
     pub fn hello(&self) -> &str {
         &self.settings.hello
     }
 
-    /// Returns how TLS is to be made. It always names the server.
+    /// Returns the TLS settings. The server name is always set.
     pub fn tls(&self) -> TlsConfig {
         let mut tls = self.settings.tls.clone();
         if tls.server_name.as_deref().is_none_or(str::is_empty) {
@@ -256,13 +255,13 @@ impl Session {
         tls
     }
 
-    /// Returns what is handed in.
+    /// Returns the email to submit.
     pub const fn mail(&self) -> &Mail {
         &self.mail
     }
 
-    /// Returns what to do next, the last thing having been done. The first call says that the
-    /// connection is there.
+    /// Returns the next operation, once the previous one has completed. The first call signals that
+    /// the connection is established.
     #[allow(clippy::should_implement_trait, reason = "it never ends with `None`")]
     pub fn next(&mut self) -> Want {
         loop {
@@ -284,7 +283,7 @@ impl Session {
                 }
                 State::Speaking(bytes, stage) => {
                     self.state = match stage {
-                        // Whoever failed does not wait for the server's goodbye.
+                        // After a failure, do not wait for the reply to QUIT.
                         Stage::Quit
                             if !matches!(self.result, Some(Ok(Answer { status: 250, .. }))) =>
                         {
@@ -308,7 +307,7 @@ impl Session {
         }
     }
 
-    /// Takes bytes of the server; none means that it closed the connection.
+    /// Handles bytes from the server. An empty slice means that the server closed the connection.
     pub fn feed(&mut self, bytes: &[u8]) {
         if bytes.is_empty() {
             let message = String::from("EOF: the server closed the connection");
@@ -318,8 +317,7 @@ impl Session {
         }
     }
 
-    /// Takes the news that the last thing asked for cannot be done. The error's text must not hold
-    /// a credential.
+    /// Reports that the last operation failed. The error message must not contain a credential.
     pub fn broken(&mut self, error: &SendError) {
         let doing = match mem::replace(&mut self.state, State::Over) {
             State::Dialing => String::from("establish connection to server"),
@@ -336,11 +334,11 @@ impl Session {
         }
     }
 
-    /// Returns how the session ended, once it is done or broken. The status is 250 if the server
-    /// accepted the mail for anybody, and 4xx if it deferred the mail.
+    /// Returns the result, once the session has finished or failed. The status is 250 if the server
+    /// accepted the email for any recipient, and 4xx if it deferred the email.
     ///
     /// # Errors
-    /// Why the mail is not there, or why nobody knows whether it is.
+    /// The reason why the email was not accepted, or why the outcome is unknown.
     pub fn result(&self) -> Result<Answer, SendError> {
         let mut answer = self.result.clone().unwrap_or_else(|| {
             let message = String::from("internal error: the session ended without a result");
@@ -357,9 +355,9 @@ impl Session {
         Ok(answer)
     }
 
-    /// Goes on after an answer.
+    /// Handles a reply.
     fn hear(&mut self, stage: Stage, reply: &Reply) {
-        // After these, what comes next matters no more.
+        // After these stages, extra bytes from the server are harmless.
         let is_last = matches!(stage, Stage::Content | Stage::Quit);
         if !self.buffer.is_empty() && !is_last {
             return self.end(&stage, "the server sent an unexpected reply");
@@ -379,7 +377,7 @@ impl Session {
             Stage::StartTls if code == 220 => self.state = State::Upgrading,
             Stage::Auth(exchange) => self.hear_auth(exchange, reply),
             Stage::Mail if code == 250 => self.say_recipient(0),
-            // Each recipient has an answer of his own.
+            // Each recipient gets a separate reply.
             Stage::Rcpt(number) if code != 421 => {
                 let address = self.mail.to[number].clone();
                 if code / 10 == 25 {
@@ -416,7 +414,7 @@ impl Session {
                 }
                 self.end_unaccepted(&stage, code, &format!("{code} {}", reply.text()));
             }
-            // Whatever it says, the mail is there.
+            // The email was accepted, whatever the reply to QUIT.
             Stage::Quit => {}
             stage => self.refuse(&stage, reply),
         }
@@ -427,7 +425,7 @@ impl Session {
         self.say(&format!("EHLO {hello}"), Stage::Ehlo);
     }
 
-    /// Makes the connection secure, if it has to be, and goes on.
+    /// Sends STARTTLS if it is required, and otherwise proceeds to authentication.
     fn secure(&mut self) {
         if self.settings.security != Security::Required || self.is_secured {
             return self.log_in();
@@ -484,7 +482,7 @@ impl Session {
                 "send MAIL command: the address {address:?} needs the extension SMTPUTF8, which \
                  the server does not advertise"
             );
-            // The fault lies with one message, and another attempt would meet it again.
+            // The error is specific to this message, and a retry would fail again.
             let error = SendError { kind: SendErrorKind::Invalid, message: error };
             self.result.get_or_insert(Err(error));
             return self.say("QUIT", Stage::Quit);
@@ -510,7 +508,7 @@ impl Session {
         self.refused.push(Refused { address, code: reply.code, why });
     }
 
-    /// Ends the session because nobody is left to take the mail.
+    /// Ends the session because no recipient was accepted.
     fn refuse_all(&mut self) {
         let mut reasons: Vec<&str> = self.refused.iter().map(|it| &*it.why).collect();
         reasons.dedup();
@@ -541,7 +539,7 @@ impl Session {
         self.state = State::Speaking(format!("{line}\r\n").into_bytes(), stage);
     }
 
-    /// Says something that no error text may show, even if the server repeats it.
+    /// Sends a line with credentials, which are redacted from errors if the server echoes them.
     fn say_secret(&mut self, line: &str, exchange: Exchange) {
         let secret = match line.strip_prefix("AUTH ") {
             Some(rest) => rest.split_once(' ').map_or("", |(_, initial)| initial),
@@ -551,7 +549,7 @@ impl Session {
         self.say(line, Stage::Auth(exchange));
     }
 
-    /// Ends the session because of an answer.
+    /// Ends the session because of an error reply.
     fn refuse(&mut self, stage: &Stage, reply: &Reply) {
         if self.result.is_none() {
             let text = format!("{} {}", reply.code, reply.text());
@@ -561,7 +559,7 @@ impl Session {
             }
             self.result = Some(Err(error));
         }
-        // One that has said 421 listens no more, and one in the middle of AUTH takes only answers.
+        // A server that replied 421 is closing the connection, so QUIT is not sent.
         if reply.code != 421 {
             self.say("QUIT", Stage::Quit);
         }
@@ -574,21 +572,20 @@ impl Session {
         }
     }
 
-    /// Ends the session of its own accord.
+    /// Ends the session because of an error that the client detected.
     fn fail(&mut self, message: String) {
         self.result.get_or_insert(Err(SendError { kind: SendErrorKind::Connection, message }));
         self.say("QUIT", Stage::Quit);
     }
 
-    /// Makes an error of a text that may come from the server.
+    /// Builds an error from text that may come from the server, redacted and truncated.
     fn error(&self, doing: &str, text: &str) -> SendError {
         let text = shorten(self.hidden.hide(text), ERROR_DETAIL_BYTES_MAX);
         SendError { kind: SendErrorKind::Connection, message: format!("{doing}: {text}") }
     }
 }
 
-/// Returns a mail's content as it follows DATA: lines that begin with a dot get another one, and a
-/// line with one dot ends it.
+/// Returns the content as sent after DATA: dot-stuffed, and terminated by a line with a single dot.
 fn stuffed(content: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(content.len() + content.len() / 64 + 5);
     for line in content.split_inclusive(|byte| *byte == b'\n') {
@@ -604,19 +601,18 @@ fn stuffed(content: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Tells whether a server that answers so will not answer otherwise: what it refuses is not to be
-/// said again.
+/// Returns whether a reply code is a permanent failure, which must not be retried.
 const fn is_final(code: u16) -> bool {
     code >= 500
 }
 
-/// Tells whether a session ended because the server refuses who the client says he is.
+/// Returns whether a session ended because the server rejected the credentials.
 pub fn is_login_refused(error: &SendError) -> bool {
     let is_auth = |it: &Mechanism| error.message.starts_with(&format!("{} auth: ", it.as_str()));
     error.kind == SendErrorKind::Invalid && Mechanism::ALL.iter().any(is_auth)
 }
 
-/// Tells whether what is said to a host cannot be overheard on the way.
+/// Returns whether a host is local, so that traffic to it cannot be intercepted.
 fn is_local(host: &str) -> bool {
     matches!(host, "localhost" | "127.0.0.1" | "::1")
 }

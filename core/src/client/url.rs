@@ -1,11 +1,11 @@
-//! The URL of a request, as clients can use it.
+//! Parses and normalizes request URLs.
 
 use alloc::string::String;
 use core::fmt::Write as _;
 
 use crate::wire::punycode;
 
-/// A URL taken apart as far as a request needs it. Holds secrets, so it is not printable.
+/// The parts of a URL that a request needs. It contains secrets, so it does not implement `Debug`.
 pub(crate) struct Target {
     /// The URL without user and fragment, percent-encoded where it must be.
     pub(super) url: String,
@@ -14,7 +14,7 @@ pub(crate) struct Target {
 }
 
 impl Target {
-    /// Takes a URL apart. The error never quotes it.
+    /// Parses a URL. The error never quotes it.
     pub(crate) fn parse(url: &str) -> Result<Self, &'static str> {
         if url.contains("{{") {
             return Err("the URL contains a template, and templates in URLs are not supported");
@@ -57,7 +57,7 @@ impl Target {
     }
 }
 
-/// Appends a path and query; what the request line cannot carry, percent-encoded.
+/// Appends a path and query, percent-encoding characters that are invalid in a request line.
 fn encode(out: &mut String, path: &str) {
     for c in path.chars() {
         if c.is_ascii_graphic() && !r#""<>\^`{|}"#.contains(c) {
@@ -70,7 +70,7 @@ fn encode(out: &mut String, path: &str) {
     }
 }
 
-/// Resolves `%xx`; what is no such escape stays.
+/// Decodes `%xx` escapes. Invalid escapes are left unchanged.
 pub(crate) fn decode(text: &str) -> String {
     let mut bytes = alloc::vec::Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
@@ -90,8 +90,7 @@ pub(crate) fn decode(text: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Returns a URL as requests can carry it: without user and fragment, escaped where it must be. The
-/// error never quotes it.
+/// Returns a URL without user and fragment, percent-encoded as needed. The error never quotes it.
 pub(super) fn usable(url: &str) -> Result<String, &'static str> {
     Target::parse(url).map(|target| target.url)
 }

@@ -1,5 +1,5 @@
-//! The way of one request: whom to connect to, what to say to a proxy, and what the request line
-//! holds. Runtimes only carry it out.
+//! The connection plan for one request: the host to connect to, the proxy handshake, and the
+//! request target. Runtimes only execute it.
 
 mod tunnel;
 
@@ -16,10 +16,10 @@ use super::{
     proxy::{self, Proxy, ProxyKind},
 };
 
-/// The way of one request.
+/// The connection plan for one request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Way {
-    /// Whether TLS is spoken with the target.
+    /// Whether the connection to the target uses TLS.
     pub https: bool,
     /// Host and port as the `Host` header shows them.
     pub authority: String,
@@ -29,20 +29,20 @@ pub struct Way {
     pub port: u16,
     /// Path and query, starting with a slash.
     pub path: Secret,
-    /// The proxy in between.
+    /// The proxy, if any.
     pub proxy: Option<Arc<Proxy>>,
 }
 
-/// What two requests must have in common to share a connection, besides their TLS settings.
+/// A connection pool key. Requests can share a connection if this and their TLS settings are equal.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Peer {
     proxy: Option<Arc<Proxy>>,
-    /// `None` where a proxy relays requests to any host.
+    /// `None` if a proxy relays requests to any host.
     target: Option<(bool, String, u16)>,
 }
 
 impl Exchange {
-    /// Returns the request's way.
+    /// Returns the request's connection plan.
     ///
     /// # Errors
     /// The URL cannot be used. The error never quotes it.
@@ -54,7 +54,7 @@ impl Exchange {
 }
 
 impl Way {
-    /// Returns the way to an absolute URL through a proxy, or directly.
+    /// Returns the connection plan for an absolute URL, direct or through a proxy.
     ///
     /// # Errors
     /// The URL cannot be used. The error never quotes it.
@@ -93,29 +93,29 @@ impl Way {
         }
     }
 
-    /// Returns the host to expect in the certificate of the proxy, where TLS is spoken with it.
+    /// Returns the host to expect in the proxy's certificate, if the proxy uses TLS.
     pub fn proxy_tls(&self) -> Option<&str> {
         let proxy = self.proxy.as_deref().filter(|proxy| proxy.kind == ProxyKind::Https)?;
         Some(&proxy.host)
     }
 
-    /// Tells whether TLS is spoken with anybody.
+    /// Returns whether the target or the proxy uses TLS.
     pub fn needs_tls(&self) -> bool {
         self.https || self.proxy_tls().is_some()
     }
 
-    /// Returns what opens the way through the proxy before the target hears anything.
+    /// Returns the proxy handshake that must complete before anything is sent to the target.
     pub fn tunnel(&self) -> Option<Tunnel> {
         let proxy = self.proxy.as_ref().filter(|_| !self.is_relayed())?;
         Some(Tunnel::new(proxy.clone(), &self.host, self.port))
     }
 
-    /// Tells whether the proxy itself takes the request and sends it on.
+    /// Returns whether the proxy forwards the request itself, without a tunnel.
     pub fn is_relayed(&self) -> bool {
         !self.https && self.proxy.as_ref().is_some_and(|proxy| proxy.kind != ProxyKind::Socks5)
     }
 
-    /// Returns what stands in the request line: path and query, or the whole URL for a proxy.
+    /// Returns the request target: path and query, or the absolute URL for a forwarding proxy.
     pub fn target(&self) -> String {
         if self.is_relayed() {
             format!("http://{}{}", self.authority, self.path.expose())
@@ -124,19 +124,18 @@ impl Way {
         }
     }
 
-    /// Returns the value of `Proxy-Authorization`, for a request that the proxy sends on.
+    /// Returns the value of `Proxy-Authorization` for a request that the proxy forwards.
     pub fn proxy_authorization(&self) -> Option<Secret> {
         self.proxy.as_ref().filter(|_| self.is_relayed())?.authorization()
     }
 
-    /// Returns what requests that share connections have in common.
+    /// Returns the connection pool key.
     pub fn peer(&self) -> Peer {
         let target = (self.https, self.host.clone(), self.port);
         Peer { proxy: self.proxy.clone(), target: (!self.is_relayed()).then_some(target) }
     }
 
-    /// Makes the error of a connection that could not be made; `why` says what went wrong on the
-    /// way to [`dial`](Self::dial).
+    /// Builds the error for a failure to connect to [`dial`](Self::dial), with `why` as the cause.
     pub fn broken(&self, why: &str) -> SendError {
         let place = match self.proxy.as_deref() {
             None => "",

@@ -1,5 +1,5 @@
-//! One attempt as a step machine: it reads the files it needs, then lets the integration talk with
-//! the other side until one of them ends it.
+//! The state machine of one delivery attempt. It reads the required files, then sends the
+//! integration's requests until there is an outcome.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 
@@ -24,34 +24,34 @@ use crate::{
     time::Timestamp,
 };
 
-/// What a step asks for.
+/// The next action that an attempt needs.
 #[derive(Debug)]
 pub enum Step {
-    /// The attempt is over; what it leaves behind is in [`Attempt::kept`].
+    /// The attempt has finished. [`Attempt::kept`] has the state to save.
     Done(Outcome),
-    /// Nothing leaves the process: the runtime prints the notification to the log.
+    /// The runtime prints the notification to the log; nothing is sent.
     Print(crate::event::Event),
-    /// The content of a file.
+    /// Read this file.
     Read(Arc<str>),
-    /// A mail to hand in.
+    /// Submit an email in this SMTP session.
     Mail(Box<Session>),
-    /// An HTTP exchange.
+    /// Perform this HTTP exchange.
     Send(Exchange),
 }
 
-/// One attempt of one integration: plain data between two steps.
+/// One delivery attempt of one integration. It is plain data between steps.
 #[derive(Clone, Debug)]
 pub struct Attempt {
     conversation: Conversation,
     answers: Vec<Answer>,
     keep: Keep,
-    /// What somebody has to be told of; see [`Attempt::take_replaced`].
+    /// Template failures to report; see [`Attempt::take_replaced`].
     replaced: Option<Replaced>,
-    /// Whether that was said of this attempt.
+    /// Whether template failures have already been recorded in this attempt.
     has_told_replaced: bool,
-    /// What the operator should know; see [`Attempt::take_remarks`].
+    /// Warnings to report; see [`Attempt::take_remarks`].
     remarks: Option<Remarks>,
-    /// All that was said of this attempt so far.
+    /// All warnings of this attempt so far, for deduplication.
     said: Vec<String>,
     /// The request that is sent instead of the integration's own; see [`Attempt::of`].
     only: Option<Box<Request>>,
@@ -65,36 +65,36 @@ pub struct Attempt {
     has_replaced_token: bool,
 }
 
-/// A message that leaves with something else for texts whose templates failed.
+/// Reports a message that is sent with fallback values because templates failed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Replaced {
-    /// For whom it is.
+    /// The receiver's name.
     pub receiver: Arc<str>,
-    /// How it is sent.
+    /// The integration that sends the message.
     pub integration: Arc<Integration>,
-    /// The group it is about.
+    /// The group's key.
     pub group_key: Arc<str>,
-    /// The texts; never empty.
+    /// The fields whose templates failed; never empty.
     pub texts: Vec<Broken>,
 }
 
-/// What a service says of a notification that the operator should know: a setting it does not go
-/// by, or somebody it does not tell.
+/// Warnings for the operator about a notification, such as a setting that the service ignores or a
+/// recipient that it does not notify.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Remarks {
-    /// For whom it is.
+    /// The receiver's name.
     pub receiver: Arc<str>,
-    /// How it is sent.
+    /// The integration that sends the notification.
     pub integration: Arc<Integration>,
-    /// The group it is about.
+    /// The group's key.
     pub group_key: Arc<str>,
-    /// What there is to know; never empty.
+    /// The warnings; never empty.
     pub texts: Vec<String>,
 }
 
 impl Attempt {
-    /// Begins an attempt at a time of the wall clock, with a number that no other attempt has and
-    /// what earlier attempts of the integration remember.
+    /// Creates an attempt from the wall-clock time, a unique number, and the cache left by the
+    /// integration's earlier attempts.
     pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>) -> Self {
         Self {
             baseline: memory.clone(),
@@ -119,7 +119,7 @@ impl Attempt {
         Self { only: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }
 
-    /// Goes on to the next thing the attempt needs. Pure; meant to run off the owner's thread.
+    /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
     pub fn step(&mut self, job: &Job, fed: Fed) -> Step {
         if let Some(request) = self.only.clone() {
             return self.step_single_request(job, fed, request);
@@ -162,12 +162,12 @@ impl Attempt {
         step
     }
 
-    /// Returns what the attempt leaves behind.
+    /// Returns the state to save after the attempt.
     pub const fn kept(&self) -> &Keep {
         &self.keep
     }
 
-    /// Returns the status and the beginning of the last answer, without secrets.
+    /// Returns the status and the start of the last response, with secrets redacted.
     pub fn last_answer(&self) -> Option<String> {
         let answer = self.answers.last()?;
         let body = String::from_utf8_lossy(&answer.body);
@@ -175,12 +175,12 @@ impl Attempt {
         Some(format!("{} {body}", answer.status).trim_end().into())
     }
 
-    /// Returns which texts of the message something else stands for, once in an attempt.
+    /// Returns the fields that were replaced by fallback values, once per attempt.
     pub fn take_replaced(&mut self) -> Option<Replaced> {
         self.replaced.take()
     }
 
-    /// Returns what the operator should know, each thing once in an attempt.
+    /// Returns new warnings for the operator. Each is returned once per attempt.
     pub fn take_remarks(&mut self) -> Option<Remarks> {
         self.remarks.take()
     }
@@ -269,7 +269,7 @@ impl Attempt {
         step
     }
 
-    /// Remembers what a turn says to the operator; those after it may say it again.
+    /// Records the warnings of a step, except those that an earlier step has already produced.
     fn keep_remarks(&mut self, job: &Job, notes: &Notes) {
         let mut texts = notes.remarks.take();
         texts.retain(|text| !self.said.contains(text));
@@ -277,7 +277,7 @@ impl Attempt {
             return;
         }
         self.said.extend(texts.iter().cloned());
-        // One step can have two turns, when a token is cached.
+        // One step can call the integration twice, if a token is cached.
         texts.splice(..0, self.remarks.take().into_iter().flat_map(|earlier| earlier.texts));
         self.remarks = Some(Remarks {
             receiver: job.notification.receiver.clone(),
@@ -287,11 +287,11 @@ impl Attempt {
         });
     }
 
-    /// Remembers the texts of the first turn that had to replace any; those after it make the same
+    /// Records the template failures of the first step that has any. Later steps render the same
     /// message again.
     fn keep_replaced(&mut self, job: &Job, notes: Notes) {
         let failed = notes.failed.into_inner();
-        // Then there is no message.
+        // If a required template failed, no message is sent.
         let has_none = failed.iter().any(|failed| failed.role == Role::Needed);
         if failed.is_empty() || has_none || self.has_told_replaced {
             return;

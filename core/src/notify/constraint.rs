@@ -150,7 +150,7 @@ impl Constraint {
         if map.iter().map(|(key, value)| count(key) + count(value)).sum::<usize>() <= max {
             return false;
         }
-        // Keys cannot be truncated. They get half of the room at most.
+        // Keys cannot be truncated. They get at most half of the limit.
         let mut keys = 0;
         map.retain(|key, _| {
             let fits = keys + count(key) <= max / 2;

@@ -1,4 +1,4 @@
-//! The data of a notification, in the shape that bodies and templates show.
+//! The data of a notification, as used in webhook bodies and templates.
 
 use alloc::{string::String, vec::Vec};
 use core::cmp::Ordering;
@@ -6,21 +6,20 @@ use core::cmp::Ordering;
 use super::{Job, Notification, Told};
 use crate::{label::Labels, nflog::Reason};
 
-/// What one integration's notification shows.
+/// The data of one integration's notification.
 #[derive(Clone, Debug)]
 pub struct Data<'a> {
-    /// The receiver's name with the characters of regular expressions escaped, as Alertmanager has
-    /// it.
+    /// The receiver's name with regular expression metacharacters escaped, as in Alertmanager.
     pub receiver: String,
     /// Whether any of `alerts` fires.
     pub firing: bool,
     /// The alerts, in the order of [`cmp_alerts`].
     pub alerts: Vec<&'a Told>,
-    /// How many further alerts a limit cut off.
+    /// The number of alerts omitted because of a limit.
     pub truncated: u64,
     /// Why the notification is sent.
     pub reason: Reason,
-    /// The labels the group was made by.
+    /// The labels that the alerts are grouped by.
     pub group_labels: &'a Labels,
     /// The labels that all of `alerts` share.
     pub common_labels: Labels,
@@ -28,16 +27,17 @@ pub struct Data<'a> {
     pub common_annotations: Labels,
     /// The route's labels, rendered.
     pub route_labels: &'a Labels,
-    /// Where this server is reached by users; no trailing slash.
+    /// The external URL of this server, without a trailing slash.
     pub external_url: &'a str,
     /// The group's key.
     pub group_key: &'a str,
 }
 
 impl<'a> Data<'a> {
-    /// Collects the data of a job, about at most `max_alerts` alerts; 0 means all.
+    /// Collects the data of a job, with at most `max_alerts` alerts; 0 means all.
     ///
-    /// The limit comes first: everything else sees only the alerts that are left.
+    /// The limit is applied first: the status and the common labels and annotations reflect only
+    /// the remaining alerts.
     pub fn new(job: &'a Job, max_alerts: u64) -> Self {
         let mut alerts = sorted(job.told());
         let mut truncated = 0;
@@ -51,7 +51,7 @@ impl<'a> Data<'a> {
         Self { truncated, ..Self::about(&job.notification, alerts, job.reason) }
     }
 
-    /// Collects the data of a whole notification, whoever is told.
+    /// Collects the data of all alerts in a notification, regardless of the integration.
     pub fn of_all(notification: &'a Notification, reason: Reason) -> Self {
         Self::about(notification, sorted(notification.alerts.iter()), reason)
     }
@@ -72,8 +72,8 @@ impl<'a> Data<'a> {
         }
     }
 
-    /// Returns the data with so many of its alerts, those that fire first, in the same order. What
-    /// all alerts share stays.
+    /// Returns the data with at most `count` alerts, preferring firing ones and keeping their
+    /// order. The common labels and annotations do not change.
     pub fn with_first(&self, count: usize) -> Self {
         let firing = self.alerts.iter().filter(|told| !told.resolved).count();
         let (mut firing_left, mut resolved_left) = (count, count.saturating_sub(firing));
@@ -94,7 +94,7 @@ impl<'a> Data<'a> {
     }
 }
 
-/// Returns the word for an alert's status.
+/// Returns the name of an alert's status.
 pub const fn status(resolved: bool) -> &'static str {
     if resolved { "resolved" } else { "firing" }
 }
@@ -105,10 +105,10 @@ pub fn cmp_alerts(a: &Labels, b: &Labels) -> Ordering {
     key(a).cmp(&key(b)).then_with(|| a.cmp_by_set(b))
 }
 
-/// What [`cmp_alerts`] looks at first.
+/// The primary sort key of [`cmp_alerts`].
 pub type Key<'a> = (bool, Option<&'a [u8]>, bool, Option<&'a [u8]>);
 
-/// Returns the key, so that whoever sorts many looks it up once for each.
+/// Returns the sort key, so that callers can compute it once per alert.
 pub fn key(labels: &Labels) -> Key<'_> {
     let job = labels.get_bytes(b"job");
     let instance = labels.get_bytes(b"instance");
@@ -124,9 +124,9 @@ fn sorted<'a>(alerts: impl Iterator<Item = &'a Told>) -> Vec<&'a Told> {
     keyed.into_iter().map(|(_, told)| told).collect()
 }
 
-/// Returns the pairs of the first set that every other set agrees with.
+/// Returns the pairs of the first set that are in all other sets too.
 ///
-/// A missing name agrees with an empty value, as in Alertmanager: only annotations have empty
+/// A missing name equals an empty value, as in Alertmanager. Only annotations can have empty
 /// values.
 fn common<'a>(mut sets: impl Iterator<Item = &'a Labels>) -> Labels {
     let Some(first) = sets.next() else { return Labels::empty() };
@@ -148,7 +148,7 @@ fn common<'a>(mut sets: impl Iterator<Item = &'a Labels>) -> Labels {
     first.filter(|name| kept.next_if(|(other, _)| *other == name.as_bytes()).is_some())
 }
 
-/// Escapes what has a meaning in regular expressions, as Go's `regexp.QuoteMeta`.
+/// Escapes regular expression metacharacters, like Go's `regexp.QuoteMeta`.
 pub fn quote_meta(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {

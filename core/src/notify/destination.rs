@@ -207,7 +207,7 @@ fn secret(source: &Option<SecretSource>) -> &str {
     }
 }
 
-/// Returns who asks, as the `Authorization` header says it.
+/// Returns the parts of the `Authorization` settings that identify the account.
 fn account(auth: &Auth) -> Vec<&str> {
     match auth {
         Auth::None => Vec::new(),

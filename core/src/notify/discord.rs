@@ -19,7 +19,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The room for a fallback message in a title, a description and a text.
+/// The size limits for a fallback message in the title, the description and the content.
 const TITLE_MAX: usize = 256;
 const DESCRIPTION_MAX: usize = 4096;
 const CONTENT_MAX: usize = 2000;
@@ -29,9 +29,9 @@ const COLORS: [i64; 2] = [0x99_2d_22, 0x2e_cc_71];
 schema! {
     /// The settings in `discord_configs`.
     pub struct DiscordConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The channel's webhook.
         pub webhook_url: SecretUrl,
@@ -43,9 +43,9 @@ schema! {
         pub title: String = r#"{{ template "discord.default.title" . }}"#.to_string(),
         /// The embed's description; a template.
         pub message: String = r#"{{ template "discord.default.message" . }}"#.to_string(),
-        /// The name to post under, as it is.
+        /// The user name to post as; not a template.
         pub username: String,
-        /// The picture to post under, as it is.
+        /// The URL of the avatar; not a template.
         pub avatar_url: String,
     }
 }
@@ -98,8 +98,8 @@ impl Service for DiscordConfig {
     }
 }
 
-/// Returns the URL that asks for the answer once the message is there. Without that Discord says
-/// yes to messages it does not keep.
+/// Adds `wait=true` to the URL, so that Discord responds only once it has stored the message.
+/// Otherwise it reports success for messages that it drops.
 fn waiting(url: &str) -> String {
     let query = url.split_once('?').map_or("", |(_, query)| query);
     if query.split('&').any(|pair| pair.starts_with("wait=")) {

@@ -1,7 +1,7 @@
-//! Mail: hands a message in at an SMTP server.
+//! Email: submits a message to an SMTP server.
 //!
-//! The whole message is rendered before the server is called, so that a template that fails leaves
-//! no half of it there.
+//! The whole message is rendered before connecting, so that a failing template cannot leave a
+//! partial message on the server.
 
 mod address;
 #[cfg(test)]
@@ -43,39 +43,39 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// What mail servers are greeted with, and where they are, where nothing is configured.
+/// The default for both the EHLO name and the smarthost's host.
 const HELLO: &str = "localhost";
-/// The most bytes of a subject made of plain facts: mail programs show little more.
+/// The maximum size in bytes of a fallback subject. Mail clients show little more.
 const SUBJECT_MAX: usize = 250;
-/// The port on which TLS begins with the connection.
+/// The port that uses implicit TLS.
 const IMPLICIT_TLS_PORT: &str = "465";
 
 schema! {
     /// The settings in `email_configs`.
     pub struct EmailConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool; always,
         /// The recipients; a template.
         pub to: String,
         /// The sender; a template.
         pub from: String,
-        /// What the mail server is greeted with.
+        /// The host name to send in EHLO.
         pub hello: String,
-        /// Where mails are handed in.
+        /// The SMTP server.
         pub smarthost: Smarthost,
         /// The user at the mail server; empty for none.
         pub auth_username: String,
         /// The password for PLAIN and LOGIN, or the access token for XOAUTH2.
         pub auth_password: Secret,
-        /// The file with that password; it wins.
+        /// The file with that password; it takes precedence.
         pub auth_password_file: String,
         /// The shared secret for CRAM-MD5.
         pub auth_secret: Secret,
-        /// The file with that secret; it wins.
+        /// The file with that secret; it takes precedence.
         pub auth_secret_file: String,
         /// The identity for PLAIN.
         pub auth_identity: String,
-        /// Header lines; the values are templates. `Cc` and `Bcc` add recipients.
+        /// The headers; the values are templates. `Cc` and `Bcc` add recipients.
         pub headers: BTreeMap<String, String>,
         /// The HTML part; a template. Empty for none.
         pub html: String = r#"{{ template "email.default.html" . }}"#.to_string(),
@@ -83,16 +83,17 @@ schema! {
         pub text: String,
         /// Whether the mail server has to offer STARTTLS.
         pub require_tls: Option<bool>,
-        /// How TLS is made.
+        /// The TLS settings.
         pub tls_config: Option<TlsConfig>,
-        /// Whether TLS begins with the connection; unset lets the port decide.
+        /// Whether to use implicit TLS; if unset, the port decides.
         pub force_implicit_tls: Option<bool>,
-        /// How mail programs show what belongs together.
+        /// How mail clients group the emails into threads.
         pub threading: Threading,
-        /// The only way to log in: `PLAIN`, `LOGIN`, `CRAM-MD5` or `XOAUTH2`. Empty takes the
-        /// first usable one of the server's list, which XOAUTH2 never is. campana's own.
+        /// The only authentication mechanism to use: `PLAIN`, `LOGIN`, `CRAM-MD5` or `XOAUTH2`. If
+        /// empty, the first usable one in the server's list is chosen, but never XOAUTH2. A campana
+        /// extension.
         pub auth_mechanism: String,
-        /// Where access tokens for XOAUTH2 come from. campana's own.
+        /// The source of access tokens for XOAUTH2. A campana extension.
         pub auth_oauth2: Option<OAuth2>,
     }
 }
@@ -113,7 +114,7 @@ impl EmailConfig {
             return Err(at.fail("missing to address in email config"));
         }
         for (key, text) in [("to", &self.to), ("from", &self.from)] {
-            // What is a template is known when a mail leaves.
+            // A template can be checked only when the email is sent.
             if text.is_empty() || text.contains("{{") {
                 continue;
             }
@@ -199,7 +200,7 @@ impl EmailConfig {
             login.password = Secret::new(token);
             login.only = Some(Mechanism::Xoauth2);
         }
-        // Some relays refuse whoever calls himself localhost.
+        // Some relays reject clients that identify as localhost.
         let hostname = &*talk.job.hostname;
         let hello = match &*self.hello {
             "" | HELLO if is_full_name(hostname) => hostname,
@@ -237,8 +238,8 @@ impl EmailConfig {
         Ok(Mail { from, to, content })
     }
 
-    /// Returns the header lines above those that describe the parts. Adds the values of `Cc` and
-    /// `Bcc` to `lists`.
+    /// Returns the headers that precede the MIME headers. Adds the values of `Cc` and `Bcc` to
+    /// `lists`.
     fn headers(
         &self,
         talk: &Talk<'_>,
@@ -294,7 +295,7 @@ impl EmailConfig {
         headers
     }
 
-    /// Returns the id of a mail that never was, to which all mails of a thread are answers.
+    /// Returns the message ID of a nonexistent email, to which all emails of a thread reply.
     fn thread_root(&self, talk: &Talk<'_>) -> String {
         let hash = talk.key_hash();
         let day = match &*self.threading.thread_by_date {
@@ -371,7 +372,7 @@ fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
     Turn::Done(outcome, Keep { store: Some(store), memory: None })
 }
 
-/// Tells whether a machine's name says where it is.
+/// Returns whether a host name is fully qualified.
 fn is_full_name(hostname: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-');
     hostname.trim_matches('.').contains('.')
@@ -380,7 +381,7 @@ fn is_full_name(hostname: &str) -> bool {
         && !hostname.ends_with(".localdomain")
 }
 
-/// Returns the number of a port, which may be the name of one of mail's services.
+/// Parses a port number or the name of a mail service.
 fn port_number(text: &str) -> Option<u16> {
     Some(match text {
         "smtp" => 25,
@@ -390,7 +391,7 @@ fn port_number(text: &str) -> Option<u16> {
     })
 }
 
-/// Makes an id that no other mail has, and that all attempts to hand in the same mail share.
+/// Returns a unique `Message-Id` that all attempts to send the same email share.
 fn message_id(talk: &Talk<'_>) -> String {
     let digest = talk.digest();
     let number = digest.iter().take(8).fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
@@ -398,7 +399,7 @@ fn message_id(talk: &Talk<'_>) -> String {
     format!("<{tick}.{number}@{}>", talk.job.hostname)
 }
 
-/// Makes the line between the parts, of a number that no alert can know.
+/// Returns the MIME boundary, derived from a nonce so that alert content cannot predict it.
 fn boundary(talk: &Talk<'_>) -> String {
     let digest = Sha256::new()
         .chain_update(talk.nonce.to_le_bytes())

@@ -1,5 +1,5 @@
-//! The plain facts of a notification. They stand in the place of a text that people read when its
-//! template fails, so that the page leaves all the same.
+//! The fallback message. It replaces a human-readable field whose template fails, so that the
+//! notification is still sent.
 
 use alloc::{
     borrow::Cow,
@@ -14,62 +14,62 @@ use crate::{
     template::{escape_query, truncate_bytes},
 };
 
-/// How a text that people read is written, and how much room it has.
+/// The format and size limit of a human-readable field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Form {
-    /// What some of its characters mean to whoever shows it.
+    /// The markup language in which the service interprets the field.
     pub markup: Markup,
-    /// Whether it is one line, such as a title.
+    /// Whether the field is a single line, such as a title.
     pub is_line: bool,
-    /// The most bytes it may have.
+    /// The maximum size in bytes.
     pub bytes_max: usize,
 }
 
-/// What characters mean to whoever shows a text, and so how they are written to be seen.
+/// The markup language of a field, which determines how characters are escaped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Markup {
-    /// Nothing: they are shown as they are.
+    /// Plain text, without escaping.
     Plain,
-    /// Nothing, and only ASCII is taken.
+    /// Plain text, restricted to ASCII.
     Ascii,
-    /// HTML in which a line's end is one.
+    /// HTML in which line breaks are preserved.
     Html,
-    /// HTML as browsers show it, where a line's end is a blank.
+    /// HTML for browsers, in which a line break needs `<br>`.
     HtmlPage,
-    /// Slack's, which wants `&`, `<` and `>` as HTML has them.
+    /// Slack's markup, which escapes `&`, `<` and `>` as in HTML.
     Slack,
-    /// Markdown, in which links are found by themselves.
+    /// Markdown, in which bare URLs become links.
     Markdown,
-    /// Telegram's first own Markdown.
+    /// Telegram's legacy Markdown.
     TelegramMarkdown,
-    /// Telegram's second, which refuses a message with any mark that is not escaped.
+    /// Telegram's `MarkdownV2`, which rejects a message with any unescaped special character.
     TelegramMarkdownV2,
 }
 
 impl Form {
-    /// A text of one line, such as a title.
+    /// A single-line field, such as a title.
     pub const fn line(markup: Markup, bytes_max: usize) -> Self {
         Self { markup, is_line: true, bytes_max }
     }
 
-    /// A text of several lines, such as a message.
+    /// A multi-line field, such as a message.
     pub const fn lines(markup: Markup, bytes_max: usize) -> Self {
         Self { markup, is_line: false, bytes_max }
     }
 
-    /// A short text beside the message, such as a footer or a column.
+    /// A short secondary field, such as a footer or a column.
     pub const fn aside(markup: Markup) -> Self {
         Self::line(markup, FACTS_ASIDE_BYTES_MAX)
     }
 
-    /// Tells whether the text is HTML, and so its template one of the HTML engine.
+    /// Returns whether the field is HTML, so that its template is rendered by the HTML engine.
     pub const fn is_html(&self) -> bool {
         matches!(self.markup, Markup::Html | Markup::HtmlPage)
     }
 }
 
 impl Markup {
-    /// Appends a character so that it is seen as it is.
+    /// Appends a character, escaped so that it is displayed literally.
     fn push(self, c: char, out: &mut String) {
         let entity = match c {
             '&' => "&amp;",
@@ -92,7 +92,7 @@ impl Markup {
         }
     }
 
-    /// Returns the characters that a backslash has to stand before.
+    /// Returns the characters that must be escaped with a backslash.
     const fn marks(self) -> &'static str {
         match self {
             Self::Markdown => r"\`*_~|<",
@@ -108,13 +108,13 @@ impl Markup {
         out
     }
 
-    /// Writes a link so that whoever shows it finds where it ends.
+    /// Escapes a URL so that the service still recognizes all of it as a link.
     fn write_link(self, link: &str) -> String {
-        // Markdown's own marks mean nothing inside of a bare link, a backslash would belong to it.
+        // Markdown has no markup inside a bare URL, and a backslash would become part of the URL.
         if self == Self::Markdown { link.to_string() } else { self.write(link) }
     }
 
-    /// Writes as much of a text as has room, with dots for the rest.
+    /// Escapes `text` and truncates it to `room` bytes, ending with `...` if it was truncated.
     pub(super) fn write_cut(self, text: &str, room: usize) -> String {
         let dots = self.write("...");
         let mut out = String::new();
@@ -136,14 +136,14 @@ impl Markup {
     }
 }
 
-/// Says what a notification is about without any template, and which field's template failed why:
-/// how many alerts fire and have ended, their names, what they say, and where to read on.
+/// Builds the fallback message without using a template: the numbers of firing and resolved alerts,
+/// their names and summaries, a link to the web UI, and which field's template failed and why.
 pub fn write(data: &Data<'_>, field: &str, error: &str, form: &Form) -> String {
     let markup = form.markup;
     let room = form.bytes_max.min(FACTS_BYTES_MAX);
     let between = if form.is_line { " " } else { "\n\n" };
     let remark = format!("{between}(the template of {field} failed: {})", brief(error));
-    // What is known of the alerts comes first where there is little room.
+    // If space is tight, the alerts take priority over the error.
     let remark = markup.write_cut(&remark, room / 2);
     let link = format!("{}/#/alerts?receiver={}", data.external_url, escape_query(&data.receiver));
     let link = markup.write(between) + &markup.write_link(&link);
@@ -153,13 +153,13 @@ pub fn write(data: &Data<'_>, field: &str, error: &str, form: &Form) -> String {
     markup.write_cut(&facts, left - link.len()) + link + &remark
 }
 
-/// Returns an error of a template without the place, which only the log has room for.
+/// Returns a template error without its source location, which only the log has space for.
 fn brief(error: &str) -> Cow<'_, str> {
     let why = match error.rsplit_once(">: ") {
         Some((_, why)) => why,
         None => error.trim_start_matches("template: ").split_once(": ").map_or(error, |(_, w)| w),
     };
-    // Where the text only calls a template that fails, that one's name is what helps.
+    // If the error is inside a called template, that template's name is the useful part.
     let inside = error.split_once("executing \"").and_then(|(_, rest)| rest.split_once("\" at <"));
     match inside {
         Some((name, _)) if !name.is_empty() => format!("{why}, in {name}").into(),
@@ -211,7 +211,7 @@ fn firing_first<'a>(data: &Data<'a>) -> impl Iterator<Item = &'a Told> {
     firing.chain(resolved).copied().collect::<Vec<_>>().into_iter()
 }
 
-/// Returns what an alert says for itself: its summary, else its description, else its labels.
+/// Returns an alert's summary, else its description, else its labels.
 fn saying(told: &Told) -> String {
     let alert = &told.alert;
     let annotation = |name| alert.annotations.get(name).filter(|text| !text.trim().is_empty());
@@ -227,7 +227,7 @@ fn one_line(text: &str) -> String {
     truncate_bytes(&words.join(" "), FACTS_SAYING_BYTES_MAX).0.into_owned()
 }
 
-/// Returns the first texts, each once, and whether there are others.
+/// Returns the first `FACTS_ALERTS_MAX` distinct strings, and whether there are more.
 fn distinct(texts: impl Iterator<Item = String>) -> (Vec<String>, bool) {
     let mut found: Vec<String> = Vec::new();
     for text in texts {

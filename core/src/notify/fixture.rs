@@ -14,7 +14,7 @@ use crate::{
 
 pub(crate) const URL: &str = "http://hook.example/alerts/s3cret-path";
 
-/// An alert that began at `starts`, and has ended if `ends` is not empty.
+/// An alert that started at `starts`, and is resolved if `ends` is not empty.
 pub(crate) fn told(
     labels: Labels,
     annotations: Labels,

@@ -1,4 +1,4 @@
-//! `global`: what integrations take over where they say nothing themselves.
+//! The `global` section: defaults for the settings that integrations leave unset.
 
 use alloc::{
     format,
@@ -19,17 +19,17 @@ use crate::{
 schema! {
     /// The section `global`, defaults filled in.
     pub struct Global {
-        /// How long an alert without an end stays active after its last post.
+        /// How long an alert without `endsAt` stays active after it was last received.
         pub resolve_timeout: Span = Span(Duration::from_secs(300)); always,
-        /// How integrations without an `http_config` of their own talk HTTP.
+        /// The HTTP client settings for integrations without their own `http_config`.
         pub http_config: Option<HttpConfig> = Some(HttpConfig::default()),
         /// Jira's API.
         pub jira_api_url: Url,
         /// The sender of mails.
         pub smtp_from: String,
-        /// What mail servers are greeted with.
+        /// The host name to send in EHLO.
         pub smtp_hello: String = "localhost".to_string(),
-        /// Where mails are handed in.
+        /// The SMTP server.
         pub smtp_smarthost: Smarthost,
         /// The user at the mail server; empty for none.
         pub smtp_auth_username: String,
@@ -43,13 +43,13 @@ schema! {
         pub smtp_auth_secret_file: String,
         /// The identity for PLAIN.
         pub smtp_auth_identity: String,
-        /// Where access tokens for XOAUTH2 come from.
+        /// The source of access tokens for XOAUTH2.
         pub smtp_auth_oauth2: Option<OAuth2>,
         /// Whether a mail server has to offer STARTTLS.
         pub smtp_require_tls: bool = true; always,
-        /// How TLS to mail servers is made.
+        /// The TLS settings for SMTP servers.
         pub smtp_tls_config: Option<TlsConfig> = Some(TlsConfig::default()),
-        /// Whether TLS begins with the connection; unset lets the port decide.
+        /// Whether to use implicit TLS; if unset, the port decides.
         pub smtp_force_implicit_tls: Option<bool>,
         /// Slack's incoming webhook.
         pub slack_api_url: SecretUrl,
@@ -59,27 +59,27 @@ schema! {
         pub slack_app_token: Secret,
         /// The file with that token.
         pub slack_app_token_file: String,
-        /// Where Slack apps post.
+        /// The URL that Slack apps post to.
         pub slack_app_url: Url = Url::new("https://slack.com/api/chat.postMessage"),
         /// PagerDuty's events API, version 2.
         pub pagerduty_url: Url = Url::new("https://events.pagerduty.com/v2/enqueue"),
         /// OpsGenie's API.
         pub opsgenie_api_url: Url = Url::new("https://api.opsgenie.com/"),
-        /// The key for it.
+        /// The OpsGenie API key.
         pub opsgenie_api_key: Secret,
         /// The file with that key.
         pub opsgenie_api_key_file: String,
         /// WeChat's API.
         pub wechat_api_url: Url = Url::new("https://qyapi.weixin.qq.com/cgi-bin/"),
-        /// The secret for it.
+        /// The WeChat API secret.
         pub wechat_api_secret: Secret,
         /// The file with that secret.
         pub wechat_api_secret_file: String,
-        /// The corporation at WeChat.
+        /// The WeChat corporation ID.
         pub wechat_api_corp_id: String,
         /// VictorOps' API.
         pub victorops_api_url: Url = Url::new(VICTOROPS),
-        /// The key for it.
+        /// The VictorOps API key.
         pub victorops_api_key: Secret,
         /// The file with that key.
         pub victorops_api_key_file: String,
@@ -93,7 +93,7 @@ schema! {
         pub webex_api_url: Url = Url::new("https://webexapis.com/v1/messages"),
         /// Rocket.Chat's API.
         pub rocketchat_api_url: Url = Url::new("https://open.rocket.chat/"),
-        /// The token for it.
+        /// The Rocket.Chat API token.
         pub rocketchat_token: Secret,
         /// The file with that token.
         pub rocketchat_token_file: String,
@@ -111,7 +111,7 @@ schema! {
 const VICTOROPS: &str = "https://alert.victorops.com/integrations/generic/20131114/alert/";
 
 impl Global {
-    /// Returns how integrations without an `http_config` of their own talk HTTP.
+    /// Returns the HTTP client settings for integrations without their own `http_config`.
     ///
     /// # Errors
     /// The section is null.
@@ -121,7 +121,7 @@ impl Global {
             .ok_or_else(|| "global.http_config is null; add settings or remove the key".into())
     }
 
-    /// Returns what is set twice: the field, and what is wrong. In Alertmanager's order.
+    /// Returns the conflicting settings as field and error message, in Alertmanager's order.
     pub fn conflicts(&self) -> Vec<(&'static str, String)> {
         let slack_url = !self.slack_api_url.0.is_empty() || !self.slack_api_url_file.is_empty();
         let slack_token = !self.slack_app_token.is_empty() || !self.slack_app_token_file.is_empty();
@@ -130,7 +130,7 @@ impl Global {
             (!inline.is_empty() && !file.is_empty()).then_some((key, text))
         };
         let url = &self.slack_api_url.0;
-        // A printed configuration hides which URL it is.
+        // A printed configuration masks the URL.
         let is_app_url = url.expose() == self.slack_app_url.0 || url.is_masked();
         let slack_both = slack_url && slack_token && !is_app_url;
         let slack = slack_both.then(|| {

@@ -24,7 +24,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a body, as incident.io documents it.
+/// The maximum size of a body in bytes, as documented by incident.io.
 const BODY_MAX: usize = 512 * 1024;
 /// The maximum size of an annotation or metadata value in a body that is otherwise too large.
 const VALUE_BYTES_MAX: usize = 4096;
@@ -32,9 +32,9 @@ const VALUE_BYTES_MAX: usize = 4096;
 schema! {
     /// The settings in `incidentio_configs`.
     pub struct IncidentioConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The alert source.
         pub url: Option<Url>; always,
@@ -44,11 +44,11 @@ schema! {
         pub alert_source_token: Secret,
         /// The file with that token.
         pub alert_source_token_file: String,
-        /// The most alerts in one notification; 0 means all.
+        /// The maximum number of alerts in one notification; 0 means no limit.
         pub max_alerts: u64; always,
-        /// How long one attempt may take; 0 leaves it to the notification's deadline.
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
         pub timeout: GoSpan; always,
-        /// What goes along with the alerts: names, and templates of values.
+        /// Metadata sent with the alerts; the values are templates.
         pub metadata: BTreeMap<String, String>,
     }
 }
@@ -95,7 +95,7 @@ impl Service for IncidentioConfig {
         render.finish()?;
         let mut json = write_body(&render.data, &metadata);
         if json.len() > BODY_MAX {
-            // As Alertmanager does: the first alert stands for all, the rest stays as it was.
+            // As in Alertmanager: keep only the first alert, and leave the other fields unchanged.
             render.data.alerts.truncate(1);
             json = write_body(&render.data, &metadata);
             render.warn(format!("the body must be at most {BODY_MAX} bytes; sent the first alert"));
@@ -133,7 +133,7 @@ fn shorten_all(annotations: &Labels) -> Labels {
     Labels::from_pairs(annotations.iter().map(|(name, value)| (name, shorten(value))))
 }
 
-/// Writes the body of a webhook, and what goes along with it.
+/// Writes a webhook body with the metadata added.
 fn write_body(data: &Data<'_>, metadata: &BTreeMap<String, String>) -> String {
     let mut json = body::write(data, "1");
     if !metadata.is_empty() {
@@ -141,14 +141,14 @@ fn write_body(data: &Data<'_>, metadata: &BTreeMap<String, String>) -> String {
         for (name, value) in metadata {
             object.text(name, value);
         }
-        // The body is an object with a line feed behind it.
+        // The body is an object followed by a line feed.
         json.truncate(json.len() - "}\n".len());
         json.push_str(&format!(",\"metadata\":{}}}\n", object.done()));
     }
     json
 }
 
-/// Returns what incident.io says about a refusal: `message: error: e1, e2`.
+/// Extracts the error from an incident.io response: `message: error: e1, e2`.
 fn detail(body: &[u8]) -> String {
     let Ok(json) = serde_json::from_slice::<Json>(body) else { return String::new() };
     let text = |value: &Json| value.as_str().unwrap_or_default().to_string();

@@ -1,4 +1,4 @@
-//! One way to notify: an entry of a receiver's `*_configs` lists.
+//! An integration: an entry of one of a receiver's `*_configs` lists.
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 
@@ -20,20 +20,20 @@ use crate::{
 /// One entry of a receiver's `*_configs` lists, ready to use.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Integration {
-    /// What it does, with its own settings.
+    /// The kind of integration, with its settings.
     pub kind: Kind,
-    /// The word for its kind in metrics and the notification log, as in [`Kind::name`].
+    /// The name of its kind in metrics and the notification log, as in [`Kind::name`].
     pub name: &'static str,
-    /// Its place among the receiver's entries of the same kind, from 0.
+    /// Its zero-based index among the receiver's entries of the same kind.
     pub index: u32,
-    /// Whether it also tells of resolved alerts.
+    /// Whether to notify about resolved alerts.
     pub send_resolved: bool,
-    /// How it talks HTTP: its own `http_config`, else the global one.
+    /// The HTTP client settings: its own `http_config`, else the global one.
     pub http: Arc<HttpConfig>,
 }
 
 impl Integration {
-    /// Returns the key under which the notification log knows what it was told of a group.
+    /// Returns the notification log key for this integration and a group.
     pub fn log_key(&self, group_key: &Arc<str>, receiver: &Arc<str>) -> nflog::Key {
         nflog::Key {
             group_key: group_key.clone(),
@@ -43,16 +43,16 @@ impl Integration {
         }
     }
 
-    /// Returns the alerts of a notification that it tells: all, or the firing ones without
-    /// `send_resolved`.
+    /// Returns the alerts of a notification that this integration sends: all of them, or only the
+    /// firing ones without `send_resolved`.
     pub fn told<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
         let with_resolved = self.send_resolved;
         notification.alerts.iter().filter(move |told| with_resolved || !told.resolved)
     }
 }
 
-/// Makes the list of kinds; `no_http` marks those without an `http_config`. The order is
-/// Alertmanager's for keys in a receiver, and for printing.
+/// Defines `Kind`; `no_http` marks the kinds without an `http_config`. The order is Alertmanager's
+/// for keys in a receiver, and for printing.
 macro_rules! kinds {
     ($($kind:ident($config:ty), $list:literal, $doc:literal $(, $without:ident)?;)*) => {
         /// The kinds of integration, with their settings.
@@ -65,7 +65,7 @@ macro_rules! kinds {
         pub const LISTS: &[&str] = &[$($list),*];
 
         impl Kind {
-            /// Returns the word for the kind in metrics and the notification log.
+            /// Returns the name of the kind in metrics and the notification log.
             pub const fn name(&self) -> &'static str {
                 match self {
                     $( Self::$kind(_) => <$config as Service>::NAME, )*
@@ -79,10 +79,10 @@ macro_rules! kinds {
                 }
             }
 
-            /// Reads one element of a list; `None` if `list` is no such key.
+            /// Reads one element of a list, or returns `None` if `list` is not a known key.
             ///
             /// # Errors
-            /// The first rule that the element breaks.
+            /// The first invalid value in the element.
             pub fn read(
                 list: &str,
                 at: &At<'_>,
@@ -109,7 +109,7 @@ macro_rules! kinds {
                 }
             }
 
-            /// Tells whether resolved alerts are told too.
+            /// Returns whether to notify about resolved alerts.
             pub fn send_resolved(&self) -> bool {
                 match self {
                     $( Self::$kind(config) => config.send_resolved, )*
@@ -122,7 +122,7 @@ macro_rules! kinds {
                 }
             }
 
-            /// Returns how it talks HTTP.
+            /// Returns the HTTP client settings.
             pub fn http(&self) -> HttpConfig {
                 let mut http = self.own_http().cloned().unwrap_or_default();
                 match self {
@@ -131,7 +131,7 @@ macro_rules! kinds {
                 http
             }
 
-            /// Returns how TLS is made where it is not HTTP that is spoken.
+            /// Returns the TLS settings for SMTP, if this is an email integration.
             pub fn mail_tls(&self) -> Option<&TlsConfig> {
                 match self {
                     Self::Email(config) => config.tls_config.as_ref(),
@@ -139,8 +139,8 @@ macro_rules! kinds {
                 }
             }
 
-            /// Returns the files that have to be there before it is used, as Alertmanager reads
-            /// them once when it loads.
+            /// Returns the files that must exist when the configuration is loaded, because
+            /// Alertmanager reads them then.
             pub fn early_files(&self) -> Vec<&str> {
                 let paths = match self {
                     Self::Rocketchat(config) => [&*config.token_file, &config.token_id_file],
@@ -150,10 +150,10 @@ macro_rules! kinds {
                 paths.into_iter().filter(|path| !path.is_empty()).collect()
             }
 
-            /// Takes over from `global` what is not set, and checks what is left.
+            /// Fills in unset settings from `global`, and validates the result.
             ///
             /// # Errors
-            /// What is missing or contradicts itself.
+            /// A setting is missing, or settings conflict.
             pub fn inherit(&mut self, global: &Global) -> Result<(), String> {
                 match self {
                     $( Self::$kind(config) => {
@@ -178,24 +178,24 @@ macro_rules! kinds {
                 }
             }
 
-            /// Tells whether a turn about few alerts takes some microseconds.
+            /// Returns whether [`turn`](Self::turn) takes only microseconds for a few alerts.
             pub fn is_light(&self) -> bool {
                 match self {
                     $( Self::$kind(config) => config.is_light(), )*
                 }
             }
 
-            /// Returns what the next attempts are to remember because something could not be sent.
+            /// Returns the cache for later attempts, if a transport error changes it.
             pub fn learn(&self, talk: &Talk<'_>, error: &SendError) -> Option<Memory> {
                 match self {
                     $( Self::$kind(config) => config.learn(talk, error), )*
                 }
             }
 
-            /// Returns the next request of an attempt, or its end.
+            /// Returns the next request of an attempt, or its outcome.
             ///
             /// # Errors
-            /// Its end.
+            /// The outcome of the attempt, if there is no state to save.
             pub fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
                 match self {
                     $( Self::$kind(config) => config.turn(talk), )*
@@ -238,7 +238,7 @@ kinds! {
     Log(log::LogConfig), "log_configs", "Writes to campana's own log.", no_http;
 }
 
-/// The order in which a receiver's integrations are built, which is that of their deliveries.
+/// The order in which a receiver's integrations are built, which is also the delivery order.
 pub const BUILD_ORDER: [&str; 19] = [
     "webhook_configs",
     "email_configs",

@@ -1,8 +1,8 @@
 //! Jira: keeps one issue for each group of alerts.
 //!
-//! A conversation of up to four requests: look the issue up, make or change it, ask what it can
-//! become, and let it become that. Which comes next follows from the answers so far. If Jira
-//! refuses optional fields, the second request is repeated without them.
+//! An attempt makes up to four requests: search for the issue, create or update it, list its
+//! transitions, and apply one. The responses so far determine the next request. If Jira refuses
+//! optional fields, the second request is repeated without them.
 
 mod field;
 mod issue;
@@ -36,13 +36,13 @@ use crate::{
 schema! {
     /// The settings in `jira_configs`.
     pub struct JiraConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where the API is, version included.
+        /// The API URL, including the version.
         pub api_url: Url,
-        /// `cloud`, `datacenter`, or `auto` to tell by the host.
+        /// `cloud`, `datacenter`, or `auto` to detect the type from the host.
         pub api_type: String = "auto".to_string(),
         /// The project's key; a template.
         pub project: String,
@@ -57,15 +57,15 @@ schema! {
         pub priority: String = r#"{{ template "jira.default.priority" . }}"#.to_string(),
         /// The issue's type; a template.
         pub issue_type: String,
-        /// The transition that opens a done issue again.
+        /// The transition that reopens a done issue.
         pub reopen_transition: String,
-        /// The transition that ends an issue.
+        /// The transition that resolves an issue.
         pub resolve_transition: String,
-        /// The resolution of issues that are left alone.
+        /// The resolution of issues that are never reopened.
         pub wont_fix_resolution: String,
-        /// For how long a done issue is opened again; after that, a new one is made.
+        /// How long after its resolution an issue is reopened; after that, a new one is created.
         pub reopen_duration: Span,
-        /// Further fields of the issue; structures of templates. They win over those above.
+        /// Additional fields of the issue, as structures of templates. They override those above.
         pub fields: BTreeMap<String, Any>,
     }
 }
@@ -84,17 +84,17 @@ impl JiraConfig {
         }
     }
 
-    /// Tells whether this is Jira Cloud, which searches by another endpoint.
+    /// Returns whether this is Jira Cloud, which searches by another endpoint.
     fn is_cloud(&self) -> bool {
         let host = url::host(&self.api_url.0).to_ascii_lowercase();
         match &*self.api_type {
-            // Tokens for some scopes only work at the second.
+            // Some scoped tokens work only at `api.atlassian.com`.
             "auto" => host.ends_with("atlassian.net") || host == "api.atlassian.com",
             kind => kind == "cloud",
         }
     }
 
-    /// Returns the API's URL with a path behind its own.
+    /// Returns the API URL with `path` appended.
     fn url(&self, path: &str) -> String {
         let (own, query) = match self.api_url.0.split_once('?') {
             Some((own, query)) => (own, format!("?{query}")),
@@ -109,15 +109,15 @@ impl JiraConfig {
             None => Request::new(method, url),
         };
         request.user_agent = Some("Go-http-client/1.1");
-        // Whether Jira did what it was asked cannot be known then, and asking again makes copies.
+        // After a transport error the outcome is unknown, and a retry could create duplicates.
         request.retries_transport = false;
         request.header("Accept-Language", "en")
     }
 
-    /// The first request: which issue is there already?
+    /// The first request: searches for the group's issue.
     fn search(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         let mut render = talk.render(0);
-        // Its template errors are found before anything is sent; the issue is made again later.
+        // Render the issue now to find template errors before anything is sent.
         let _ = self.issue(talk, &mut render, true, &[]);
         let project = render.text(&self.project);
         render.finish()?;
@@ -152,7 +152,7 @@ impl JiraConfig {
         Ok(request.into())
     }
 
-    /// The second request: make the issue, or change it.
+    /// The second request: creates or updates the issue.
     fn write(
         &self,
         talk: &Talk<'_>,
@@ -191,7 +191,7 @@ impl JiraConfig {
         refused.collect()
     }
 
-    /// Writes the issue as it shall be, without the configured values of the `refused` fields.
+    /// Renders the issue as JSON, without the configured values of the `refused` fields.
     fn issue(
         &self,
         talk: &Talk<'_>,
@@ -226,7 +226,7 @@ impl JiraConfig {
         if !description.is_empty() && is_written {
             let path = self.api_url.0.split('?').next().unwrap_or_default();
             let json = if path.trim_end_matches('/').ends_with("/3") {
-                // Version 3 takes documents only, and would refuse the issue for a plain text.
+                // API version 3 accepts only documents, and would reject plain text.
                 issue::compact(&description).unwrap_or_else(|| issue::document(&description))
             } else {
                 json::text(&description)
@@ -245,7 +245,7 @@ impl JiraConfig {
         Object::new().raw("fields", &object.done()).done()
     }
 
-    /// The third request and the fourth: let the issue become what the alerts say.
+    /// The third and fourth requests: reopens or resolves the issue to match the alerts.
     fn become_right(
         &self,
         talk: &Talk<'_>,
@@ -285,12 +285,12 @@ impl JiraConfig {
     }
 }
 
-/// The room for a fallback message in a summary and in a description.
+/// The size limits for a fallback message in the summary and in the description.
 const SUMMARY_MAX: usize = 255;
 const DESCRIPTION_MAX: usize = 32_767;
-/// The label of an issue that lacks one because its template failed.
+/// The label that replaces one whose template failed.
 const NO_LABEL: &str = "template-failed";
-/// What errors of the first request begin with.
+/// The prefix of errors from the search request.
 const LOOK_UP: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
 
 impl Service for JiraConfig {
@@ -323,7 +323,7 @@ impl Service for JiraConfig {
     }
 }
 
-/// Returns how the second request asks, and the path it asks for.
+/// Returns the method and path of the second request.
 fn written(found: Option<&Issue>) -> (&'static str, String) {
     found.map_or(("POST", "issue".to_string()), |issue| ("PUT", issue.path()))
 }
@@ -333,7 +333,7 @@ fn write_prefix(found: Option<&Issue>) -> String {
     format!("failed to {method} request to {path:?}: ")
 }
 
-/// Goes on after an answer of success.
+/// Returns the attempt's outcome as an error unless the response is a success.
 fn succeed(talk: &Talk<'_>, answer: &Answer, prefix: &str) -> Result<(), Outcome> {
     match talk.judge_body(answer, &[429]) {
         Outcome::Delivered => Ok(()),

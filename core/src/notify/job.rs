@@ -1,4 +1,4 @@
-//! What is to be said: the notification of one flush, and one integration's part in it.
+//! The notification of one flush, and the delivery job of each integration.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
 
@@ -15,42 +15,43 @@ use crate::{
     time::{Stamp, Timestamp},
 };
 
-/// What one flush of one group has to say. Built once, shared by all integrations.
+/// The notification of one flush of one group. Built once, and shared by all integrations.
 #[derive(Clone, Debug)]
 pub struct Notification {
     /// The receiver's name, as configured.
     pub receiver: Arc<str>,
     /// The group's key, part of the notification log's keys.
     pub group_key: Arc<str>,
-    /// The labels the group was made by.
+    /// The labels that the alerts are grouped by.
     pub group_labels: Labels,
     /// The route's labels, rendered.
     pub route_labels: Labels,
     /// The alerts that are left after muting, in no particular order.
     pub alerts: Arc<[Told]>,
-    /// Where this server is reached by users; no trailing slash.
+    /// The external URL of this server, without a trailing slash.
     pub external_url: Arc<str>,
-    /// The tick the flush belongs to, by the wall clock.
+    /// The wall-clock time of the tick that the flush belongs to.
     pub tick: Timestamp,
     /// The group's flush number, from 1.
     pub flush: u64,
 }
 
-/// One alert as a notification tells it.
+/// An alert as it appears in a notification.
 #[derive(Clone, Debug)]
 pub struct Told {
-    /// The alert; `ends_at` is zero unless it has resolved, so that it cannot end midway.
+    /// The alert. `ends_at` is zero unless it is resolved, so that it cannot resolve during
+    /// delivery.
     pub alert: Alert,
     /// Its fingerprint.
     pub fingerprint: Fingerprint,
     /// Its hash in the notification log.
     pub hash: u64,
-    /// Whether it had ended when the flush began.
+    /// Whether it was resolved when the flush began.
     pub resolved: bool,
 }
 
 impl Told {
-    /// Takes an alert into a notification at `now`.
+    /// Captures an alert for a notification, with its status at `now`.
     pub fn new(mut alert: Alert, fingerprint: Fingerprint, hash: u64, now: Timestamp) -> Self {
         let resolved = alert.is_resolved(now);
         if !resolved {
@@ -63,27 +64,27 @@ impl Told {
 /// One integration's part of a notification.
 #[derive(Clone, Debug)]
 pub struct Job {
-    /// What to say.
+    /// The notification to send.
     pub notification: Arc<Notification>,
-    /// To whom and how.
+    /// The integration that sends it.
     pub integration: Arc<Integration>,
-    /// Why now.
+    /// The reason for the notification.
     pub reason: Reason,
     /// `User-Agent` of HTTP requests.
     pub user_agent: Arc<str>,
     /// The process's environment.
     pub environment: Arc<Environment>,
-    /// The name of this machine, for the ids of mails.
+    /// The host name of this machine, for the `Message-Id` of emails.
     pub hostname: Arc<str>,
-    /// The templates that texts are rendered with.
+    /// The templates for rendering.
     pub templates: template::Set,
-    /// What the last notification of the group to this integration left behind; empty for the first
-    /// one.
+    /// The data that the group's last notification to this integration stored; empty for the first
+    /// notification.
     pub stored: BTreeMap<String, nflog::Value>,
 }
 
 impl Job {
-    /// Returns who sends the requests of an attempt.
+    /// Returns the sender of an attempt's requests.
     pub fn sender(&self) -> Sender<'_> {
         Sender {
             name: self.integration.name,
@@ -93,7 +94,7 @@ impl Job {
         }
     }
 
-    /// Tells whether each step of an attempt takes some microseconds only: few short alerts, no
+    /// Returns whether each step of an attempt takes only microseconds: a few short alerts, no
     /// templates, and nothing to sign.
     pub fn is_light(&self) -> bool {
         let alerts = &self.notification.alerts;
@@ -106,7 +107,8 @@ impl Job {
             && alerts.iter().map(bytes).sum::<usize>() <= LIGHT_ALERT_BYTES_MAX
     }
 
-    /// Returns the alerts this integration tells: all, or the firing ones without `send_resolved`.
+    /// Returns the alerts that this integration sends: all of them, or only the firing ones without
+    /// `send_resolved`.
     pub fn told(&self) -> impl Iterator<Item = &Told> {
         self.integration.told(&self.notification)
     }

@@ -26,31 +26,31 @@ impl Object {
         Self { json }
     }
 
-    /// Adds a text.
+    /// Adds a string.
     pub fn text(&mut self, key: &str, text: &str) -> &mut Self {
         self.json.text(key, text);
         self
     }
 
-    /// Adds a text unless it is empty.
+    /// Adds a string unless it is empty.
     pub fn some_text(&mut self, key: &str, text: &str) -> &mut Self {
         if text.is_empty() { self } else { self.text(key, text) }
     }
 
-    /// Adds JSON that is written already: an object, a list, a number.
+    /// Adds JSON that is already serialized.
     pub fn raw(&mut self, key: &str, json: &str) -> &mut Self {
         self.json.key(key);
         self.json.raw(json);
         self
     }
 
-    /// Adds a truth value.
+    /// Adds a boolean.
     pub fn boolean(&mut self, key: &str, value: bool) -> &mut Self {
         self.json.truth(key, value);
         self
     }
 
-    /// Adds a whole number.
+    /// Adds an integer.
     pub fn number(&mut self, key: &str, value: i64) -> &mut Self {
         self.json.number(key, value);
         self
@@ -63,21 +63,21 @@ impl Object {
         self
     }
 
-    /// Returns the object, without a line feed behind it.
+    /// Returns the object, without a trailing line feed.
     pub fn done(&mut self) -> String {
         self.json.close('}');
         core::mem::take(&mut self.json).text
     }
 }
 
-/// Writes a list of JSON that is written already.
+/// Writes an array of values that are already serialized.
 pub fn list<T: AsRef<str>>(items: impl IntoIterator<Item = T>) -> String {
     let mut json = Json::default();
     json.list(items, |json, item| json.raw(item.as_ref()));
     json.text
 }
 
-/// Returns a text as JSON.
+/// Serializes a string as JSON.
 pub fn text(text: &str) -> String {
     let mut json = Json::default();
     json.string(text);
@@ -96,7 +96,7 @@ fn add_value(json: &mut Json, value: &Value) {
         Value::Null => json.raw("null"),
         Value::Bool(value) => json.raw(if *value { "true" } else { "false" }),
         Value::Number(number) => match number.as_f64().filter(|_| number.is_f64()) {
-            // A number that JSON has is finite, and only others have no form.
+            // Only non-finite numbers cannot be formatted, and JSON has none.
             Some(float) => json.raw(&json_number(float).unwrap_or_default()),
             None => json.raw(&format!("{number}")),
         },

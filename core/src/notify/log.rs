@@ -15,9 +15,9 @@ use crate::{
 };
 
 schema! {
-    /// The settings in `log_configs`, campana's own.
+    /// The settings in `log_configs`, a campana extension.
     pub struct LogConfig {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
     }
 }
@@ -30,8 +30,8 @@ impl Service for LogConfig {
     }
 }
 
-/// Says what to print: whom it is for, how many alerts fire and ended, and the labels of the first
-/// ones, in the order in which a webhook would list them.
+/// Builds the log event: the receiver, the numbers of firing and resolved alerts, and the labels of
+/// the first alerts, in the order in which a webhook would list them.
 fn print(job: &Job) -> Event {
     let data = Data::new(job, 0);
     let resolved = data.alerts.iter().filter(|told| told.resolved).count();

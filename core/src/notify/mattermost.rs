@@ -21,15 +21,16 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a title made of plain facts.
+/// The maximum size in bytes of a fallback message in the title.
 const TITLE_MAX: usize = 500;
 
 schema! {
-    /// The settings in `mattermost_configs`. Without `attachments` the texts make one attachment.
+    /// The settings in `mattermost_configs`. Without `attachments`, the top-level fields form one
+    /// attachment.
     pub struct MattermostConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The webhook.
         pub webhook_url: SecretUrl,
@@ -37,43 +38,43 @@ schema! {
         pub webhook_url_file: String,
         /// The channel, if not the webhook's own; a template.
         pub channel: String,
-        /// The name to post under; a template.
+        /// The user name to post as; a template.
         pub username: String = r#"{{ template "mattermost.default.username" . }}"#.to_string(),
         /// The text; a template.
         pub text: String = r#"{{ template "mattermost.default.text" . }}"#.to_string(),
-        /// The text where attachments cannot be shown; a template.
+        /// The text for clients that cannot show attachments; a template.
         pub fallback: String = r#"{{ template "mattermost.default.fallback" . }}"#.to_string(),
-        /// The colour of the edge; a template.
+        /// The colour of the attachment's border; a template.
         pub color: String = r#"{{ template "mattermost.default.color" . }}"#.to_string(),
         /// The text above the attachment; a template.
         pub pretext: String,
         /// The author; a template.
         pub author_name: String,
-        /// Where the author's name leads; a template.
+        /// The link of the author's name; a template.
         pub author_link: String,
-        /// The author's picture; a template.
+        /// The author's icon; a template.
         pub author_icon: String,
         /// The title; a template.
         pub title: String = r#"{{ template "mattermost.default.title" . }}"#.to_string(),
-        /// Where the title leads; a template.
+        /// The link of the title; a template.
         pub title_link: String = r#"{{ template "mattermost.default.titlelink" . }}"#.to_string(),
         /// The table.
         pub fields: Vec<MattermostField>,
-        /// The small picture; a template.
+        /// The thumbnail URL; a template.
         pub thumb_url: String,
-        /// The text below; a template.
+        /// The footer; a template.
         pub footer: String,
-        /// The picture below; a template.
+        /// The footer's icon; a template.
         pub footer_icon: String,
-        /// The picture; a template.
+        /// The image URL; a template.
         pub image_url: String,
-        /// The sender's picture by its URL; a template.
+        /// The URL of the sender's icon; a template.
         pub icon_url: String,
-        /// The sender's picture by its name; a template.
+        /// The sender's icon as an emoji; a template.
         pub icon_emoji: String,
-        /// The attachments instead of the one made of the texts above.
+        /// The attachments, which replace the one built from the fields above.
         pub attachments: Vec<MattermostAttachment>,
-        /// The kind of the post; a template.
+        /// The type of the post; a template.
         pub kind: String as "type",
         /// The properties of the post.
         pub props: Option<MattermostProps>,
@@ -95,35 +96,35 @@ schema! {
 }
 
 schema! {
-    /// An attachment. All texts are templates.
+    /// An attachment. All strings are templates.
     pub struct MattermostAttachment {
-        /// The text where attachments cannot be shown.
+        /// The text for clients that cannot show attachments.
         pub fallback: String,
-        /// The colour of the edge.
+        /// The colour of the border.
         pub color: String,
-        /// The text above.
+        /// The text above the attachment.
         pub pretext: String,
         /// The text.
         pub text: String,
         /// The author.
         pub author_name: String,
-        /// Where the author's name leads.
+        /// The link of the author's name.
         pub author_link: String,
-        /// The author's picture.
+        /// The author's icon.
         pub author_icon: String,
         /// The title.
         pub title: String,
-        /// Where the title leads.
+        /// The link of the title.
         pub title_link: String,
         /// The table.
         pub fields: Vec<MattermostField>,
-        /// The small picture.
+        /// The thumbnail URL.
         pub thumb_url: String,
-        /// The text below.
+        /// The footer.
         pub footer: String,
-        /// The picture below.
+        /// The footer's icon.
         pub footer_icon: String,
-        /// The picture.
+        /// The image URL.
         pub image_url: String,
     }
 }
@@ -139,12 +140,12 @@ schema! {
 schema! {
     /// The priority of a post.
     pub struct MattermostPriority {
-        /// `urgent`, `important` or `standard`; a template. What renders to another word counts as
-        /// standard, what renders to nothing as no priority.
+        /// `urgent`, `important` or `standard`; a template. Any other value counts as `standard`,
+        /// and an empty one as no priority.
         pub priority: String,
         /// Whether readers are asked to acknowledge; not at standard priority.
         pub requested_ack: bool,
-        /// Whether readers are reminded until they do; at urgent priority only.
+        /// Whether readers are reminded until they acknowledge; at urgent priority only.
         pub persistent_notifications: bool,
     }
 }
@@ -196,7 +197,7 @@ impl MattermostAttachment {
 }
 
 impl MattermostPriority {
-    /// Writes the priority, with those of its wishes that Mattermost allows at that priority.
+    /// Writes the priority, with the options that Mattermost allows at that priority.
     fn body(&self, render: &mut Render<'_>) -> Option<String> {
         let word = render.beside("priority", &self.priority, "");
         if word.is_empty() {
@@ -221,7 +222,7 @@ impl MattermostConfig {
         at_most_one(at, "webhook_url", inline, file)
     }
 
-    /// Returns the attachment that the texts make.
+    /// Returns the attachment built from the top-level fields.
     fn own_attachment(&self) -> MattermostAttachment {
         MattermostAttachment {
             fallback: self.fallback.clone(),

@@ -1,11 +1,11 @@
-//! Items of [`client`](crate::client) under the paths that they had before there was such a module.
+//! Re-exports of [`client`](crate::client) items at their former paths, for compatibility.
 
 pub use crate::client::{
     Answer, Cause, Environment, Exchange, Fed, HttpConfig, Outcome, Secret, SecretSource,
     SendError, SendErrorKind,
 };
 
-/// Makes modules that lead to those of the same name in `client`.
+/// Defines deprecated modules that re-export those of the same name in `client`.
 macro_rules! moved {
     ($($name:ident)*) => { $(
         #[doc = concat!("Moved to `client::", stringify!($name), "`.")]
@@ -37,7 +37,7 @@ pub mod request {
         notify::Job,
     };
 
-    /// Makes the request as it goes out.
+    /// Builds the outgoing request.
     ///
     /// # Errors
     /// Those of [`client::request::exchange`].
@@ -51,7 +51,7 @@ pub mod request {
         client::request::exchange(request, &job.sender(), files, token, hidden)
     }
 
-    /// Says what an answer means.
+    /// Classifies a response.
     pub fn judge(
         job: &Job,
         answer: &Answer,

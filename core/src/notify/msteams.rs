@@ -19,7 +19,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a title made of plain facts.
+/// The maximum size in bytes of a fallback message in the title.
 const TITLE_MAX: usize = 500;
 /// The colours of the card: firing, resolved.
 const COLORS: [&str; 2] = ["8C1A1A", "2DC72D"];
@@ -27,9 +27,9 @@ const COLORS: [&str; 2] = ["8C1A1A", "2DC72D"];
 schema! {
     /// The settings in `msteams_configs`.
     pub struct MsTeamsConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The channel's webhook.
         pub webhook_url: SecretUrl,
@@ -37,7 +37,7 @@ schema! {
         pub webhook_url_file: String,
         /// The card's title; a template.
         pub title: String = r#"{{ template "msteams.default.title" . }}"#.to_string(),
-        /// What notifications of the message show; a template.
+        /// The summary that notifications in Teams show; a template.
         pub summary: String = r#"{{ template "msteams.default.summary" . }}"#.to_string(),
         /// The card's text; a template.
         pub text: String = r#"{{ template "msteams.default.text" . }}"#.to_string(),

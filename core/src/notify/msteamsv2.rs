@@ -19,9 +19,10 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a title made of plain facts.
+/// The maximum size in bytes of a fallback message in the title.
 const TITLE_MAX: usize = 500;
-/// The most bytes of a message. Teams says yes to longer ones, and shows nothing above some 28 kB.
+/// The maximum size of a message in bytes. Above about 28 kB, Teams reports success but shows
+/// nothing.
 pub(super) const MESSAGE_BYTES_MAX: usize = 27_000;
 /// A connector reports an error with status 200 and one of these phrases in the body. The first is
 /// followed by the real status.
@@ -33,9 +34,9 @@ const COLORS: [&str; 2] = ["Attention", "Good"];
 schema! {
     /// The settings in `msteamsv2_configs`.
     pub struct MsTeamsV2Config check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The workflow's webhook.
         pub webhook_url: SecretUrl,
@@ -60,7 +61,7 @@ impl Service for MsTeamsV2Config {
     const NAME: &'static str = "msteamsv2";
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
-        // Since 0.34 the proxy alone is taken over too.
+        // Since Alertmanager 0.34, an own `http_config` also inherits the global proxy.
         if let (Some(own), Some(global)) = (&mut self.http_config, &global.http_config)
             && own.proxy.url.is_none()
         {

@@ -24,39 +24,39 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The room for a fallback message.
+/// The size limit for a fallback message.
 const MESSAGE_MAX: usize = 130;
-/// The priority that wakes people up, where nobody knows which was meant.
+/// The priority if the intended one is unknown: the most urgent, so that someone is paged.
 const MOST_URGENT: &str = "P1";
-/// What a responder may be.
+/// The valid responder types.
 const TYPES: [&str; 5] = ["team", "teams", "user", "escalation", "schedule"];
-/// Tells OpsGenie that alerts are named by their alias.
+/// The query parameter that identifies an alert by its alias.
 const BY_ALIAS: &[(&str, &str)] = &[("identifierType", "alias")];
 
 schema! {
     /// The settings in `opsgenie_configs`.
     pub struct OpsgenieConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The key for the API; a template.
         pub api_key: Secret,
         /// The file with that key.
         pub api_key_file: String,
-        /// The API.
+        /// The API URL.
         pub api_url: Url,
-        /// What the alert is about; a template.
+        /// The alert's message; a template.
         pub message: String = r#"{{ template "opsgenie.default.message" . }}"#.to_string(),
-        /// The long explanation; a template.
+        /// The alert's description; a template.
         pub description: String = r#"{{ template "opsgenie.default.description" . }}"#.to_string(),
-        /// Where the alert comes from; a template.
+        /// The alert's source; a template.
         pub source: String = r#"{{ template "opsgenie.default.source" . }}"#.to_string(),
-        /// Further properties besides the common labels; the values are templates.
+        /// Properties in addition to the common labels; the values are templates.
         pub details: BTreeMap<String, String>,
-        /// What the alert is about, for OpsGenie's rules; a template.
+        /// The affected entity, for OpsGenie's rules; a template.
         pub entity: String,
-        /// Who is told.
+        /// The responders to notify.
         pub responders: Vec<Responder>,
         /// Actions offered with the alert, separated by commas; a template.
         pub actions: String,
@@ -66,21 +66,21 @@ schema! {
         pub note: String,
         /// The priority, `P1` to `P5`; a template.
         pub priority: String,
-        /// Whether message and description of an alert that is open already are replaced.
+        /// Whether to update the message and description of an alert that is already open.
         pub update_alerts: bool,
     }
 }
 
 schema! {
-    /// Who is told of an alert. Everything is a template.
+    /// A responder to notify of an alert. All fields are templates.
     pub struct Responder check Self::check {
         /// Its id.
         pub id: String,
-        /// Its name; of the type `teams`, several separated by commas.
+        /// Its name; for the type `teams`, several names separated by commas.
         pub name: String,
         /// The name of a user.
         pub username: String,
-        /// What it is.
+        /// The responder's type.
         pub kind: String as "type",
     }
 }
@@ -143,8 +143,8 @@ impl OpsgenieConfig {
         pair::at_most_one(at, "api_key", !inline.is_empty(), !file.is_empty())
     }
 
-    /// Returns the path behind `v2/alerts` and the body of a request: how many there are depends on
-    /// whether the alert is opened or closed.
+    /// Returns the last path segment and the body of the next request. The number of requests
+    /// depends on whether the alert is opened or closed.
     fn request(&self, talk: &Talk<'_>, render: &mut Render<'_>) -> (&'static str, String) {
         let mut body = Object::new();
         if !talk.is_firing() {
@@ -194,7 +194,7 @@ impl Service for OpsgenieConfig {
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.opsgenie_api_url, "OpsGenie")?;
         self.api_url = self.api_url.with_slash();
-        // Alertmanager lets a key of `global` win over a file named here.
+        // In Alertmanager, a key in `global` overrides a file configured here.
         let global = (&global.opsgenie_api_key, &global.opsgenie_api_key_file);
         if !pair::or_global((&mut self.api_key, &mut self.api_key_file), global) {
             return Err("no global OpsGenie API Key set either inline or in a file; add api_key \
@@ -235,8 +235,8 @@ impl Service for OpsgenieConfig {
     }
 }
 
-/// Splits a text at commas, without empty pieces. As in Alertmanager, only the blanks around the
-/// whole go away.
+/// Splits at commas and drops empty items. As in Alertmanager, only the whole string is trimmed,
+/// not each item.
 fn split(text: &str) -> Vec<&str> {
     text.trim().split(',').filter(|piece| !piece.is_empty()).collect()
 }

@@ -21,19 +21,19 @@ use super::{
 };
 use crate::client::{Cause, Outcome, Request, outcome::fail};
 
-/// The events API 1; `url` is for version 2 only.
+/// The URL of Events API v1; `url` applies to v2 only.
 const V1: &str = "https://events.pagerduty.com/generic/2010-04-15/create_event.json";
-/// The room for a fallback message.
+/// The size limit for a fallback message.
 const SUMMARY_MAX: usize = 1024;
 /// The maximum size of an event in bytes.
 const EVENT_MAX: usize = 512_000;
-/// The severity that wakes people up, where nobody knows which was meant.
+/// The severity if the intended one is unknown: the most urgent, so that someone is paged.
 const MOST_URGENT: &str = "critical";
 const TOO_LARGE: &str = "Custom details have been removed because the original event exceeds the \
                          maximum size of 512KB";
 
 impl PagerdutyConfig {
-    /// Tells whether the events API 1 is spoken: the kind of key decides.
+    /// Returns whether Events API v1 is used, which depends on the kind of key.
     fn is_v1(&self) -> bool {
         !self.service_key.is_empty() || !self.service_key_file.is_empty()
     }
@@ -66,7 +66,7 @@ impl PagerdutyConfig {
         if self.is_v1() {
             return texts;
         }
-        // There is no event without a source.
+        // PagerDuty requires a source.
         let server = render.data.external_url;
         texts.source = render.beside("source", &self.source, server);
         let severity = if self.severity.is_empty() { "error" } else { &self.severity };
@@ -95,7 +95,7 @@ impl PagerdutyConfig {
     }
 }
 
-/// The texts of an event.
+/// The rendered fields of an event.
 #[derive(Default)]
 struct Texts {
     key: String,
@@ -112,7 +112,7 @@ struct Texts {
 }
 
 impl Texts {
-    /// Writes an event of the API 1 around details that are written already.
+    /// Writes an Events API v1 event. `details` is already serialized.
     fn event_v1(&self, talk: &Talk<'_>, details: &str) -> String {
         let is_firing = talk.is_firing();
         let mut event = Object::new();
@@ -126,7 +126,7 @@ impl Texts {
         event.raw("details", details).done()
     }
 
-    /// Writes an event of the API 2 around details that are written already.
+    /// Writes an Events API v2 event. `details` is already serialized.
     fn event_v2(&self, talk: &Talk<'_>, details: &str) -> String {
         let mut payload = Object::new();
         payload.text("summary", &self.summary).text("source", &self.source);
@@ -168,7 +168,7 @@ impl Service for PagerdutyConfig {
             let detail = if answer.status == 400 { detail(&answer.body) } else { String::new() };
             let outcome = talk.judge(answer, &[if is_v1 { 403 } else { 429 }], &detail);
             return Ok(match outcome {
-                // The old events say so where others say 429.
+                // API v1 reports a rate limit with 403 instead of 429.
                 Outcome::Retry { error, retry_after, .. } if is_v1 && answer.status == 403 => {
                     Outcome::Retry { error, cause: Cause::RateLimited, retry_after }.into()
                 }
@@ -191,7 +191,7 @@ impl Service for PagerdutyConfig {
         }
         let write = if is_v1 { Texts::event_v1 } else { Texts::event_v2 };
         let mut event = write(&texts, talk, &details);
-        // The line feed behind it counts.
+        // The trailing line feed counts toward the limit.
         if event.len() >= EVENT_MAX {
             render.warn(format!("the event must be under {EVENT_MAX} bytes; omitted the details"));
             event = write(&texts, talk, &Object::new().text("error", TOO_LARGE).done());
@@ -204,7 +204,8 @@ impl Service for PagerdutyConfig {
     }
 }
 
-/// Returns what PagerDuty says about a refusal: `message: e1,e2`; a body of another shape as it is.
+/// Extracts the error from a PagerDuty response: `message: e1,e2`. A body in any other format is
+/// returned unchanged.
 fn detail(body: &[u8]) -> String {
     let json = serde_json::from_slice::<BTreeMap<String, Json>>(body).unwrap_or_default();
     let text = |value: &Json| value.as_str().unwrap_or_default().to_string();

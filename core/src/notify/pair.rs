@@ -1,4 +1,4 @@
-//! Settings that come as a value or as the file with it.
+//! Settings that are given either inline or as a file.
 
 use alloc::{format, string::String};
 
@@ -7,7 +7,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// Takes over a value and the file with it where neither is set. Returns whether one is then.
+/// Inherits the global value and file if neither is set. Returns whether one is set afterwards.
 pub fn or_global(own: (&mut Secret, &mut String), global: (&Secret, &String)) -> bool {
     if own.0.is_empty() && own.1.is_empty() {
         own.0.clone_from(global.0);
@@ -16,7 +16,7 @@ pub fn or_global(own: (&mut Secret, &mut String), global: (&Secret, &String)) ->
     !(own.0.is_empty() && own.1.is_empty())
 }
 
-/// Refuses a value and a file with it together.
+/// Checks that a setting is not given both inline and as a file.
 ///
 /// # Errors
 /// Both are set.
@@ -27,7 +27,7 @@ pub fn at_most_one(at: &At<'_>, key: &str, inline: bool, file: bool) -> Result<(
     Ok(())
 }
 
-/// Refuses a value and a file with it together, and neither.
+/// Checks that a setting is given either inline or as a file.
 ///
 /// # Errors
 /// Both are set or none is.

@@ -19,13 +19,13 @@ use crate::{
 };
 
 const API: &str = "https://api.pushover.net/1/messages.json";
-/// Where emergencies end that have a tag, which follows.
+/// The URL prefix for canceling emergency messages; the tag follows.
 const CANCEL: &str = "https://api.pushover.net/1/receipts/cancel_by_tag/";
-/// The priority of an emergency, which rings until somebody confirms it.
+/// The emergency priority, at which a message repeats until it is acknowledged.
 const EMERGENCY: &str = "2";
-/// Under which name the notification log knows that an emergency may ring.
+/// The notification log key that records that an emergency message may still be repeating.
 const RINGS: &str = "rings";
-/// The room for a fallback message in a title and in a message.
+/// The size limits for a fallback message in the title and in the message.
 const TITLE_MAX: usize = 250;
 const MESSAGE_MAX: usize = 1024;
 const SECOND: i64 = 1_000_000_000;
@@ -33,9 +33,9 @@ const SECOND: i64 = 1_000_000_000;
 schema! {
     /// The settings in `pushover_configs`.
     pub struct PushoverConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The user's key; a template.
         pub user_key: Secret,
@@ -60,15 +60,15 @@ schema! {
         /// The priority, from -2 to 2; a template.
         pub priority: String =
             r#"{{ if eq .Status "firing" }}2{{ else }}0{{ end }}"#.to_string(),
-        /// How often the user is told again until he confirms; whole seconds.
+        /// The interval at which an emergency message repeats until acknowledged; whole seconds.
         pub retry: TextSpan = TextSpan(60 * SECOND),
-        /// How long the user is told again; whole seconds.
+        /// How long an emergency message keeps repeating; whole seconds.
         pub expire: TextSpan = TextSpan(3600 * SECOND),
-        /// How long the message is kept; 0 means for good.
+        /// How long the message is kept; 0 means forever.
         pub ttl: TextSpan,
         /// Whether the message is HTML.
         pub html: bool,
-        /// Whether the message is shown in letters of one width.
+        /// Whether the message is shown in a monospace font.
         pub monospace: bool,
     }
 }
@@ -95,11 +95,11 @@ impl Service for PushoverConfig {
 
     fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         let mut render = talk.render(0);
-        // As unless configured.
+        // The same values as the default template.
         let urgency = if talk.is_firing() { EMERGENCY } else { "0" };
         let priority = render.beside("priority", &self.priority, urgency);
         let is_emergency = priority == EMERGENCY;
-        // What has ended is to ring no more. If that cannot be said, the end itself still can.
+        // Cancel the emergency once it resolves. If that fails, still send the resolved message.
         let is_over = talk.stored(RINGS).is_some() && !talk.is_firing();
         if let Some(answer) = talk.answers.get(usize::from(is_over)) {
             let outcome = talk.judge_json(answer, "status", &0.into());

@@ -1,9 +1,9 @@
-//! Templates of a notification: rendered with its data, errors collected.
+//! Renders the templates of a notification with its data, and collects the errors.
 //!
-//! A template that fails must not keep a page from leaving where that can be helped. So whoever
-//! renders a field says who reads it, by the method it calls: [`Render::told`] for what people
-//! read, [`Render::beside`] for what a message can do without, [`Render::text`] and
-//! [`Render::structure`] for what a service goes by, such as a URL, a key or a payload.
+//! A failing template must not block a notification if that can be avoided. The caller therefore
+//! chooses the method by the field's role: [`Render::told`] for human-readable fields,
+//! [`Render::beside`] for optional ones, and [`Render::text`] or [`Render::structure`] for required
+//! fields that the service interprets, such as a URL, a key or a payload.
 //!
 //! During an attempt, the first two also repair values that the service would refuse.
 
@@ -33,21 +33,21 @@ use crate::{
     time::Timestamp,
 };
 
-/// What the errors of templates begin with.
+/// The prefix of template errors.
 pub const TEMPLATE_ERROR: &str = "failed to template: ";
 
-/// What a text is to its notification, and so what becomes of one whose template fails.
+/// The role of a field in a notification, which decides what happens if its template fails.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// People read it: the plain facts stand for it.
+    /// Human-readable: the fallback message replaces it.
     Told,
-    /// The message can do without it: it is left out, or something harmless stands for it.
+    /// Optional: it is omitted, or a harmless default replaces it.
     Beside,
-    /// A service goes by it, and nobody can guess it: nothing leaves.
+    /// Required: the service interprets it and it cannot be guessed, so nothing is sent.
     Needed,
 }
 
-/// A text whose template failed.
+/// A field whose template failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Broken {
     /// The setting, as `title` or `fields[0].value`; empty when it is not known.
@@ -56,21 +56,21 @@ pub struct Broken {
     pub error: String,
 }
 
-/// What a turn notes about its texts.
+/// The diagnostics collected while an integration builds a request.
 #[derive(Debug, Default)]
 pub(super) struct Notes {
-    /// Those that failed.
+    /// The templates that failed.
     pub(super) failed: RefCell<Vec<Failed>>,
-    /// All of them, where a trial asks for that.
+    /// All rendered templates; collected only for a sample render.
     pub(super) rendered: Option<RefCell<Vec<Rendered>>>,
-    /// What the operator should know of the notification.
+    /// Warnings for the operator.
     pub(super) remarks: RefCell<Vec<String>>,
     /// Whether only templates that can fail the notification are rendered, to save time.
     pub(super) skips_optional: bool,
 }
 
 impl Notes {
-    /// Adds a warning for the operator, unless the turn has it already.
+    /// Adds a warning for the operator, unless it is a duplicate.
     pub(super) fn remark(&self, text: String) {
         let mut remarks = self.remarks.borrow_mut();
         if !remarks.contains(&text) {
@@ -79,16 +79,16 @@ impl Notes {
     }
 }
 
-/// A text that failed in a turn.
+/// A template that failed, with the role of its field.
 #[derive(Clone, Debug)]
 pub(super) struct Failed {
     pub(super) role: Role,
-    /// The template; empty where it is one of several in a structure.
+    /// The template; empty if it is one of several in a structure.
     pub(super) template: String,
     pub(super) broken: Broken,
 }
 
-/// A text that was a template in a turn.
+/// A template that was rendered, with the role of its field.
 #[derive(Clone, Debug)]
 pub(super) struct Rendered {
     pub(super) role: Role,
@@ -96,12 +96,12 @@ pub(super) struct Rendered {
     pub(super) is_html: bool,
 }
 
-/// Renders templates with a notification's data. After the first error in what a service goes by
-/// every result is empty, and [`finish`](Self::finish) returns that error.
+/// Renders templates with a notification's data. After the first error in a required field, every
+/// result is empty, and [`finish`](Self::finish) returns that error.
 pub struct Render<'a> {
     /// The data.
     pub data: Data<'a>,
-    /// The data as templates see it: many integrations have none to render.
+    /// The data as a template value. Built lazily, since many integrations render no template.
     value: OnceCell<Value>,
     set: &'a Set,
     env: Env<'a>,
@@ -120,7 +120,7 @@ impl<'a> Render<'a> {
         Self { data, value, set, env, error: None, notes: None, rules: &[], filled }
     }
 
-    /// Notes what becomes of the texts.
+    /// Records failures and warnings in `notes`.
     #[must_use]
     pub(super) fn noting(mut self, notes: &'a Notes) -> Self {
         self.notes = Some(notes);
@@ -134,7 +134,7 @@ impl<'a> Render<'a> {
         self
     }
 
-    /// Renders a text that people read. When its template fails, the plain facts stand for it.
+    /// Renders a human-readable field. If its template fails, returns the fallback message.
     pub fn told(&mut self, field: &str, template: &str, form: &Form) -> String {
         let text = self.render(Role::Told, field, template, form.is_html());
         let text = text.unwrap_or_else(|error| facts::write(&self.data, field, &error, form));
@@ -170,8 +170,8 @@ impl<'a> Render<'a> {
         }
     }
 
-    /// Renders a text that people read for a message with little room. Where `fits` refuses the
-    /// whole text, it speaks of fewer alerts, and says of how many it does not.
+    /// Renders a human-readable field for a message with a size limit. If `fits` rejects the full
+    /// text, renders it with fewer alerts and appends the number omitted.
     pub fn told_within(
         &mut self,
         field: &str,
@@ -184,7 +184,7 @@ impl<'a> Render<'a> {
             return whole;
         }
         self.warn(format!("{field} makes the message too large for the service; shortened"));
-        // So many alerts are known to have room, and so many are known to have none.
+        // Binary search: `few` alerts are known to fit, and `many` are known not to.
         let (mut few, mut many) = (0, self.data.alerts.len());
         let mut best = None;
         while many - few > 1 {
@@ -203,49 +203,49 @@ impl<'a> Render<'a> {
         best.unwrap_or_else(|| cut_to_fit(&whole, fits))
     }
 
-    /// Renders a structure that people read, as [`structure`](Self::structure). When a template in
-    /// it fails, the plain facts stand for it.
+    /// Renders a human-readable structure, like [`structure`](Self::structure). If a template in it
+    /// fails, returns the fallback message.
     pub fn told_structure(&mut self, field: &str, any: &Any, form: &Form) -> Json {
         let json = self.render_structure(Role::Told, field, any);
         json.unwrap_or_else(|error| Json::String(facts::write(&self.data, field, &error, form)))
     }
 
-    /// Returns the plain facts, for a text that people read and that cannot be sent for another
-    /// reason than its template.
+    /// Returns the fallback message for a human-readable field that cannot be sent for a reason
+    /// other than a template error.
     pub fn replace(&mut self, field: &str, why: &str, form: &Form) -> String {
         let why = self.fail(Role::Told, field, "", why.into());
         facts::write(&self.data, field, &why, form)
     }
 
-    /// Renders a text that the message can do without, such as a colour or a picture. When its
-    /// template fails, `instead` stands for it.
+    /// Renders an optional field, such as a colour or an image. If its template fails, returns
+    /// `instead`.
     pub fn beside(&mut self, field: &str, template: &str, instead: &str) -> String {
         let text = self.render(Role::Beside, field, template, false);
         self.repair(field, text.unwrap_or_else(|_| instead.into()), instead)
     }
 
-    /// Renders a text that a service goes by.
+    /// Renders a required field.
     pub fn text(&mut self, template: &str) -> String {
         self.render(Role::Needed, "", template, false).unwrap_or_default()
     }
 
-    /// Renders a text of HTML that a service goes by.
+    /// Renders a required field as HTML.
     pub fn html(&mut self, template: &str) -> String {
         self.render(Role::Needed, "", template, true).unwrap_or_default()
     }
 
-    /// Renders a structure that a service goes by: every text in it, and every key, is a template,
-    /// and a rendered text that YAML reads as something else becomes that.
+    /// Renders a required structure. Every string and key in it is a template, and a rendered
+    /// string that parses as another YAML type is converted to that type.
     pub fn structure(&mut self, any: &Any) -> Json {
         self.render_structure(Role::Needed, "", any).unwrap_or_default()
     }
 
-    /// Renders the values of a map that a service goes by; the keys stay as they are.
+    /// Renders the values of a map as required fields. The keys are unchanged.
     pub fn texts(&mut self, map: &BTreeMap<String, String>) -> BTreeMap<String, String> {
         map.iter().map(|(key, value)| (key.clone(), self.text(value))).collect()
     }
 
-    /// Returns what went wrong so far in what a service goes by.
+    /// Returns the first error in a required field, if any.
     pub fn error(&self) -> Option<&str> {
         self.error.as_deref()
     }
@@ -253,7 +253,7 @@ impl<'a> Render<'a> {
     /// Ends the rendering.
     ///
     /// # Errors
-    /// The final end of the attempt, when a template failed that a service goes by.
+    /// A permanent failure of the attempt, if the template of a required field failed.
     pub fn finish(&self) -> Result<(), Outcome> {
         match &self.error {
             Some(error) => Err(fail(format!("{TEMPLATE_ERROR}{error}"))),
@@ -292,7 +292,7 @@ impl<'a> Render<'a> {
         self.value.get_or_init(|| Value::Data(Arc::new(template_data(&self.data))))
     }
 
-    /// Renders a text. After an error in what a service goes by nothing is rendered any more.
+    /// Renders a field. After an error in a required field, nothing more is rendered.
     fn render(
         &mut self,
         role: Role,
@@ -316,7 +316,7 @@ impl<'a> Render<'a> {
         };
         text.map_err(|error| {
             if error.is_limit() {
-                // Texts that loop without an end together must not use up the notification's time.
+                // Several runaway templates together must not use up the notification's time.
                 self.env.limits.steps /= 10;
             }
             self.fail(role, field, template, error.to_string())
@@ -377,7 +377,7 @@ fn sent_instead(value: &str) -> String {
     if value.is_empty() { "omitted".into() } else { format!("sent {value:?}") }
 }
 
-/// Returns as much of the beginning of a text as fits, with dots for the rest.
+/// Returns the longest prefix of `text` that fits with `...` appended.
 fn cut_to_fit(text: &str, fits: &dyn Fn(&str) -> bool) -> String {
     let cut = |end: usize| format!("{}...", &text[..end]);
     let ends: Vec<usize> = text.char_indices().map(|(end, _)| end).collect();
@@ -385,11 +385,11 @@ fn cut_to_fit(text: &str, fits: &dyn Fn(&str) -> bool) -> String {
     cut(count.checked_sub(1).map_or(0, |last| ends[last]))
 }
 
-/// Renders every text of a structure and reads it again as YAML, since that is how users write
+/// Renders every string in a structure and parses the result as YAML, since that is how users write
 /// numbers and lists.
 ///
 /// # Errors
-/// What a template failed with, or that a text is no YAML.
+/// A template failed, or a result is not valid YAML.
 pub fn structure(json: &Json, set: &Set, data: &Value, env: &Env<'_>) -> Result<Json, String> {
     let error = RefCell::new(None);
     let retype = |text: &str| {

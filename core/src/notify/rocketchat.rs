@@ -27,20 +27,20 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The room for a fallback message in a title.
+/// The size limit for a fallback message in the title.
 const TITLE_CHARS_MAX: usize = 1024;
 
-/// The colour unless configured.
+/// The default colour.
 const COLOR: &str = r#"{{ if eq .Status "firing" }}red{{ else }}green{{ end }}"#;
 
 schema! {
     /// The settings in `rocketchat_configs`.
     pub struct RocketchatConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where the server is.
+        /// The server's URL.
         pub api_url: Url,
         /// The id of the token's user.
         pub token_id: Secret,
@@ -52,30 +52,30 @@ schema! {
         pub token_file: String,
         /// The channel; a template.
         pub channel: String,
-        /// The text of the message itself, which notifications on phones and desktops show; a
-        /// template. Rocket.Chat folds the attachment up below it.
+        /// The text of the message itself, which mobile and desktop notifications show; a template.
+        /// Rocket.Chat collapses the attachment below it.
         pub message_text: String,
         /// The attachment's colour; a template.
         pub color: String = COLOR.to_string(),
         /// The attachment's title; a template.
         pub title: String = r#"{{ template "rocketchat.default.title" . }}"#.to_string(),
-        /// Where the title leads; a template.
+        /// The link of the title; a template.
         pub title_link: String = r#"{{ template "rocketchat.default.titlelink" . }}"#.to_string(),
         /// The attachment's text; a template.
         pub text: String = r#"{{ template "rocketchat.default.text" . }}"#.to_string(),
         /// The attachment's table.
         pub fields: Vec<RocketchatField>,
-        /// Whether fields are short that do not say it.
+        /// The default for `short` in fields.
         pub short_fields: bool; always,
-        /// The sender's picture by its name; a template.
+        /// The sender's icon as an emoji; a template.
         pub emoji: String = r#"{{ template "rocketchat.default.emoji" . }}"#.to_string(),
-        /// The sender's picture by its URL; a template.
+        /// The URL of the sender's icon; a template.
         pub icon_url: String = r#"{{ template "rocketchat.default.iconurl" . }}"#.to_string(),
-        /// The attachment's picture; a template.
+        /// The attachment's image URL; a template.
         pub image_url: String,
-        /// The attachment's small picture; a template.
+        /// The attachment's thumbnail URL; a template.
         pub thumb_url: String,
-        /// Without effect, as in Alertmanager.
+        /// Ignored, as in Alertmanager.
         pub link_names: bool; always,
         /// The attachment's buttons.
         pub actions: Vec<RocketchatAction>,
@@ -95,26 +95,26 @@ schema! {
 }
 
 schema! {
-    /// A button. The keys are spelled as Alertmanager accepts them; those that say `Without effect`
-    /// are never sent there either.
+    /// A button. The keys are spelled as Alertmanager accepts them. Alertmanager does not send the
+    /// ignored ones either.
     pub struct RocketchatAction {
-        /// Without effect: it is a button.
+        /// Ignored; the type is always `button`.
         pub kind: String as "type"; always,
         /// Its text; a template.
         pub text: String; always,
-        /// Where it leads; a template.
+        /// The link target; a template.
         pub url: String; always,
-        /// Without effect.
+        /// Ignored.
         pub image_url: String as "imageurl"; always,
-        /// Without effect.
+        /// Ignored.
         pub is_web_view: bool as "iswebview"; always,
-        /// Without effect.
+        /// Ignored.
         pub web_view_height_ratio: String as "webviewheightratio"; always,
-        /// What it posts; a template.
+        /// The message that the button posts; a template.
         pub msg: String; always,
-        /// Without effect.
+        /// Ignored.
         pub msg_in_chat_window: bool as "msginchatwindow"; always,
-        /// Without effect.
+        /// Ignored.
         pub msg_processing_type: String as "msgprocessingtype"; always,
     }
 }
@@ -222,7 +222,7 @@ impl Service for RocketchatConfig {
     }
 }
 
-/// Returns how long Rocket.Chat wants to be left alone: it names the time, in milliseconds.
+/// Returns the wait until `X-RateLimit-Reset`, which is a Unix time in milliseconds.
 fn reset_after(talk: &Talk<'_>, answer: &Answer) -> Option<Duration> {
     let at: i64 = answer.header("x-ratelimit-reset")?.trim().parse().ok()?;
     let at = Timestamp::from_nanos(at.checked_mul(1_000_000)?);
@@ -232,7 +232,7 @@ fn reset_after(talk: &Talk<'_>, answer: &Answer) -> Option<Duration> {
 /// Rocket.Chat's `errorType` for a rate limit.
 const RATE_LIMITED: &str = "error-too-many-requests";
 
-/// Says what an answer means: with a status of success, its body has to say `success`.
+/// Classifies a response. A 2xx counts as success only if `success` is true in the body.
 fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     let outcome = talk.judge_body(answer, &[]);
     let json = serde_json::from_slice::<Json>(&answer.body);

@@ -24,16 +24,16 @@ pub type Templates = BTreeMap<Arc<str>, Arc<str>>;
 /// A label that failed, and why.
 pub type Failed = (Arc<str>, String);
 
-/// Tells whether a label's value is a template.
+/// Returns whether a label's value is a template.
 pub fn is_template(value: &str) -> bool {
     value.contains("{{")
 }
 
 /// Renders the labels of a route for a notification that does not have them yet. Labels whose
-/// templates fail are left out and returned beside the others.
+/// templates fail are omitted and returned separately.
 ///
-/// A label may ask for another one with `routeLabels`; each is rendered once, when it is first
-/// asked for. This runs on the node's own thread, so the limits are tighter than elsewhere.
+/// A label may reference another with `routeLabels`; each is rendered once, on first use. This runs
+/// on the event loop, so the limits are tighter than elsewhere.
 pub fn render(
     templates: &Templates,
     notification: &Notification,
@@ -64,7 +64,7 @@ struct Resolver<'a> {
     data: Value,
     now: Timestamp,
     done: RefCell<BTreeMap<&'a str, Result<Text, String>>>,
-    /// The labels that wait for each other, the first asked for first.
+    /// The stack of labels being rendered, outermost first.
     open: RefCell<Vec<&'a str>>,
 }
 

@@ -1,8 +1,8 @@
-//! What every kind of integration is: settings, and a conversation with the other side.
+//! The interface that every integration implements: settings, and a sequence of requests.
 //!
-//! An integration is a pure function. Asked for its next turn it sees the notification, the files
-//! it asked for, and the answers to its requests so far; it returns the next request or the end. So
-//! a conversation of several steps needs no state of its own, and every step can be tested alone.
+//! An integration is a pure function. Given the notification, the files that it asked for and the
+//! responses so far, it returns the next request or the outcome. An attempt with several requests
+//! therefore needs no state of its own, and each step can be tested separately.
 
 use alloc::{boxed::Box, collections::BTreeMap, format, string::String, vec::Vec};
 use core::{fmt, time::Duration};
@@ -39,19 +39,19 @@ use crate::{
 /// have received: their addresses, one per line. An attempt that finds it sends only to them.
 pub(crate) const DEFERRED: &str = "campana/deferred";
 
-/// A kind of integration: its settings as read from `NAME_configs`, and what it says.
+/// A kind of integration: its settings from `NAME_configs`, and the requests that it makes.
 pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
-    /// The word for the kind in metrics and the notification log.
+    /// The name of the kind in metrics and the notification log.
     const NAME: &'static str;
 
-    /// Changes how it talks HTTP, once it has [inherited](Self::inherit).
+    /// Adjusts the HTTP client settings, after [`inherit`](Self::inherit).
     fn adjust_http(&self, _http: &mut HttpConfig) {}
 
-    /// Takes over from `global` what it does not say itself, and checks what is left. An
-    /// `http_config` that is still missing then is taken over by the caller.
+    /// Fills in unset settings from `global`, and validates the result. If `http_config` is still
+    /// unset afterwards, the caller fills it in.
     ///
     /// # Errors
-    /// What is missing or contradicts itself.
+    /// A setting is missing, or settings conflict.
     fn inherit(&mut self, _global: &Global) -> Result<(), String> {
         Ok(())
     }
@@ -66,41 +66,40 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
         Vec::new()
     }
 
-    /// Returns what the next attempts are to remember because something could not be sent, which no
-    /// turn sees.
+    /// Returns the cache for later attempts, if a transport error changes it. [`turn`](Self::turn)
+    /// does not see such errors.
     fn learn(&self, _talk: &Talk<'_>, _error: &SendError) -> Option<Memory> {
         None
     }
 
-    /// Tells whether a turn about few alerts takes some microseconds: it renders no template, and
-    /// talks of one request only.
+    /// Returns whether [`turn`](Self::turn) takes only microseconds for a few alerts: it renders no
+    /// template and makes only one request.
     fn is_light(&self) -> bool {
         false
     }
 
-    /// Returns the next request, or the end. Pure: called again with the same answers it returns
-    /// the same.
+    /// Returns the next request, or the outcome. Pure: the same responses give the same result.
     ///
     /// # Errors
-    /// The end, when there is nothing to keep: for the use of `?`.
+    /// The outcome, if there is no state to save. This allows the use of `?`.
     fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome>;
 }
 
-/// What an integration wants next.
+/// The next action of an integration.
 #[derive(Debug)]
 pub enum Turn {
-    /// The attempt is over.
+    /// The attempt has finished.
     Done(Outcome, Keep),
-    /// Nothing leaves the process: the notification is printed to the log.
+    /// Print the notification to the log; nothing is sent.
     Print(crate::event::Event),
-    /// A mail to hand in. The answer is the server's last.
+    /// Submit an email. The response is the result of the SMTP session.
     Mail(Box<Session>),
-    /// An access token, as the `oauth2` of how it talks HTTP says. The next turn sees it in
-    /// [`Talk::token`].
+    /// Fetch an access token with the `oauth2` settings of the HTTP client. The next step finds it
+    /// in [`Talk::token`].
     Token,
     /// The next request.
     Send(Box<Request>),
-    /// The next request, and what the next attempt is to remember even if there is no answer to it.
+    /// The next request, and the cache for the next attempt even if there is no response.
     SendKeeping(Box<Request>, Memory),
 }
 
@@ -116,64 +115,64 @@ impl From<Request> for Turn {
     }
 }
 
-/// What an attempt leaves behind. `None` leaves what is there.
+/// The state that an attempt saves. `None` keeps the previous value.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Keep {
     /// What the next notification of the same group to the same integration sees in
     /// [`Talk::stored`]; replicated with the notification log.
     pub store: Option<BTreeMap<String, nflog::Value>>,
-    /// What the next attempt of the same integration sees in [`Talk::memory`]; lost at a restart.
+    /// The integration's cache for its next attempt, in [`Talk::memory`]; lost on restart.
     pub memory: Option<Memory>,
 }
 
-/// What an integration sees when it is asked for its next turn.
+/// The context of an attempt, from which an integration computes its next action.
 pub struct Talk<'a> {
-    /// The notification and its circumstances.
+    /// The notification, the integration and the environment.
     pub job: &'a Job,
     /// The wall clock when the attempt began.
     pub now: Timestamp,
-    /// A number that no other attempt has.
+    /// A number unique to this attempt.
     pub nonce: u64,
-    /// The answers to the requests so far.
+    /// The responses to the requests so far.
     pub answers: &'a [Answer],
-    /// What earlier attempts of this integration left behind.
+    /// The cache left by earlier attempts of this integration.
     pub memory: &'a Memory,
     /// The token that was asked for by [`Turn::Token`].
     pub token: Option<&'a Secret>,
     pub(super) files: &'a Files,
     pub(super) hidden: &'a Hidden,
-    /// What becomes of the texts.
+    /// The collected template failures and warnings.
     pub(super) notes: &'a Notes,
 }
 
 impl<'a> Talk<'a> {
-    /// Returns what a file holds that [`Service::files`] named, without the blanks around it.
+    /// Returns the content of a file listed by [`Service::files`], with whitespace trimmed.
     ///
     /// # Panics
-    /// When it was not named.
+    /// If the file was not listed.
     pub fn file(&self, path: &str) -> &'a str {
         self.files.content(path)
     }
 
-    /// Returns what a file holds that [`Service::optional_files`] named; empty if there is none.
+    /// Returns the content of a file listed by [`Service::optional_files`]; empty if it is missing.
     pub fn optional_file(&self, path: &str) -> &'a str {
         self.files.find(path).unwrap_or_default()
     }
 
-    /// Returns the inline text if there is one, else what the file holds.
+    /// Returns the inline value if it is set, else the file's content.
     pub fn inline_or_file(&self, inline: &'a Secret, file: &str) -> &'a str {
         if inline.is_empty() && !file.is_empty() { self.file(file) } else { inline.expose() }
     }
 
-    /// Collects the data of the notification, about at most `max_alerts` alerts (0 means all), and
-    /// returns what renders templates with it.
+    /// Returns a template renderer for the notification's data, with at most `max_alerts` alerts (0
+    /// means all).
     pub fn render(&self, max_alerts: u64) -> Render<'a> {
         let data = Data::new(self.job, max_alerts);
         let render = Render::new(data, &self.job.templates, self.now);
         render.noting(self.notes).constrained(self.job.integration.name)
     }
 
-    /// Tells whether any alert of the notification fires.
+    /// Returns whether any alert of the notification fires.
     pub fn is_firing(&self) -> bool {
         self.job.told().any(|told| !told.resolved)
     }
@@ -183,18 +182,18 @@ impl<'a> Talk<'a> {
         crate::hash::sha256_hex(&self.job.notification.group_key)
     }
 
-    /// Returns what the last notification of the group left behind.
+    /// Returns a value that the group's last notification stored.
     pub fn stored(&self, key: &str) -> Option<&'a nflog::Value> {
         self.job.stored.get(key)
     }
 
-    /// Says something to the operator about a notification that is on its way.
+    /// Logs a warning for the operator about the notification being sent.
     pub fn remark(&self, text: impl Into<String>) {
         self.notes.remark(text.into());
     }
 
-    /// Returns a digest that all attempts to tell a notification share, and no other notification
-    /// has: whoever has it already, the answer being lost, can tell.
+    /// Returns a digest that is unique to the notification and the same for all of its attempts, so
+    /// that a service can detect a duplicate after a lost response.
     pub fn digest(&self) -> [u8; 32] {
         let notification = &self.job.notification;
         Sha256::new()
@@ -209,8 +208,8 @@ impl<'a> Talk<'a> {
             .into()
     }
 
-    /// Says what an answer means: 2xx is success, 5xx and `also_retry` are tried again, the rest is
-    /// final. `detail` is what the error text shows of the body.
+    /// Classifies a response: 2xx is success; 5xx, 429 and `also_retry` are retried; the rest are
+    /// permanent failures. `detail` is the part of the body to include in the error message.
     pub fn judge(&self, answer: &Answer, also_retry: &[u16], detail: &str) -> Outcome {
         request::judge(self.now, answer, self.hidden, also_retry, detail)
     }
@@ -243,7 +242,7 @@ impl<'a> Talk<'a> {
         Outcome::Retry { error, cause: Cause::RateLimited, retry_after: self.retry_after(answer) }
     }
 
-    /// Returns a text without the secrets of the request, for errors.
+    /// Redacts the request's secrets from `text`, for error messages.
     pub fn hide(&self, text: &str) -> String {
         self.hidden.hide(text)
     }

@@ -29,15 +29,15 @@ use crate::{
     nflog::Value,
 };
 
-/// Where a message is replaced.
+/// The endpoint that updates a message.
 const UPDATE: &str = "https://slack.com/api/chat.update";
-/// The room for a fallback message in a title.
+/// The size limit for a fallback message in the title.
 const TITLE_MAX: usize = 1024;
-/// What the notification log keeps of a message that later notifications go on with: its id and its
-/// channel's.
+/// The notification log keys for the ID and the channel of the message that later notifications
+/// update or reply to.
 const STORED: [&str; 2] = ["threadTs", "channelId"];
 
-/// A message that is there already.
+/// A message that was posted earlier.
 #[derive(Clone, Debug)]
 struct Posted {
     ts: String,
@@ -51,19 +51,19 @@ impl Posted {
     }
 }
 
-/// What is asked of Slack to tell one notification.
+/// One Slack API call of a notification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
     /// A new message.
     Post,
-    /// The group's message is replaced. Nobody is notified of that.
+    /// An update of the group's message, which notifies nobody.
     Edit,
-    /// A message in the thread of the group's one.
+    /// A reply in the thread of the group's message.
     Reply,
 }
 
 impl SlackConfig {
-    /// Returns the steps of a notification, of a group that has a message already or not.
+    /// Returns the steps of a notification. `is_known` is whether the group already has a message.
     const fn steps(&self, is_known: bool) -> &'static [Step] {
         match (is_known, self.update_message, self.post_updates_to_thread) {
             (false, true, true) => &[Step::Post, Step::Reply],
@@ -74,12 +74,12 @@ impl SlackConfig {
         }
     }
 
-    /// Tells whether later notifications of a group go on with its message.
+    /// Returns whether later notifications of a group update or reply to its message.
     const fn goes_on(&self) -> bool {
         self.update_message || self.post_updates_to_thread
     }
 
-    /// Returns the message of the group, if later notifications go on with it.
+    /// Returns the group's message, if later notifications update or reply to it.
     fn posted(&self, talk: &Talk<'_>) -> Option<Posted> {
         let stored = |key| match talk.stored(key) {
             Some(Value::Str(text)) if !text.is_empty() => Some(text.clone()),
@@ -165,8 +165,8 @@ impl SlackConfig {
         body.raw("attachments", &json::list([attachment])).done()
     }
 
-    /// Says what an answer means, and which message it speaks of: Slack may answer 200 and refuse
-    /// in the body.
+    /// Classifies a response, and returns the message that it identifies. Slack may respond with
+    /// 200 and report an error in the body.
     fn judge(&self, talk: &Talk<'_>, answer: &Answer) -> (Outcome, Option<Posted>) {
         let outcome = talk.judge_body(answer, &[429]);
         if outcome != Outcome::Delivered || answer.is_see_other_without("ok") {
@@ -210,11 +210,11 @@ impl SlackConfig {
         (Outcome::Delivered, is_whole.then_some(posted))
     }
 
-    /// Takes over an app's token, if there is one.
+    /// Inherits the global app token if applicable, and authenticates with the token if one is set.
     fn inherit_token(&mut self, global: &Global, http: &mut HttpConfig) -> Result<(), String> {
         let has_own_way = self.has_token()
             || !self.api_url.0.is_empty()
-            // Alertmanager forgets the file, and posts as the global app.
+            // Alertmanager ignores the file, and posts as the global app.
             || !self.api_url_file.is_empty()
             || self.http_config.as_ref().is_some_and(is_authorized);
         if !has_own_way {
@@ -299,7 +299,7 @@ impl Service for SlackConfig {
         let mut keep = Keep::default();
         for (step, answer) in steps.iter().zip(answers) {
             let (outcome, posted) = self.judge(talk, answer);
-            // A new message is there even if the copy in its thread is not.
+            // A new message counts as delivered even if the copy in its thread failed.
             if outcome != Outcome::Delivered && !(is_new && *step == Step::Reply) {
                 let outcome = outcome.with_prefix(&format!("channel {channel:?}: "));
                 return Ok(Turn::Done(outcome, keep));
@@ -332,8 +332,8 @@ impl Service for SlackConfig {
     }
 }
 
-/// Reads an answer. Slack repeats the message in it, so that it may be longer than what is kept of
-/// answers; what counts stands before the message, and failing here would post it again and again.
+/// Parses a response. Slack echoes the message, so the body may have been truncated at the response
+/// size limit. The relevant fields precede the message, and failing here would post it repeatedly.
 fn parse(body: &str) -> Option<Json> {
     let read = |text: &str| serde_json::from_str::<Json>(text).ok();
     let json = read(body).or_else(|| {
@@ -362,8 +362,8 @@ fn content_error(answer: &Answer) -> Option<&'static str> {
     BAD_CONTENT.into_iter().find(|code| *code == error)
 }
 
-/// Why Slack does not go on with a message that was there: it is gone, too old to be changed, or in
-/// a channel that is gone.
+/// Slack's error codes for a message that can no longer be updated or replied to: it is deleted,
+/// too old, or in a deleted channel.
 const GONE: [&str; 5] = [
     "message_not_found",
     "thread_not_found",
@@ -375,10 +375,10 @@ const GONE: [&str; 5] = [
 /// Slack's error codes for a rate limit.
 const RATE_LIMITED: [&str; 2] = ["ratelimited", "rate_limited"];
 
-/// What Slack says when it is itself in trouble, and may not be a moment later.
+/// Slack's error codes for a transient server failure.
 const BUSY: [&str; 4] = ["internal_error", "fatal_error", "service_unavailable", "request_timeout"];
 
-/// Tells whether Slack refused to go on with a message, so that a new one has to say it.
+/// Returns whether Slack refused to update or reply to a message, so that a new one is needed.
 fn is_gone(answer: &Answer) -> bool {
     let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
     answer.status == 200 && json["error"].as_str().is_some_and(|error| GONE.contains(&error))

@@ -1,7 +1,7 @@
-//! Amazon SNS: publishes to a topic, an endpoint or a telephone.
+//! Amazon SNS: publishes to a topic, an endpoint or a phone number.
 //!
-//! A conversation of some requests: borrow keys where there are none, borrow those of a role,
-//! publish. Borrowed keys are remembered until they end.
+//! An attempt may make several requests: fetch temporary credentials if there are no static ones,
+//! assume a role, and publish. Temporary credentials are cached until they expire.
 
 mod answer;
 mod credentials;
@@ -40,10 +40,10 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a message, as SNS documents them, and of a short message to a telephone.
+/// The maximum size in bytes of a message, as documented by SNS, and of an SMS.
 const MESSAGE_BYTES_MAX: usize = 262_144;
 const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
-/// The room for a fallback message in a subject.
+/// The size limit for a fallback message in the subject.
 const SUBJECT_MAX: usize = 99;
 const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
                                topic_arn, target_arn and phone_number is notified";
@@ -53,17 +53,17 @@ const STRING: &str = "String";
 schema! {
     /// The settings in `sns_configs`.
     pub struct SnsConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where SNS is, if not where AWS has it; a template.
+        /// The SNS endpoint, if not the AWS default; a template.
         pub api_url: String,
-        /// Who signs the requests.
+        /// The settings for signing requests.
         pub sigv4: Sigv4; always,
         /// The topic; a template.
         pub topic_arn: String,
-        /// The telephone; a template.
+        /// The phone number; a template.
         pub phone_number: String,
         /// The endpoint; a template.
         pub target_arn: String,
@@ -73,29 +73,29 @@ schema! {
         pub message: String = r#"{{ template "sns.default.message" . }}"#.to_string(),
         /// The message's attributes; names and values are templates.
         pub attributes: BTreeMap<String, String>,
-        /// Whether nothing of `http_config` counts but TLS and proxies.
+        /// Whether to ignore all of `http_config` except the TLS and proxy settings.
         pub use_aws_http_client: bool,
     }
 }
 
 schema! {
-    /// Who signs requests to AWS.
+    /// The settings for signing AWS requests with Signature Version 4.
     pub struct Sigv4 check Self::check {
-        /// The region; if empty, the environment and the profile say it.
+        /// The region; if empty, it comes from the environment or the profile.
         pub region: String,
-        /// The access key; if empty, the environment and the profile say it.
+        /// The access key ID; if empty, it comes from the environment or the profile.
         pub access_key: String,
-        /// The secret that goes with it.
+        /// The secret access key.
         pub secret_key: Secret,
-        /// The profile in the files that AWS' tools share.
+        /// The profile in the shared AWS configuration files.
         pub profile: String,
-        /// The role to act in.
+        /// The role to assume.
         pub role_arn: String,
-        /// What the role's owner asks for besides.
+        /// The external ID that the role's owner requires.
         pub external_id: String,
-        /// Whether roles are asked for where AWS follows FIPS 140.
+        /// Whether to use the FIPS 140 endpoint of STS.
         pub use_fips_sts_endpoint: bool,
-        /// Without effect, as in Alertmanager.
+        /// Ignored, as in Alertmanager.
         pub service_name: String,
     }
 }
@@ -115,29 +115,29 @@ impl Sigv4 {
     }
 }
 
-/// What is published, rendered.
+/// The rendered `Publish` request.
 struct Message {
     api_url: String,
     form: BTreeMap<String, String>,
 }
 
-/// How far a conversation has come.
+/// The progress of an attempt through its requests.
 struct Progress<'t> {
     answers: &'t [Answer],
     memory: Memory,
-    /// The names of borrowed keys in the memory.
+    /// The cache keys of the temporary credentials in use.
     lent: Vec<String>,
 }
 
 impl<'t> Progress<'t> {
-    /// Returns the next answer, if it has come.
+    /// Returns the next response, if it has arrived.
     fn next(&mut self) -> Option<&'t Answer> {
         let (answer, answers) = self.answers.split_first()?;
         self.answers = answers;
         Some(answer)
     }
 
-    /// Returns keys that were borrowed before and are still good.
+    /// Returns cached temporary credentials that are still valid.
     fn recall(&mut self, talk: &Talk<'_>, name: &str) -> Option<Keys> {
         let keys = Keys::of_secret(self.memory.recall(name, talk.now)?)?;
         self.lent.push(name.to_string());
@@ -150,19 +150,19 @@ impl<'t> Progress<'t> {
     }
 }
 
-/// Where keys are borrowed from AWS.
+/// The STS endpoint that issues temporary credentials.
 struct Place<'t> {
     region: &'t str,
-    /// The URL of its service for that.
+    /// The URL of STS.
     sts: String,
 }
 
-/// What a request to borrow keys is made of.
+/// An STS request for temporary credentials.
 struct Loan<'t> {
-    /// What the keys are remembered by.
+    /// The cache key of the credentials.
     name: String,
     form: BTreeMap<String, String>,
-    /// Who signs it; nobody where a token speaks for itself.
+    /// The credentials that sign the request; `None` if a web identity token authenticates it.
     keys: Option<&'t Keys>,
 }
 
@@ -237,7 +237,7 @@ impl SnsConfig {
         if !subject.trim().is_empty() {
             put("Subject", subject.trim().replace('\t', " "));
         }
-        // Attributes count too, but not in what reaches a telephone.
+        // Attributes count toward the message limit, but not toward the SMS limit.
         let room = MESSAGE_BYTES_MAX.saturating_sub(attributes.iter().map(attribute_size).sum());
         if text.len() > room.min(max) {
             let mark = ("truncated".to_string(), "true".to_string());
@@ -257,7 +257,7 @@ impl SnsConfig {
     }
 }
 
-/// Returns the keys of a source, or the request that borrows them.
+/// Returns the credentials of a source, or the next request needed to obtain them.
 fn keys(
     talk: &Talk<'_>,
     place: &Place<'_>,
@@ -300,7 +300,7 @@ fn keys(
     }
 }
 
-/// Returns borrowed keys, or the request that borrows them.
+/// Returns temporary credentials from STS, or the request for them.
 fn borrow(
     talk: &Talk<'_>,
     place: &Place<'_>,
@@ -325,7 +325,7 @@ fn borrow(
     Ok(Ok(keys))
 }
 
-/// The version of the interface of STS.
+/// The version of the STS API.
 const STS_VERSION: &str = "2011-06-15";
 
 impl Service for SnsConfig {
@@ -390,7 +390,7 @@ impl Service for SnsConfig {
     }
 }
 
-/// How often a request is made in one attempt, as Alertmanager's client does.
+/// The maximum number of tries for a request in one attempt, as in Alertmanager's client.
 const TRIES_MAX: usize = 3;
 
 /// Returns whether a response is retried within the attempt. A rate limit is not: it pauses the
@@ -400,7 +400,7 @@ fn asks_again(talk: &Talk<'_>, answer: &Answer) -> bool {
     matches!(outcome, Outcome::Retry { cause, .. } if cause != Cause::RateLimited)
 }
 
-/// Says what an answer to a publication means. A page of something between here and SNS is no
+/// Classifies a response to `Publish`. A page from an intermediary, such as a proxy, is not a
 /// success, whatever its status.
 fn judge_publish(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     let outcome = judge(talk, answer);
@@ -413,9 +413,9 @@ fn judge_publish(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     outcome
 }
 
-/// The codes that say that borrowed keys are no longer good.
+/// The error codes for temporary credentials that are no longer valid.
 const STALE: [&str; 3] = ["ExpiredToken", "ExpiredTokenException", "InvalidClientTokenId"];
-/// The codes that ask to come back later, though their status does not.
+/// The error codes for a rate limit, which the status does not indicate.
 const BUSY: [&str; 7] = [
     "KMSThrottling",
     "Throttling",
@@ -426,7 +426,7 @@ const BUSY: [&str; 7] = [
     "TooManyRequestsException",
 ];
 
-/// Says what an answer of AWS means.
+/// Classifies a response from AWS.
 fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     let body = String::from_utf8_lossy(&answer.body);
     let message = answer::element(&body, "Message");
@@ -451,7 +451,7 @@ fn attribute_size((name, value): (&String, &String)) -> usize {
     name.len() + STRING.len() + value.len()
 }
 
-/// Makes a request with a form, signed if there are keys.
+/// Builds a form POST, signed if there are credentials.
 fn request(
     talk: &Talk<'_>,
     url: &str,
@@ -465,7 +465,7 @@ fn request(
     let rest = rest.split(['?', '#']).next().unwrap_or_default();
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let host = authority.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
-    // Clients leave the usual port out of the header, which is signed.
+    // Clients omit the default port from the `Host` header, which is signed.
     let usual = if scheme == "https" { ":443" } else { ":80" };
     let host = host.strip_suffix(usual).unwrap_or(&host);
     let path = if path.is_empty() { "/" } else { path };

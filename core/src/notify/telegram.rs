@@ -27,7 +27,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most characters of a message, as Telegram's API documents them.
+/// The maximum number of characters in a message, as documented by Telegram.
 const MESSAGE_CHARS_MAX: usize = 4096;
 /// Why a longer message in HTML is not sent: it cannot be cut without breaking its tags.
 const TOO_LONG: &str = "longer than Telegram's limit of 4096 characters";
@@ -35,19 +35,19 @@ const TOO_LONG: &str = "longer than Telegram's limit of 4096 characters";
 schema! {
     /// The settings in `telegram_configs`.
     pub struct TelegramConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where the API is.
+        /// The API URL.
         pub api_url: Url; always,
         /// The bot's token.
         pub bot_token: Secret,
         /// The file with that token.
         pub bot_token_file: String,
-        /// The chat; 0 when the file says it.
+        /// The chat ID; 0 if it comes from the file.
         pub chat_id: i64,
-        /// The file with that number.
+        /// The file with that ID.
         pub chat_id_file: String,
         /// The topic in the chat; 0 for none.
         pub message_thread_id: i64,
@@ -57,7 +57,7 @@ schema! {
         pub disable_notifications: bool,
         /// How Telegram reads the message: `Markdown`, `MarkdownV2`, `HTML`, or empty for text.
         pub parse_mode: String = "HTML".to_string(),
-        /// How long one attempt may take; 0 leaves it to the notification's deadline.
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
         pub timeout: GoSpan,
     }
 }
@@ -89,7 +89,7 @@ impl TelegramConfig {
         }
     }
 
-    /// Returns the message, as marked up or as people see it.
+    /// Renders the message. With `is_plain`, it is prepared for sending without a parse mode.
     fn text(&self, talk: &Talk<'_>, is_plain: bool) -> Result<String, Outcome> {
         let mut render = talk.render(0);
         let form = Form::lines(self.markup(), MESSAGE_CHARS_MAX);
@@ -123,7 +123,7 @@ impl TelegramConfig {
         }
     }
 
-    /// Returns the chat's number as text.
+    /// Returns the chat ID as a string.
     fn chat(&self, talk: &Talk<'_>) -> Result<String, Outcome> {
         if self.chat_id != 0 {
             return Ok(self.chat_id.to_string());
@@ -160,7 +160,7 @@ impl Service for TelegramConfig {
         let mut chat = known.unwrap_or(written);
         let mut is_plain = false;
         let mut memory = None;
-        // How the message is sent follows from what was refused so far.
+        // The errors so far determine how the message is sent.
         for answer in talk.answers {
             match Refusal::read(answer) {
                 Some(Refusal::Moved(to)) if to != chat => {
@@ -213,11 +213,11 @@ impl Service for TelegramConfig {
     }
 }
 
-/// Why Telegram refuses a message that it takes when it is sent otherwise.
+/// An error after which Telegram accepts the message if it is sent differently.
 enum Refusal {
-    /// The group was upgraded, and has another number since.
+    /// The group was upgraded, and now has this chat ID.
     Moved(String),
-    /// The message is not marked up as Telegram wants it; says why.
+    /// Telegram cannot parse the markup, for this reason.
     Markup(String),
 }
 
@@ -232,8 +232,8 @@ impl Refusal {
     }
 }
 
-/// Returns what readers of a text in HTML see: Telegram's limit is on that. A tag is nothing, and
-/// an entity is one character.
+/// Returns the visible text of an HTML message, to which Telegram's limit applies. Tags are
+/// removed, and an entity is one character.
 fn seen_in_html(html: &str) -> String {
     let mut seen = String::with_capacity(html.len());
     let mut rest = html;
@@ -258,8 +258,8 @@ fn seen_in_html(html: &str) -> String {
     seen
 }
 
-/// Counts the characters that readers of a text in one of Telegram's Markdowns see: marks are none,
-/// and neither is where a link leads.
+/// Counts the visible characters of a message in either of Telegram's Markdown dialects, excluding
+/// markup characters and link targets.
 fn seen_in_markdown(text: &str) -> usize {
     let mut count = 0;
     let mut chars = text.chars().peekable();
@@ -276,8 +276,7 @@ fn seen_in_markdown(text: &str) -> usize {
     count
 }
 
-/// Returns the character that a name stands for in Telegram's HTML: four have names, all have
-/// numbers.
+/// Decodes an entity of Telegram's HTML, which supports four named entities and all numeric ones.
 fn entity_char(name: &str) -> Option<char> {
     match name {
         "lt" => Some('<'),
@@ -295,8 +294,7 @@ fn entity_char(name: &str) -> Option<char> {
     }
 }
 
-/// Says what an answer means: its body counts, not its status, and whatever is wrong is tried
-/// again, as Alertmanager does.
+/// Classifies a response by its body, not its status. Every error is retried, as in Alertmanager.
 fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
     if answer.is_see_other_without("ok") {
         return Outcome::Delivered;
@@ -341,7 +339,7 @@ mod tests {
                 "bold and a link",
             ),
             ("a &lt; b &amp;&amp; c &gt; d &#8212; &#x2014;", "a < b && c > d — —"),
-            // What is no entity and no tag is text.
+            // Anything that is neither an entity nor a tag is text.
             ("R&D; a & b < c", "R&D; a & b < c"),
         ] {
             assert_eq!(seen_in_html(html), seen);

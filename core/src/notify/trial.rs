@@ -1,4 +1,4 @@
-//! Trials: what an integration would do with made-up alerts, to find broken texts at load.
+//! Sample renders: runs an integration with sample alerts to find broken templates at load time.
 
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::cell::RefCell;
@@ -20,51 +20,53 @@ use crate::{
     yaml::Out,
 };
 
-/// 2024-01-01 00:00:00 UTC, when the made-up alerts begin.
+/// The start time of the sample alerts: 2024-01-01 00:00:00 UTC.
 const BEGIN: i64 = 1_704_067_200;
 
 /// A template of an integration that fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flaw {
-    /// The template as it is written; empty where it is one of several in a structure.
+    /// The template as written; empty if it is one of several in a structure.
     pub template: String,
-    /// What the text is to its notification.
+    /// The role of the field in the notification.
     pub role: Role,
-    /// Where the text stands, as far as the integration knows, and why it fails.
+    /// The field, if known, and the error.
     pub broken: Broken,
-    /// Whether it fails in every notification that comes to it, or only for made-up alerts.
+    /// Whether it fails in every notification that reaches the faulty action, or is only known to
+    /// fail for the sample alerts.
     pub is_certain: bool,
 }
 
-/// Tries integrations with one set of templates.
+/// Runs sample renders of integrations with one set of templates.
 #[derive(Debug)]
 pub struct Trials<'a> {
     templates: &'a Set,
-    /// What is certain about a text, HTML or not: receivers share many.
+    /// The static errors by template and whether it is HTML. Cached, since receivers share many
+    /// templates.
     known: BTreeMap<(String, bool), Vec<String>>,
 }
 
-/// Lets an integration make its first request about made-up alerts, and returns the first template
-/// that fails.
+/// Builds an integration's first request for sample alerts, and returns the first template that
+/// fails.
 pub fn run(receiver: &Arc<str>, integration: &Arc<Integration>, templates: &Set) -> Option<Broken> {
     let flaws = Trials::new(templates).flaws(receiver, integration);
     flaws.into_iter().next().map(|flaw| flaw.broken)
 }
 
 impl<'a> Trials<'a> {
-    /// Begins without having tried anything.
+    /// Creates a checker with an empty cache.
     pub const fn new(templates: &'a Set) -> Self {
         Self { templates, known: BTreeMap::new() }
     }
 
-    /// Lets an integration make its first request about made-up alerts, first firing, then
-    /// resolved, and returns the templates that fail then, and those that will.
+    /// Builds an integration's first request for sample alerts, first firing and then resolved.
+    /// Returns the templates that fail for them, and those with static errors.
     pub fn flaws(&mut self, receiver: &Arc<str>, integration: &Arc<Integration>) -> Vec<Flaw> {
         let mut flaws: Vec<Flaw> = Vec::new();
         for resolved in [[false, false], [true, true]] {
             let job = job(receiver, integration, self.templates, resolved);
             if job.told().next().is_none() {
-                // Nobody is told of ends alone.
+                // Without `send_resolved`, resolved alerts alone cause no notification.
                 continue;
             }
             let notes = Notes { rendered: Some(RefCell::default()), ..Notes::default() };
@@ -74,7 +76,7 @@ impl<'a> Trials<'a> {
                 let mut known =
                     flaws.iter_mut().filter(|flaw| flaw.template == template).peekable();
                 if known.peek().is_some() {
-                    // Where texts share a template, the notification is as good as the worst.
+                    // If fields share a template, the most severe role applies.
                     known.filter(|_| role == Role::Needed).for_each(|flaw| flaw.role = role);
                     continue;
                 }
@@ -119,7 +121,7 @@ impl<'a> Trials<'a> {
     }
 }
 
-/// Finds the setting that a template is the text of.
+/// Returns the path of the setting whose value is `template`.
 fn field_of(out: &Out, place: &str, template: &str) -> Option<String> {
     match out {
         Out::Text(text) => (text == template && !text.is_empty()).then(|| place.into()),
@@ -135,7 +137,7 @@ fn field_of(out: &Out, place: &str, template: &str) -> Option<String> {
     }
 }
 
-/// What becomes of the turn does not matter; its texts are noted.
+/// Builds the first request only to collect its templates in `notes`, and discards it.
 fn first_turn(job: &Job, notes: &Notes) {
     let integration = &job.integration;
     let talk = Talk {
@@ -244,7 +246,7 @@ mod tests {
         let config = DiscordConfig {
             title: "{{ if .CommonLabels.x }}{{ template \"nowhere\" . }}{{ end }}".into(),
             message: "{{ slice .Receiver 5 9 }}".into(),
-            // As it is, without a template.
+            // This field is sent literally; it is not a template.
             username: "{{ .Nope }}".into(),
             ..DiscordConfig::default()
         };

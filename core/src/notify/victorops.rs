@@ -22,7 +22,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a summary made of plain facts.
+/// The maximum size in bytes of a fallback message in the summary.
 const DISPLAY_NAME_MAX: usize = 500;
 /// Fields that every message has, which custom ones cannot replace.
 const RESERVED: [&str; 7] = [
@@ -38,27 +38,27 @@ const RESERVED: [&str; 7] = [
 schema! {
     /// The settings in `victorops_configs`.
     pub struct VictoropsConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The key for the API.
         pub api_key: Secret,
         /// The file with that key.
         pub api_key_file: String,
-        /// The API.
+        /// The API URL.
         pub api_url: Url; always,
         /// The key by which VictorOps chooses a team; a template.
         pub routing_key: String; always,
         /// `INFO`, `WARNING` or `CRITICAL`; a template.
         pub message_type: String = "CRITICAL".to_string(); always,
-        /// The long explanation; a template.
+        /// The detailed description; a template.
         pub state_message: String =
             r#"{{ template "victorops.default.state_message" . }}"#.to_string(); always,
         /// The summary; a template.
         pub entity_display_name: String =
             r#"{{ template "victorops.default.entity_display_name" . }}"#.to_string(); always,
-        /// What found the problem; a template.
+        /// The monitoring tool that raised the alert; a template.
         pub monitoring_tool: String =
             r#"{{ template "victorops.default.monitoring_tool" . }}"#.to_string(); always,
         /// Further fields; the values are templates.
@@ -90,7 +90,7 @@ impl Service for VictoropsConfig {
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.victorops_api_url, "VictorOps")?;
         self.api_url = self.api_url.with_slash();
-        // Alertmanager lets a key of `global` win over a file named here.
+        // In Alertmanager, a key in `global` overrides a file configured here.
         let global = (&global.victorops_api_key, &global.victorops_api_key_file);
         if !pair::or_global((&mut self.api_key, &mut self.api_key_file), global) {
             return Err("no global VictorOps API Key set; add api_key or api_key_file here, or \
@@ -142,7 +142,7 @@ impl Service for VictoropsConfig {
     }
 }
 
-/// Escapes what a URL's path cannot hold. Slashes stay, as in Go's `URL.EscapedPath`.
+/// Percent-encodes a URL path. Slashes are kept, as in Go's `URL.EscapedPath`.
 fn escape_path(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for byte in text.bytes() {

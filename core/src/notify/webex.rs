@@ -18,11 +18,11 @@ use crate::{
 schema! {
     /// The settings in `webex_configs`.
     pub struct WebexConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP; holds the credentials.
+        /// The HTTP client settings, which contain the credentials.
         pub http_config: Option<HttpConfig>,
-        /// Where to post.
+        /// The API URL.
         pub api_url: Url,
         /// The message, in Markdown; a template.
         pub message: String = r#"{{ template "webex.default.message" . }}"#.to_string(),

@@ -28,26 +28,26 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The room for a fallback message.
+/// The size limit for a fallback message.
 const MESSAGE_MAX: usize = 2048;
 /// How long a token is used; WeChat's own limit.
 const TOKEN_LIFE: Duration = Duration::from_secs(2 * 3600);
-/// The name under which it is remembered.
+/// The cache key of the token.
 const TOKEN: &str = "access_token";
-/// WeChat's code for being busy, which passes.
+/// WeChat's error code for a temporarily busy server.
 const BUSY: i64 = -1;
 /// WeChat's codes for too many calls: in total, per minute, and at once.
 const RATE_LIMITED: [i64; 3] = [45009, 45011, 45033];
-/// WeChat's codes for a token that is over, and for one it does not know.
+/// WeChat's error codes for an expired token and for an unknown one.
 const EXPIRED: i64 = 42001;
 const UNKNOWN: i64 = 40014;
 
 schema! {
     /// The settings in `wechat_configs`.
     pub struct WechatConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The application's secret; a template.
         pub api_secret: Secret,
@@ -57,13 +57,13 @@ schema! {
         pub corp_id: String,
         /// The message; a template.
         pub message: String = r#"{{ template "wechat.default.message" . }}"#.to_string(),
-        /// The API.
+        /// The API URL.
         pub api_url: Url,
-        /// Who is told; a template.
+        /// The users to notify; a template.
         pub to_user: String = r#"{{ template "wechat.default.to_user" . }}"#.to_string(),
-        /// The parties that are told; a template.
+        /// The parties to notify; a template.
         pub to_party: String = r#"{{ template "wechat.default.to_party" . }}"#.to_string(),
-        /// The tags that are told; a template.
+        /// The tags to notify; a template.
         pub to_tag: String = r#"{{ template "wechat.default.to_tag" . }}"#.to_string(),
         /// The application; a template.
         pub agent_id: String = r#"{{ template "wechat.default.agent_id" . }}"#.to_string(),
@@ -90,10 +90,10 @@ impl WechatConfig {
         pair::at_most_one(at, "api_secret", !inline.is_empty(), !file.is_empty())
     }
 
-    /// Asks for a token.
+    /// Builds the token request.
     fn ask(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
         let mut render = talk.render(0);
-        // Nothing leaves for a message that cannot be made.
+        // Send no request if the message cannot be rendered.
         let _ = self.message(&mut render);
         let secret = render.text(talk.inline_or_file(&self.api_secret, &self.api_secret_file));
         let corp_id = render.text(&self.corp_id);
@@ -105,7 +105,7 @@ impl WechatConfig {
         Ok(request.secret(&*secret).into())
     }
 
-    /// Returns the token that an answer holds.
+    /// Extracts the token from a response.
     fn token(&self, talk: &Talk<'_>, answer: &Answer) -> Result<Secret, Outcome> {
         if answer.status == 429 {
             return Err(talk.judge(answer, &[], ""));
@@ -113,7 +113,7 @@ impl WechatConfig {
         let json = serde_json::from_slice::<Json>(&answer.body).map_err(|_| {
             let status = answer.status;
             let error = format!("the gettoken response is not valid JSON (status code {status})");
-            // A gateway answers for a service that is away.
+            // A 5xx comes from a gateway while the service is down.
             if (500..600).contains(&status) { retry(error) } else { fail(error) }
         })?;
         match json["errcode"].as_i64() {
@@ -164,7 +164,7 @@ impl WechatConfig {
         Ok(Turn::SendKeeping(Box::new(request), memory))
     }
 
-    /// Says what the answer to the message means, and what becomes of the token.
+    /// Classifies the response to the message, and caches or discards the token.
     fn end(talk: &Talk<'_>, token: &Secret, is_new: bool, answer: &Answer) -> Turn {
         let known = || {
             let until = talk.now + TOKEN_LIFE;
@@ -172,7 +172,7 @@ impl WechatConfig {
         };
         let status = answer.status;
         let (outcome, memory) = if status != 200 {
-            // Even other codes of success are no answer to a message.
+            // Only 200 confirms a message; other 2xx codes do not.
             let outcome = match talk.judge(answer, &[status], "") {
                 Outcome::Delivered => retry(format!("unexpected status code {status}")),
                 outcome => outcome,

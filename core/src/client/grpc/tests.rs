@@ -16,7 +16,7 @@ fn settings(gzip: bool) -> Settings {
     }
 }
 
-/// Returns what the call says next.
+/// Returns the next bytes that the call writes.
 fn said(call: &mut Call) -> Vec<u8> {
     match call.next() {
         Want::Write(bytes) => bytes,
@@ -119,7 +119,7 @@ fn a_long_message_waits_for_windows() {
         }
     }
     assert_eq!(data.len(), 200_005);
-    // A server may make the windows of streams smaller, even less than nothing.
+    // A server may shrink the stream window, even below zero.
     let (mut call, data) = begun(vec![7; 100_000]);
     assert_eq!(data.len(), 65_535);
     call.feed(&frame(kind::SETTINGS, 0, 0, &[0, 4, 0, 0, 0, 0]));

@@ -1,4 +1,4 @@
-//! `http_config` and `tls_config` as settings: read by [`super::read`], printed here.
+//! `http_config` and `tls_config` as configuration fields: parsed by [`super::read`], printed here.
 
 use alloc::format;
 
@@ -47,7 +47,7 @@ impl Field for HttpConfig {
         fields.done()
     }
 
-    /// It is printed wherever there is one.
+    /// An `http_config` that is present is always printed.
     fn is_zero(&self) -> bool {
         false
     }
@@ -61,7 +61,7 @@ impl Field for TlsConfig {
 
     fn print(&self) -> Out {
         let mut fields = Fields::default();
-        // All that is written here comes before all that is in files.
+        // All inline values are printed before all file paths.
         for file in [false, true] {
             for (key, source) in [("ca", &self.ca), ("cert", &self.cert)] {
                 let is_file = matches!(source, Some(TextSource::File(_)));

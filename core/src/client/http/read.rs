@@ -1,4 +1,4 @@
-//! `http_config` and the settings inside of it.
+//! Parses `http_config` and its nested settings.
 
 mod oauth2;
 
@@ -27,7 +27,7 @@ const KEYS: [&str; 13] = [
     "http_headers",
 ];
 
-/// Headers that requests carry anyway or that other settings make.
+/// Headers that the client sets itself or derives from other settings.
 const RESERVED: [&str; 18] = [
     "authorization",
     "host",
@@ -49,7 +49,7 @@ const RESERVED: [&str; 18] = [
     "x-amz-content-sha256",
 ];
 
-/// A value that may be inline or in a file, as typed.
+/// A value that may be inline or in a file, as written.
 #[derive(Default)]
 struct Pair {
     inline: Option<Arc<str>>,
@@ -76,7 +76,7 @@ impl Pair {
     }
 }
 
-/// An empty text counts as not set, as in Alertmanager.
+/// Reads a string. An empty one counts as unset, as in Alertmanager.
 fn value(at: &At<'_>) -> Option<Arc<str>> {
     at.text().filter(|text| !text.is_empty()).map(Arc::from)
 }
@@ -94,7 +94,7 @@ struct Authorization {
 /// Reads the settings of `oauth2`.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// The first invalid value.
 pub fn read_oauth2(at: &At<'_>, context: &Context<'_>) -> Result<OAuth2, Abort> {
     let (read, twice) = oauth2::read(at, context)?;
     oauth2::check(&read, twice).map_err(|text| at.fail(text))?;
@@ -104,11 +104,11 @@ pub fn read_oauth2(at: &At<'_>, context: &Context<'_>) -> Result<OAuth2, Abort> 
 /// Reads an `http_config`, defaults filled in.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// The first invalid value.
 pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort> {
     let mut http = HttpConfig::default();
     if at.node.is_null() {
-        // An unquoted `Null`: nothing, without the defaults.
+        // An unquoted `Null` gives zero values instead of the defaults.
         (http.follow_redirects, http.enable_http2) = (false, false);
     }
     let mut basic = None;
@@ -140,7 +140,7 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort> {
     Ok(http)
 }
 
-/// Reads one of the keys that say through which proxy requests go; ignores others.
+/// Reads `key` if it is a proxy setting, and ignores it otherwise.
 fn read_proxy(key: &str, at: &At<'_>, proxy: &mut ProxyConfig) -> Result<(), Abort> {
     match key {
         "proxy_url" => {
@@ -166,7 +166,7 @@ fn read_proxy(key: &str, at: &At<'_>, proxy: &mut ProxyConfig) -> Result<(), Abo
 }
 
 fn check_proxy(proxy: &ProxyConfig) -> Result<(), &'static str> {
-    // The text may be empty, which some rules count as set.
+    // The URL may be empty, which some of the rules count as set.
     let has_url = proxy.url.as_ref().is_some_and(|url| !url.is_empty());
     let has_exceptions = !proxy.no_proxy.is_empty();
     if !proxy.connect_header.is_empty() && !proxy.from_environment && !has_url {
@@ -290,7 +290,7 @@ fn refuse_ref(at: &At<'_>) {
 /// Reads a client's `tls_config`.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// The first invalid value.
 pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> {
     let mut ca = Pair::default();
     let mut cert = Pair::default();
@@ -364,7 +364,7 @@ pub(crate) const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1"
 /// Reads the name of a TLS version.
 ///
 /// # Errors
-/// It is none.
+/// The value is not a known TLS version.
 pub fn version(at: &At<'_>) -> Result<Option<TlsVersion>, Abort> {
     let Some(text) = at.text() else { return Ok(None) };
     match TlsVersion::parse(text) {

@@ -34,7 +34,7 @@ fn at(second: u32) -> Timestamp {
     parse_api("2024-03-01T00:00:00Z").expect("a time").at + Duration::from_secs(second.into())
 }
 
-/// An attempt that begins at a second, with what an earlier one has left.
+/// Creates an attempt that starts at `second`, with the cache of an earlier attempt.
 fn attempt(second: u32, earlier: Option<&Attempt>) -> Attempt {
     let memory = earlier.and_then(|it| it.kept().memory.clone()).unwrap_or_default();
     Attempt::new(at(second), 7, Arc::new(memory))
@@ -78,7 +78,7 @@ fn a_token_comes_before_the_notification_and_is_used_again() {
     assert!(body(&told).contains("\"receiver\""));
     let Step::Done(Outcome::Delivered) = first.step(&job, answer(200, "")) else { panic!() };
 
-    // Until ten seconds before its end the token is used again.
+    // The token is reused until ten seconds before it expires.
     let mut second = attempt(49, Some(&first));
     let told = sent(second.step(&job, Fed::Start));
     assert_eq!(header(&told, "Authorization"), Some("Bearer t0ken"));
@@ -106,7 +106,7 @@ fn the_way_to_ask_is_found_out_once() {
     first.step(&job, answer(200, ""));
     let mut second = attempt(100, Some(&first));
     assert!(body(&sent(second.step(&job, Fed::Start))).contains("client_secret="));
-    // What has worked is not doubted.
+    // A style that has worked is not probed again.
     let Step::Done(Outcome::Retry { error, .. }) = second.step(&job, answer(500, "s&cret? no"))
     else {
         panic!()
@@ -131,7 +131,7 @@ fn a_token_that_was_taken_back_is_replaced_once() {
     assert_eq!(asked.url.expose(), "http://tokens/t");
     let told = sent(second.step(&job, answer(200, &TOKEN.replace("t0ken", "n3wtok"))));
     assert_eq!(header(&told, "Authorization"), Some("Bearer n3wtok"));
-    // A fresh one that is refused is refused for good, and is not used again.
+    // Rejection of a fresh token is a permanent failure, and the token is discarded.
     let Step::Done(Outcome::Fail { error, .. }) = second.step(&job, answer(401, "no n3wtok"))
     else {
         panic!()

@@ -1,29 +1,29 @@
-//! `no_proxy`: what is reached without the proxy.
+//! `no_proxy`: the targets that bypass the proxy.
 
 use alloc::{format, string::String, vec::Vec};
 use core::net::IpAddr;
 
-/// The targets that are reached without a proxy: this host, and what the list names.
+/// The targets that bypass the proxy: localhost and the entries of the list.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Exceptions(Vec<Exception>);
 
 #[derive(Clone, Debug, PartialEq)]
 enum Exception {
     All,
-    /// Addresses that begin with the same bits.
+    /// A CIDR range.
     Network(IpAddr, u8),
     Address(IpAddr, Option<u16>),
     Domain {
-        /// With a dot in front, lower case.
+        /// In lower case, with a leading dot.
         suffix: String,
-        /// Whether the domain itself is meant too, and not only what is below it.
+        /// Whether the domain itself matches, in addition to its subdomains.
         itself: bool,
         port: Option<u16>,
     },
 }
 
 impl Exceptions {
-    /// Reads a list separated by commas. What is no exception is passed over, as in Go.
+    /// Parses a comma-separated list. Invalid entries are skipped, as in Go.
     pub(super) fn parse(list: &str) -> Self {
         let mut read = Vec::new();
         for entry in list.split(',') {
@@ -36,7 +36,7 @@ impl Exceptions {
         Self(read)
     }
 
-    /// Tells whether a target is reached without the proxy.
+    /// Returns whether a target bypasses the proxy.
     pub(super) fn hold(&self, host: &str, port: u16) -> bool {
         if host == "localhost" {
             return true;
@@ -50,7 +50,7 @@ impl Exceptions {
     }
 }
 
-/// An IPv4 address is the same in its IPv6 clothes.
+/// Converts an IPv4-mapped IPv6 address to IPv4.
 fn plain(address: IpAddr) -> IpAddr {
     address.to_canonical()
 }
@@ -68,7 +68,7 @@ impl Exception {
             _ if entry.parse::<IpAddr>().is_ok() => (entry, None),
             Some((host, port)) if !port.contains(']') => match port.parse() {
                 Ok(port) => (host, Some(port)),
-                // A port that no target has.
+                // An invalid port matches no target.
                 Err(_) => return None,
             },
             _ => (entry, None),

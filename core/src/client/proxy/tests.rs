@@ -110,7 +110,7 @@ fn the_environment_names_a_proxy_for_each_scheme() {
     let authorization = proxies.https.as_ref().and_then(|it| it.authorization());
     assert_eq!(authorization.as_ref().map(Secret::expose), Some("Basic dTpwQA=="));
     assert!(proxies.secrets().any(|secret| secret == "p@"));
-    // What is not asked for is not looked at.
+    // The environment is ignored without `proxy_from_environment`.
     let none = Proxies::new(&ProxyConfig::default(), &environment).expect("usable");
     assert!(none.of(true, "h", 443).is_none());
     let empty = Proxies::new(&config, &BTreeMap::new()).expect("usable");
@@ -161,7 +161,7 @@ fn tunnel(proxy: &ProxyConfig, url: &str) -> Tunnel {
     exchange(url, proxies).way().expect("usable").tunnel().expect("one is needed")
 }
 
-/// What is written in answer to each piece that is heard.
+/// Feeds each chunk to the tunnel and returns the resulting steps.
 fn talk(mut tunnel: Tunnel, heard: &[&[u8]]) -> Result<Vec<TunnelStep>, SendError> {
     core::iter::once(&&b""[..]).chain(heard).map(|heard| tunnel.step(heard)).collect()
 }

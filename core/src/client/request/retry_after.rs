@@ -7,9 +7,9 @@ use crate::time::{
     civil::{Civil, days_in_month},
 };
 
-/// Reads the header's value; a date counts from `now`, and one in the past means at once.
+/// Parses the header's value. A date is relative to `now`; one in the past means no wait.
 ///
-/// All three forms of HTTP dates are read. Returns `None` for what is neither.
+/// All three HTTP date formats are accepted. Returns `None` if the value is invalid.
 pub(super) fn parse(value: &str, now: Timestamp) -> Option<Duration> {
     let value = value.trim();
     if !value.is_empty() && value.bytes().all(|b| b.is_ascii_digit()) {
@@ -64,7 +64,7 @@ fn month(name: &str) -> Option<u8> {
     NAMES.iter().zip(1..).find(|(known, _)| **known == name).map(|(_, month)| month)
 }
 
-/// Reads digits only, at most four.
+/// Parses one to four digits as a number up to `max`.
 fn number(text: &str, max: u16) -> Option<u16> {
     let is_short = (1..=4).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_digit());
     is_short.then(|| text.parse().ok()).flatten().filter(|number| *number <= max)

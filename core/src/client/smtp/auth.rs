@@ -1,4 +1,4 @@
-//! Who the client is: the mechanisms of AUTH.
+//! SMTP authentication: the AUTH mechanisms.
 
 use alloc::{
     format,
@@ -17,7 +17,7 @@ use crate::client::{Secret, hidden::Hidden};
 pub struct Login {
     /// The user.
     pub username: String,
-    /// Who to act as, for PLAIN; mostly empty.
+    /// The authorization identity for PLAIN; usually empty.
     pub identity: String,
     /// The password for PLAIN and LOGIN, and the access token for XOAUTH2.
     pub password: Secret,
@@ -27,10 +27,10 @@ pub struct Login {
     pub only: Option<Mechanism>,
 }
 
-/// A way to prove who the client is.
+/// A SASL authentication mechanism.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mechanism {
-    /// `CRAM-MD5`: proves to know a secret without telling it.
+    /// `CRAM-MD5`: proves knowledge of a secret without sending it.
     CramMd5,
     /// `LOGIN`: user and password, one after the other.
     Login,
@@ -41,7 +41,7 @@ pub enum Mechanism {
 }
 
 impl Mechanism {
-    /// All there are.
+    /// All supported mechanisms.
     pub const ALL: [Self; 4] = [Self::CramMd5, Self::Login, Self::Plain, Self::Xoauth2];
 
     /// Reads a mechanism as servers and the configuration name it.
@@ -67,7 +67,7 @@ impl Mechanism {
 }
 
 impl Login {
-    /// Adds what error texts must not show.
+    /// Adds the secrets to redact from error messages.
     pub(super) fn hide(&self, hidden: &mut Hidden) {
         for secret in [&self.password, &self.secret] {
             hidden.add(secret.expose());
@@ -120,7 +120,7 @@ impl Login {
     }
 }
 
-/// A mechanism at work.
+/// An authentication exchange in progress.
 #[derive(Clone, Debug)]
 pub(super) struct Exchange {
     pub(super) mechanism: Mechanism,
@@ -129,7 +129,7 @@ pub(super) struct Exchange {
 }
 
 impl Exchange {
-    /// Returns the command that begins it.
+    /// Starts the exchange, and returns it with the AUTH command.
     pub(super) fn begin(
         mechanism: Mechanism,
         login: &Login,
@@ -157,7 +157,7 @@ impl Exchange {
         Ok((Self { mechanism, answered: 0 }, command))
     }
 
-    /// Answers a challenge, both in base64.
+    /// Returns the response to a challenge. Both are in base64.
     pub(super) fn respond(
         &mut self,
         challenge: &str,
@@ -177,21 +177,22 @@ impl Exchange {
                 }
                 Ok(STANDARD.encode(response))
             }
-            // Most servers ask in these words, and some in those of the draft that never was a
-            // standard: `User Name` and `Password`, with a zero byte at the end.
+            // Most servers prompt with `Username:` and `Password:`. Some follow the expired draft:
+            // `User Name` and `Password`, with a trailing zero byte.
             (Mechanism::Login, 1 | 2) => match challenge.to_ascii_lowercase().trim_ascii_end() {
                 b"username:" | b"user name\0" => Ok(STANDARD.encode(&login.username)),
                 b"password:" | b"password\0" => Ok(STANDARD.encode(login.password.expose())),
                 _ => Err(UNEXPECTED),
             },
-            // The challenge says why the token is refused; an empty answer gets the real one.
+            // The challenge says why the token was rejected; an empty response elicits the final
+            // reply.
             (Mechanism::Xoauth2, 1) => Ok(String::new()),
             _ => Err(UNEXPECTED),
         }
     }
 }
 
-/// The keyed hash of RFC 2104 over MD5, as RFC 2195 wants it.
+/// HMAC-MD5 (RFC 2104), as required by RFC 2195.
 pub(super) fn hmac_md5(key: &[u8], message: &[u8]) -> [u8; 16] {
     let mut block = [0_u8; 64];
     if key.len() > block.len() {

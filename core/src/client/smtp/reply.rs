@@ -1,4 +1,4 @@
-//! What an SMTP server answers: lines of a code and a text.
+//! Parses SMTP replies: lines with a code and a text.
 
 use alloc::{
     string::{String, ToString as _},
@@ -7,7 +7,7 @@ use alloc::{
 
 use crate::limits::SMTP_REPLY_BYTES_MAX;
 
-/// One answer of the server.
+/// One reply from the server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reply {
     /// The code, from 100 to 999.
@@ -17,29 +17,30 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    /// Returns its texts as one.
+    /// Returns the lines joined into one string.
     pub(super) fn text(&self) -> String {
         self.lines.join("; ")
     }
 }
 
-/// What the server has said and nobody has looked at.
+/// Received bytes that have not been parsed yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Buffer(Vec<u8>);
 
 impl Buffer {
-    /// Adds what was read; one byte more than an answer may have is enough to know.
+    /// Appends received bytes. One byte over the maximum reply size is enough to detect an
+    /// overflow.
     pub(super) fn put(&mut self, bytes: &[u8]) {
         let room = (SMTP_REPLY_BYTES_MAX + 1).saturating_sub(self.0.len());
         self.0.extend_from_slice(&bytes[..bytes.len().min(room)]);
     }
 
-    /// Tells whether everything was looked at.
+    /// Returns whether all received bytes have been parsed.
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Takes the next answer, once all of it is there.
+    /// Removes and returns the next reply, once it is complete.
     pub(super) fn take(&mut self) -> Result<Option<Reply>, String> {
         let mut reply: Option<Reply> = None;
         let mut used = 0;

@@ -43,8 +43,8 @@ fn mail() -> Mail {
     }
 }
 
-/// Plays a session: what the server says in turn, or `TLS` where TLS is to be made. Returns what
-/// the client says, and the result. Without anything more to say, the server hangs up.
+/// Runs a session against scripted replies, in which `TLS` marks a handshake. Returns the client's
+/// commands and the result. When the script ends, the server closes the connection.
 fn play(mut session: Session, says: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
     let mut says = says.iter();
     let mut heard = Vec::new();
@@ -73,7 +73,7 @@ fn plain(says: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
     play(Session::new(settings(Security::None, None), mail()), says)
 }
 
-/// The error of a session over TLS in which a login comes after the greeting.
+/// Runs a session over TLS that authenticates. Returns the commands after EHLO, and the result.
 fn log_in(login: Login, offers: &str, says: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
     let ehlo = format!("250-x\r\n250 AUTH {offers}\r\n");
     let mut all = vec!["TLS", "220 x\r\n", &ehlo];
@@ -88,7 +88,7 @@ fn log_in(login: Login, offers: &str, says: &[&str]) -> (Vec<String>, Result<Ans
 #[track_caller]
 fn text(result: Result<Answer, SendError>) -> String {
     let error = result.expect_err("a failure");
-    // What a server refuses with 5xx is not to be said again.
+    // A 5xx reply must not be retried.
     let is_final = error.message.split(": ").nth(1).is_some_and(|code| {
         code.starts_with('5') && code.bytes().take(3).all(|b| b.is_ascii_digit())
     });
@@ -198,13 +198,13 @@ fn a_refused_recipient_leaves_the_mail_to_the_others() {
     let answer = result.expect("one has the mail");
     assert_eq!(answer.headers, [(REFUSED.to_string(), "c@d: 550 who?".to_string())]);
     assert_eq!(heard[2..5], ["RCPT TO:<c@d>", "RCPT TO:<e@f>", "DATA"]);
-    // One who was one too many gets the mail after the others.
+    // A recipient over the server's limit gets the email in a second transaction.
     let (once, again) = (["250 x\r\n", "250 x\r\n", "452 too many\r\n"], ["250 x\r\n"; 2]);
     let says = [&hello[..], &once, &rest[..2], &again, &rest].concat();
     let (heard, result) = plain(&says);
     assert_eq!(result.expect("both have it").headers, []);
     assert_eq!(heard[6..9], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
-    // What goes wrong then takes nothing back.
+    // A failure of the second transaction does not undo the first.
     let says = [&hello[..], &once, &rest[..2], &["451 no\r\n"]].concat();
     let answer = plain(&says).1.expect("the first has it");
     assert_eq!(answer.headers, [(TRY_LATER.to_string(), "e@f\n452 too many".to_string())]);
@@ -475,7 +475,7 @@ fn mails_end_with_one_dot() {
     assert_eq!(stuffed(b".\r\n..\r\na.\r\n"), b"..\r\n...\r\na.\r\n.\r\n");
 }
 
-/// Bytes as a server might send them: replies mostly right, with odd things between.
+/// Generates server output: mostly valid replies, mixed with garbage.
 fn says() -> impl Strategy<Value = Vec<Vec<u8>>> {
     let word = prop_oneof![
         Just("220"),
@@ -545,7 +545,8 @@ proptest! {
                 Want::Read(_) => session.feed(&says.next().unwrap_or_default()),
                 Want::Pack(_) => panic!("mails are not packed"),
                 Want::StartTls => {}
-                // It ends well exactly when the server has taken the mail for somebody.
+                // The session succeeds if and only if the server accepted the email for a
+                // recipient.
                 Want::Write(_) => accepted |= is_accepted(&session.result()),
             }
         }

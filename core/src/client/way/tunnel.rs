@@ -1,4 +1,4 @@
-//! The words with a proxy before a connection leads to its target: `CONNECT`, or SOCKS 5.
+//! The proxy handshake that opens a tunnel to the target: HTTP `CONNECT` or SOCKS 5.
 
 use alloc::{format, string::String, sync::Arc, vec, vec::Vec};
 use core::net::IpAddr;
@@ -11,7 +11,7 @@ use crate::{
     limits::PROXY_HEAD_BYTES_MAX,
 };
 
-/// A way through a proxy that is being opened: a machine that is fed what the proxy says.
+/// A sans-IO state machine for a proxy handshake.
 #[derive(Clone, Debug)]
 pub struct Tunnel {
     proxy: Arc<Proxy>,
@@ -21,14 +21,14 @@ pub struct Tunnel {
     heard: Vec<u8>,
 }
 
-/// What is to be done next.
+/// The next operation of a proxy handshake.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TunnelStep {
-    /// Write these bytes, then go on with none heard.
+    /// Write these bytes, then call [`Tunnel::step`] with an empty slice.
     Write(Vec<u8>),
-    /// Read, and go on with what was heard.
+    /// Read, then call [`Tunnel::step`] with the received bytes.
     Read,
-    /// The connection leads to the target.
+    /// The tunnel to the target is open.
     Open,
 }
 
@@ -46,10 +46,10 @@ impl Tunnel {
         Self { proxy, host: host.into(), port, state: State::Begin, heard: Vec::new() }
     }
 
-    /// Goes on with the bytes that the proxy said since.
+    /// Advances the handshake with the bytes received since the last call.
     ///
     /// # Errors
-    /// The proxy refuses, or speaks another language.
+    /// The proxy refuses the connection, or uses a different protocol.
     pub fn step(&mut self, heard: &[u8]) -> Result<TunnelStep, SendError> {
         self.heard.extend_from_slice(heard);
         match self.state {
@@ -184,7 +184,7 @@ impl Tunnel {
     }
 }
 
-/// What a SOCKS proxy means by a code.
+/// Returns the description of a SOCKS reply code.
 const fn meaning(code: u8) -> &'static str {
     match code {
         1 => "general SOCKS server failure",

@@ -53,7 +53,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("wechat", "api_url: 'http://$A/', corp_id: c, api_secret: '$S', to_user: '$X'"),
 ];
 
-/// Makes a job for the group of a team. `group` tells groups of one team apart.
+/// Creates a job for the group of a team. `group` distinguishes groups of one team.
 fn job_of(name: &str, settings: &str, team: &str, group: &str) -> Job {
     let text = format!(
         "route: {{receiver: x}}\nreceivers:\n- name: x\n  {name}_configs: [{{{settings}}}]"
@@ -97,7 +97,7 @@ fn each_integration_has_the_documented_scope() {
         if settings.contains("$S") {
             let other = of("$S", "g");
             assert_ne!(other.1, base.1, "{name}: {settings}");
-            // A mail login is part of making the connection.
+            // An SMTP login is part of establishing the connection.
             assert_eq!(other.0 == base.0, *name != "email", "{name}: {settings}");
         }
     }

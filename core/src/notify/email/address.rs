@@ -1,4 +1,4 @@
-//! Mail addresses as RFC 5322 writes them, in lists, with names, comments and groups.
+//! Parses RFC 5322 address lists, including display names, comments and groups.
 
 use alloc::{
     format,
@@ -8,22 +8,22 @@ use alloc::{
 
 use crate::limits::{MAIL_ADDRESSES_MAX, MAIL_COMMENTS_MAX};
 
-/// An address and the name that stands before it.
+/// An address and its display name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mailbox {
-    /// Empty without one.
+    /// Empty if there is no display name.
     pub(super) name: String,
-    /// As SMTP takes it.
+    /// The address as used in SMTP commands.
     pub(super) address: String,
 }
 
-/// Reads a list of addresses, and returns them as SMTP takes them: without names and comments.
+/// Parses a list of addresses, and returns them without display names and comments, for SMTP.
 ///
-/// Names may hold letters outside of ASCII as they are. Empty places of the list are skipped, and
-/// the members of a group stand for it.
+/// Display names may contain unencoded non-ASCII characters. Empty list entries are skipped, and
+/// groups are expanded to their members.
 ///
 /// # Errors
-/// What is wrong, if the list is no list or holds no address.
+/// The list is malformed or contains no address.
 pub(super) fn parse_list(text: &str) -> Result<Vec<String>, String> {
     Ok(mailboxes(text)?.into_iter().map(|it| it.address).collect())
 }
@@ -141,7 +141,7 @@ impl Scan<'_> {
         if self.take('>') { Ok(()) } else { Err("unclosed angle-addr".to_string()) }
     }
 
-    /// Reads `@` and what follows, and notes the address with its name.
+    /// Reads `@` and the domain, and records the address with its name.
     fn domain(&mut self, name: String, local: Word) -> Result<(), String> {
         if !self.take('@') {
             return Err(format!("missing '@' before {:?}", self.shown()));
@@ -174,7 +174,7 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Reads a text in quotes, and returns it without them.
+    /// Reads a quoted string, and returns it without the quotes.
     fn quoted(&mut self) -> Result<String, String> {
         let mut text = String::new();
         let mut chars = self.rest.char_indices().skip(1);
@@ -202,7 +202,7 @@ impl Scan<'_> {
         atom.to_string()
     }
 
-    /// Skips blanks, folds and comments.
+    /// Skips whitespace, line folds and comments.
     fn blanks(&mut self) -> Result<(), String> {
         let mut depth = 0_usize;
         let mut chars = self.rest.char_indices();
@@ -230,13 +230,13 @@ impl Scan<'_> {
         rest.is_some()
     }
 
-    /// The beginning of what is left, for errors.
+    /// Returns the start of the remaining input, for error messages.
     fn shown(&self) -> &str {
         &self.rest[..self.rest.floor_char_boundary(20)]
     }
 }
 
-/// Tells whether a character stands in atoms. Those outside of ASCII do by RFC 6531.
+/// Returns whether a character is valid in an atom. RFC 6531 allows non-ASCII characters.
 fn is_atom(c: char) -> bool {
     c.is_ascii_alphanumeric()
         || "!#$%&'*+-/=?^_`{|}~".contains(c)

@@ -1,8 +1,9 @@
-//! Mails as bytes: header lines, and a text and an HTML part as alternatives.
+//! MIME encoding of emails: headers, and a text and an HTML part as alternatives.
 //!
-//! The layout is Alertmanager's, byte for byte, which is that of Go's library: headers unfolded as
-//! far as lines may be long, values encoded where they need it, parts as quoted-printable. Only in
-//! addresses, where encoded words may not stand, names are encoded alone.
+//! The layout matches that of Alertmanager and Go's library byte for byte: headers are folded only
+//! if a line would be too long, values are encoded only if necessary, and parts are
+//! quoted-printable. The exception is address headers: addresses must not be in encoded words, so
+//! only the display names are encoded.
 
 use alloc::{
     format,
@@ -17,9 +18,9 @@ use crate::time::{
     civil::{Civil, day_number, weekday},
 };
 
-/// Characters of a line of quoted-printable, the `=` of a soft break included.
+/// The maximum length of a quoted-printable line, including the `=` of a soft line break.
 const LINE_MAX: usize = 76;
-/// The most characters of a header's line, and those of one that is folded.
+/// The maximum length of a header line, and the line length when folding.
 const HEADER_MAX: usize = 998;
 const FOLDED_MAX: usize = 78;
 /// What fits between `=?utf-8?q?` and `?=` in an encoded word of 75 characters.
@@ -61,7 +62,7 @@ pub(super) fn message(
     out.into_bytes()
 }
 
-/// Breaks a header's line that is too long for mail servers where it has blanks.
+/// Folds a header line at spaces if it is too long for mail servers.
 fn folded(line: String) -> String {
     if line.len() <= HEADER_MAX {
         return line;
@@ -69,7 +70,7 @@ fn folded(line: String) -> String {
     let mut out = String::with_capacity(line.len() + line.len() / 32);
     let mut column = 0;
     for (number, word) in line.split(' ').enumerate() {
-        // The name is followed by its value.
+        // Do not fold between the name and the first word of the value.
         if number > 1 && column + 1 + word.len() > FOLDED_MAX {
             out.push_str("\r\n");
             column = 0;
@@ -84,15 +85,15 @@ fn folded(line: String) -> String {
     out
 }
 
-/// Tells whether a header's value is a list of addresses.
+/// Returns whether a header's value is a list of addresses.
 pub(super) fn has_addresses(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     let name = name.strip_prefix("resent-").unwrap_or(&name);
     matches!(name, "from" | "to" | "cc" | "bcc" | "sender" | "reply-to")
 }
 
-/// Writes a list of addresses as a header has it: as it is, or with the names encoded that need it,
-/// and with blanks where a long line can be folded.
+/// Formats a list of addresses for a header: unchanged if possible, otherwise with display names
+/// encoded as needed and with spaces at which a long line can be folded.
 pub(super) fn addresses(text: &str) -> String {
     let is_plain = text.bytes().all(|b| matches!(b, b' '..=b'~' | b'\t'));
     let (found, _) = valid_mailboxes(text);
@@ -114,7 +115,7 @@ pub(super) fn addresses(text: &str) -> String {
     written.collect::<Vec<String>>().join(", ")
 }
 
-/// Encodes a header's value as RFC 2047 says, if it needs it: as a whole, with the Q encoding.
+/// Encodes a whole header value with the Q encoding of RFC 2047, if necessary.
 pub(super) fn header_value(text: &str) -> String {
     // Encoded words can be folded, which a long run without spaces cannot.
     let can_fold = text.split(' ').all(|word| word.len() < HEADER_MAX - FOLDED_MAX);
@@ -150,7 +151,8 @@ fn encoded_words(text: &str, needs_no_escape: fn(char) -> bool) -> String {
     out
 }
 
-/// Encodes a text. Line breaks of any kind become CR LF; blanks before them are escaped.
+/// Encodes text as quoted-printable. All line breaks become CR LF, and whitespace before them is
+/// escaped.
 fn quoted_printable(text: &str, out: &mut String) {
     let mut bytes = text.bytes().peekable();
     let mut column = 0;
@@ -180,7 +182,7 @@ fn quoted_printable(text: &str, out: &mut String) {
     escape_last_blank(column, out);
 }
 
-/// Escapes a blank at the end of a line, which mail servers may cut off.
+/// Escapes whitespace at the end of a line, which mail servers may strip.
 fn escape_last_blank(column: usize, out: &mut String) {
     if column == 0 || !out.ends_with([' ', '\t']) {
         return;
@@ -196,7 +198,7 @@ fn escape(byte: u8, out: &mut String) {
     write!(out, "={byte:02X}").expect("a String takes every write");
 }
 
-/// Writes a time as `Date` has it, in UTC.
+/// Formats a time for the `Date` header, in UTC.
 pub(super) fn date(at: Timestamp) -> String {
     const DAYS: [&str; 7] = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"];
     const MONTHS: [&str; 12] =
@@ -238,7 +240,7 @@ mod tests {
             "=?utf-8?q?J=C3=BCrgen_Gro=C3=9F?= <x@y>, \"Ops, Night\" <a@b>, Team <t@b>, c@d"
         );
         assert_eq!(addresses("\"Doe, Jö\" <j@b>"), "=?utf-8?q?Doe=2C_J=C3=B6?= <j@b>");
-        // An address outside of ASCII is as it is: only servers that take it are given the mail.
+        // A non-ASCII address is unchanged: the email is sent only to servers with SMTPUTF8.
         assert_eq!(addresses("Bär <bär@b>"), "=?utf-8?q?B=C3=A4r?= <bär@b>");
         assert_eq!(addresses("not ä list"), "=?utf-8?q?not_=C3=A4_list?=");
     }
@@ -264,7 +266,7 @@ mod tests {
             encoded(&format!("{}ü", "x".repeat(73))),
             format!("{}=\r\n=C3=BC", "x".repeat(73))
         );
-        // An escaped blank needs more room than the blank had.
+        // An escaped space is wider than a literal one.
         assert_eq!(encoded(&format!("{} ", "x".repeat(74))), format!("{}=\r\n=20", "x".repeat(74)));
         assert_eq!(encoded(&format!("{} ", "x".repeat(72))), format!("{}=20", "x".repeat(72)));
         assert_eq!(encoded(" \n\n "), "=20\r\n\r\n=20");

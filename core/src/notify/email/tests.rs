@@ -63,7 +63,7 @@ fn mail(job: &Job) -> (Vec<String>, String) {
     (head.split("\r\n").map(String::from).collect(), body.into())
 }
 
-/// Hides what differs from mail to mail, and sorts the headers, as the recorded ones are.
+/// Masks the values that differ between emails, and sorts the headers as in the recording.
 fn normalized(content: &[u8]) -> String {
     let text = core::str::from_utf8(content).expect("ASCII");
     let (head, body) = text.split_once("\r\n\r\n").expect("an empty line");
@@ -98,7 +98,7 @@ fn recorded_job(case: &Value) -> Job {
     let config = EmailConfig {
         headers: [("X-A".to_string(), "1".to_string())].into(),
         text: "hi {{ .Status }}".into(),
-        // The recording leaves the choice of alerts out.
+        // The recording does not filter alerts by status.
         send_resolved: true,
         ..config()
     };
@@ -323,7 +323,7 @@ fn the_servers_word_decides() {
     }
 }
 
-/// What the client says first to a server that offers a mechanism.
+/// Returns the client's first command after EHLO, if the server offers these mechanisms.
 fn login_line(config: EmailConfig, files: &[&str], offers: &str) -> String {
     let job = of(config, [firing("A")].into());
     let mut attempt = attempt();

@@ -1,4 +1,4 @@
-//! A text of an issue that later notifications may leave alone.
+//! An issue field that later notifications may leave unchanged.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -12,27 +12,27 @@ use crate::{
     yaml::{Abort, At, Out, Value, emit::Fields},
 };
 
-/// A text of an issue: the template alone, or with whether the text is brought up to date.
+/// An issue field: a template, optionally with `enable_update`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JiraText {
     /// The template.
     pub template: String,
-    /// Whether an issue that exists gets the text again; unset means that it does.
+    /// Whether the field is updated in an existing issue; unset means true.
     pub enable_update: Option<bool>,
 }
 
 impl JiraText {
-    /// Makes a text that is brought up to date.
+    /// Creates a field that is updated in existing issues.
     pub fn new(template: &str) -> Self {
         Self { template: template.to_string(), enable_update: None }
     }
 
-    /// Tells whether an issue that exists gets the text again.
+    /// Returns whether the field is updated in an existing issue.
     pub fn is_updated(&self) -> bool {
         self.enable_update.unwrap_or(true)
     }
 
-    /// Renders the text, at most `max` characters of it.
+    /// Renders the field, truncated to `max` characters.
     pub fn render(&self, render: &mut Render<'_>, max: usize) -> String {
         truncate_chars(&render.text(&self.template), max).0.into_owned()
     }

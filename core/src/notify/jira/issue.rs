@@ -1,4 +1,4 @@
-//! Issues as Jira tells of them, and JSON as it takes it.
+//! Parses Jira's search results, and encodes issue descriptions.
 
 use alloc::{
     format,
@@ -11,17 +11,17 @@ use serde_json::Value as Json;
 
 use crate::notify::json::{self, Object};
 
-/// An issue that exists.
+/// An existing issue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Issue {
     /// Its key, such as `OPS-7`.
     pub(super) key: String,
-    /// Whether its status is one of those that mean done.
+    /// Whether its status category is `done`.
     pub(super) is_done: bool,
 }
 
 impl Issue {
-    /// Reads the answer to a search: its first issue, if there is any.
+    /// Parses a search response, and returns its first issue, if any.
     pub(super) fn read(body: &[u8]) -> Result<Option<Self>, String> {
         let json: Json = serde_json::from_slice(body).map_err(|error| error.to_string())?;
         let Some(issue) = json["issues"].get(0) else { return Ok(None) };
@@ -31,7 +31,7 @@ impl Issue {
         Ok(Some(Self { key, is_done }))
     }
 
-    /// Returns the issue's path behind that of the API.
+    /// Returns the issue's path relative to the API URL.
     pub(super) fn path(&self) -> String {
         let mut path = String::from("issue/");
         for byte in self.key.bytes() {
@@ -45,8 +45,8 @@ impl Issue {
     }
 }
 
-/// Returns a JSON text without the blanks between its parts, its order kept, and escaped as in all
-/// bodies; `None` if it is no JSON.
+/// Removes insignificant whitespace from JSON, keeping the order of keys and escaping as in all
+/// other bodies. Returns `None` if `text` is not valid JSON.
 pub(super) fn compact(text: &str) -> Option<String> {
     serde_json::from_str::<IgnoredAny>(text).ok()?;
     let mut out = String::with_capacity(text.len());
@@ -66,8 +66,8 @@ pub(super) fn compact(text: &str) -> Option<String> {
     Some(out)
 }
 
-/// Returns a plain text as the document that version 3 of the API takes: a paragraph for each line
-/// that is not empty.
+/// Converts plain text to the document format of API version 3, with one paragraph for each
+/// non-empty line.
 pub(super) fn document(text: &str) -> String {
     let paragraphs = text.lines().filter(|line| !line.trim().is_empty()).map(|line| {
         let text = Object::new().text("type", "text").text("text", line).done();

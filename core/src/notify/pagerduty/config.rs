@@ -17,9 +17,9 @@ use crate::{
 schema! {
     /// The settings in `pagerduty_configs`.
     pub struct PagerdutyConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The key of a service, for the events API 1; a template.
         pub service_key: Secret,
@@ -33,50 +33,51 @@ schema! {
         pub url: Url,
         /// The name of this server; a template.
         pub client: String = r#"{{ template "pagerduty.default.client" . }}"#.to_string(),
-        /// Where this server is reached; a template.
+        /// The URL of this server; a template.
         pub client_url: String = r#"{{ template "pagerduty.default.clientURL" . }}"#.to_string(),
-        /// What the incident is about; a template.
+        /// The incident's description; a template.
         pub description: String =
             r#"{{ template "pagerduty.default.description" .}}"#.to_string(),
-        /// What is known about it, a structure of templates.
+        /// The incident's details, a structure of templates.
         pub details: BTreeMap<String, Any> = default_details(),
-        /// Pictures attached to the incident.
+        /// Images attached to the incident.
         pub images: Vec<Image>,
         /// Links attached to the incident.
         pub links: Vec<Link>,
-        /// What is affected; a template. Unless set, the name of this server.
+        /// The affected system; a template. Defaults to `client`.
         pub source: String,
         /// The severity, `error` unless set; a template.
         pub severity: String,
         /// The kind of event; a template.
         pub class: String,
-        /// The part that is affected; a template.
+        /// The affected component; a template.
         pub component: String,
-        /// The group of parts that is affected; a template.
+        /// The affected group of components; a template.
         pub group: String,
-        /// How long one attempt may take; 0 leaves it to the notification's deadline.
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
         pub timeout: GoSpan; always,
     }
 }
 
 schema! {
-    /// A picture attached to an incident. Everything is a template; one without `src` is left out.
+    /// An image attached to an incident. All fields are templates; an image without `src` is
+    /// omitted.
     pub struct Image {
-        /// The picture's URL.
+        /// The image URL.
         pub src: String,
-        /// What is shown where the picture cannot be.
+        /// The alternative text.
         pub alt: String,
-        /// Where it leads.
+        /// The link target.
         pub href: String,
     }
 }
 
 schema! {
-    /// A link attached to an incident. Everything is a template; one without `href` is left out.
+    /// A link attached to an incident. All fields are templates; a link without `href` is omitted.
     pub struct Link {
-        /// Where it leads.
+        /// The link target.
         pub href: String,
-        /// What is shown.
+        /// The link text.
         pub text: String,
     }
 }

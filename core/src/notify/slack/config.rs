@@ -13,17 +13,17 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// Where bots post; the only place whose messages can be updated and have threads.
+/// The endpoint for bots, the only one whose messages can be updated or have threads.
 pub(super) const POST_MESSAGE: &str = "https://slack.com/api/chat.postMessage";
 
 schema! {
     /// The settings in `slack_configs`.
     pub struct SlackConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// The incoming webhook, or where a bot posts.
+        /// The incoming webhook, or the endpoint for bots.
         pub api_url: SecretUrl,
         /// The file with that URL.
         pub api_url_file: String,
@@ -31,17 +31,17 @@ schema! {
         pub app_token: Secret,
         /// The file with that token.
         pub app_token_file: String,
-        /// Where the app posts.
+        /// The URL that the app posts to.
         pub app_url: Url,
         /// The channel or user; a template.
         pub channel: String,
-        /// The name to post under; a template.
+        /// The user name to post as; a template.
         pub username: String = r#"{{ template "slack.default.username" . }}"#.to_string(),
         /// The colour of the attachment; a template.
         pub color: String = r#"{{ template "slack.default.color" . }}"#.to_string(),
         /// The title of the attachment; a template.
         pub title: String = r#"{{ template "slack.default.title" . }}"#.to_string(),
-        /// Where the title leads; a template.
+        /// The link of the title; a template.
         pub title_link: String = r#"{{ template "slack.default.titlelink" . }}"#.to_string(),
         /// The text above the attachment; a template.
         pub pretext: String = r#"{{ template "slack.default.pretext" . }}"#.to_string(),
@@ -51,21 +51,21 @@ schema! {
         pub message_text: String,
         /// Columns of the attachment.
         pub fields: Vec<SlackField>,
-        /// Whether fields that do not say so are short.
+        /// The default for `short` in fields.
         pub short_fields: bool; always,
         /// The footer; a template.
         pub footer: String = r#"{{ template "slack.default.footer" . }}"#.to_string(),
-        /// What is shown where attachments cannot be; a template.
+        /// The text for clients that cannot show attachments; a template.
         pub fallback: String = r#"{{ template "slack.default.fallback" . }}"#.to_string(),
         /// The id for the app's actions; a template.
         pub callback_id: String = r#"{{ template "slack.default.callbackid" . }}"#.to_string(),
-        /// The emoji to post under; a template.
+        /// The sender's icon as an emoji; a template.
         pub icon_emoji: String = r#"{{ template "slack.default.iconemoji" . }}"#.to_string(),
-        /// The picture to post under; a template.
+        /// The URL of the sender's icon; a template.
         pub icon_url: String = r#"{{ template "slack.default.iconurl" . }}"#.to_string(),
-        /// A picture in the attachment; a template.
+        /// The attachment's image URL; a template.
         pub image_url: String,
-        /// A small picture beside it; a template.
+        /// The attachment's thumbnail URL; a template.
         pub thumb_url: String,
         /// Whether names of users and channels become links.
         pub link_names: bool; always,
@@ -77,7 +77,7 @@ schema! {
         pub update_message: bool; always,
         /// Whether later notifications of a group are posted to the thread of its first message.
         pub post_updates_to_thread: bool,
-        /// How long one attempt may take; 0 leaves it to the notification's deadline.
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
         pub timeout: GoSpan; always,
     }
 }
@@ -89,7 +89,7 @@ schema! {
         pub title: String,
         /// The content; a template.
         pub value: String,
-        /// Whether it fits beside others.
+        /// Whether the field is short enough to be shown next to others.
         pub short: Option<bool>,
     }
 }
@@ -101,29 +101,29 @@ schema! {
         pub kind: String as "type",
         /// The label; a template.
         pub text: String,
-        /// Where it leads; a template.
+        /// The link target; a template.
         pub url: String,
-        /// Its look; a template.
+        /// The button's style; a template.
         pub style: String,
         /// Its name, for the app; a template.
         pub name: String,
         /// Its value, for the app; a template.
         pub value: String,
-        /// What is asked before it works.
+        /// The confirmation dialog.
         pub confirm: Option<SlackConfirmation>,
     }
 }
 
 schema! {
-    /// The question before a button works. Everything is a template.
+    /// The confirmation dialog of a button. All fields are templates.
     pub struct SlackConfirmation check Self::check {
         /// The question.
         pub text: String,
         /// Its title.
         pub title: String,
-        /// The label for yes.
+        /// The label of the confirm button.
         pub ok_text: String,
-        /// The label for no.
+        /// The label of the dismiss button.
         pub dismiss_text: String,
     }
 }
@@ -168,13 +168,13 @@ impl SlackConfirmation {
 }
 
 impl SlackConfig {
-    /// Tells whether an app's token is set.
+    /// Returns whether an app's token is set.
     pub(super) fn has_token(&self) -> bool {
         !self.app_token.is_empty() || !self.app_token_file.is_empty()
     }
 
-    /// Tells whether this is a printed configuration read back: it shows both the app and where it
-    /// posts, which nobody may write.
+    /// Returns whether this is a printed configuration read back. It has both an app token and
+    /// `api_url`, which is otherwise invalid.
     pub(super) fn is_printed(&self) -> bool {
         self.has_token() && self.api_url.0.is_masked()
     }
@@ -191,14 +191,15 @@ impl SlackConfig {
         }
         let url = &self.api_url.0;
         let is_other = !url.is_empty() && url.expose() != POST_MESSAGE && !url.is_masked();
-        // What a file holds is known when a message leaves.
+        // A URL in a file is not known until a message is sent.
         match self.wants_bot() {
             Some(error) if is_other => Err(at.fail(error)),
             _ => Ok(()),
         }
     }
 
-    /// Returns what is wrong if this is no bot's, where later notifications go on with a message.
+    /// Returns the error for a URL other than the bot endpoint, if a setting requires that
+    /// endpoint.
     pub(super) fn wants_bot(&self) -> Option<String> {
         let key = if self.update_message {
             "update_message"

@@ -1,8 +1,8 @@
-//! What AWS answers: XML with few elements, of which one or two matter.
+//! Minimal parsing of XML responses from AWS, in which only one or two elements matter.
 
 use alloc::string::String;
 
-/// Returns the text of the first element with a name, its references resolved.
+/// Returns the text of the first element with this name, with character references decoded.
 pub(super) fn element(xml: &str, name: &str) -> Option<String> {
     let mut rest = xml;
     while let Some(at) = rest.find('<') {

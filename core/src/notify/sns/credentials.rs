@@ -1,4 +1,4 @@
-//! Where the keys for AWS come from.
+//! The AWS credential provider chain.
 
 use alloc::{
     boxed::Box,
@@ -16,63 +16,64 @@ use crate::{
     time::{Timestamp, rfc3339::parse_rfc3339},
 };
 
-/// How long before their end borrowed keys are no longer used, so that they do not end midway.
+/// How long before their expiry temporary credentials stop being used, so that they do not expire
+/// during a request.
 const MARGIN: Duration = Duration::from_secs(60);
 
-/// Keys to sign with.
+/// AWS credentials for signing.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Keys {
-    /// The access key, which is no secret.
+    /// The access key ID, which is not secret.
     pub(super) access: String,
     pub(super) secret: Secret,
-    /// The token that goes with borrowed keys; empty for others.
+    /// The session token of temporary credentials; empty for static ones.
     pub(super) token: Secret,
 }
 
-/// Where keys come from.
+/// A source of credentials.
 #[derive(Debug)]
 pub(super) enum Source {
     Keys(Keys),
-    /// A file with a token of another authority buys keys for a role.
+    /// A web identity token from a file, which is exchanged for a role's credentials.
     WebIdentity {
         role: String,
         session: String,
         token: Secret,
     },
-    /// Keys of another source let the client act in a role.
+    /// A role that is assumed with the credentials of another source.
     Role {
         role: String,
         external_id: String,
-        /// Empty for a name of its own.
+        /// The session name; generated if empty.
         session: String,
         source: Box<Self>,
     },
-    /// The container that campana runs in lends them (ECS and EKS).
+    /// The container credentials endpoint (ECS and EKS).
     Container {
         url: String,
-        /// What is shown there; empty for nothing.
+        /// The authorization token; empty for none.
         token: Secret,
     },
-    /// The machine lends them (EC2).
+    /// The EC2 instance metadata service.
     Machine {
         endpoint: String,
-        /// Where there were none before.
+        /// An error message that lists the sources already searched.
         searched: String,
     },
 }
 
-/// Where containers on ECS ask for keys.
+/// The container credentials endpoint on ECS.
 const CONTAINER: &str = "http://169.254.170.2";
-/// The hosts that may be asked for a container's keys without TLS, beside this machine: those of
-/// ECS and EKS.
+/// The hosts, other than localhost, that may serve container credentials without TLS: those of ECS
+/// and EKS.
 const CONTAINER_HOSTS: [&str; 3] = ["169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"];
-/// Where machines on EC2 ask for keys.
+/// The EC2 instance metadata endpoint.
 const MACHINE: &str = "http://169.254.169.254";
 const MACHINE_V6: &str = "http://[fd00:ec2::254]";
-/// How many profiles may stand behind each other.
+/// The maximum length of a `source_profile` chain.
 const PROFILES_MAX: usize = 5;
 
-/// The domains of AWS' partitions, by how the names of their regions begin.
+/// The domains of the AWS partitions, by region prefix.
 const DOMAINS: [(&str, &str); 7] = [
     ("cn-", "amazonaws.com.cn"),
     ("eusc-", "amazonaws.eu"),
@@ -83,10 +84,10 @@ const DOMAINS: [(&str, &str); 7] = [
     ("", "amazonaws.com"),
 ];
 
-/// The process's environment and the files that AWS' tools share, as far as they exist.
+/// The environment variables and the shared AWS files, if they exist.
 pub(super) struct Surroundings<'a> {
     pub(super) environment: &'a Environment,
-    /// Returns what a file holds; empty if there is none.
+    /// Returns a file's content; empty if it is missing.
     pub(super) file: &'a dyn Fn(&str) -> &'a str,
 }
 
@@ -110,7 +111,7 @@ impl Surroundings<'_> {
             .or_else(|| profile::value((self.file)(&config), profile, key))
     }
 
-    /// Returns the region to talk to.
+    /// Returns the region to use.
     pub(super) fn region(&self, settings: &Sigv4) -> Result<String, String> {
         let from_variable = self.variable(&["AWS_REGION", "AWS_DEFAULT_REGION"]);
         let region = match (&*settings.region, from_variable) {
@@ -128,7 +129,7 @@ impl Surroundings<'_> {
         Ok(region.to_string())
     }
 
-    /// Returns where AWS has a service, unless a variable says otherwise.
+    /// Returns the endpoint of an AWS service, unless an environment variable overrides it.
     pub(super) fn endpoint(&self, variable: &str, host: &str, region: &str) -> String {
         let domain = DOMAINS.iter().find(|(begin, _)| region.starts_with(begin));
         let domain = domain.map_or("amazonaws.com", |(_, domain)| domain);
@@ -138,8 +139,8 @@ impl Surroundings<'_> {
         }
     }
 
-    /// Returns where the keys come from, in the order of AWS' own clients: the settings, the
-    /// profile they name, the environment, the usual profile, the container, the machine.
+    /// Returns the source of credentials, in the order of the AWS SDKs: the settings, the profile
+    /// that they name, the environment, the default profile, the container, the EC2 instance.
     pub(super) fn source(&self, settings: &Sigv4) -> Result<Source, String> {
         let source = self.first_source(settings)?;
         if settings.role_arn.is_empty() {
@@ -199,7 +200,7 @@ impl Surroundings<'_> {
         })
     }
 
-    /// Returns where the keys of a profile come from, `left` profiles at most.
+    /// Returns a profile's source of credentials, following at most `left` further profiles.
     fn source_of_profile(&self, profile: &str, left: usize) -> Result<Source, String> {
         let get = |key| self.shared(profile, key).unwrap_or_default();
         let refuse = |key: &str, instead: &str| {
@@ -270,7 +271,7 @@ impl Surroundings<'_> {
         })
     }
 
-    /// Returns how the container lends keys, if it does.
+    /// Returns the container credentials endpoint, if one is configured.
     fn container(&self) -> Result<Option<Source>, String> {
         let path = self.variable(&["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"]);
         let full = self.variable(&["AWS_CONTAINER_CREDENTIALS_FULL_URI"]);
@@ -295,7 +296,7 @@ impl Surroundings<'_> {
         Ok(Some(Source::Container { url, token: Secret::new(token) }))
     }
 
-    /// Returns how the machine lends keys.
+    /// Returns the EC2 instance metadata service as a source.
     fn machine(&self, profile: &str) -> Result<Source, String> {
         let searched =
             format!("no AWS credentials in sns.sigv4, the environment or the profile {profile}");
@@ -317,7 +318,8 @@ fn variable<'a>(environment: &'a Environment, names: &[&str]) -> &'a str {
     set.map(Secret::expose).unwrap_or_default()
 }
 
-/// Returns the paths of the shared files: credentials, settings. Empty where there is no home.
+/// Returns the paths of the shared credentials and config files. Each is empty if neither its
+/// variable nor `HOME` is set.
 fn paths(environment: &Environment) -> [String; 2] {
     let home = variable(environment, &["HOME"]);
     [("AWS_SHARED_CREDENTIALS_FILE", "credentials"), ("AWS_CONFIG_FILE", "config")].map(
@@ -329,7 +331,7 @@ fn paths(environment: &Environment) -> [String; 2] {
     )
 }
 
-/// Returns the files that may tell keys or a region.
+/// Returns the files that may provide credentials or a region.
 pub(super) fn files(settings: &Sigv4, environment: &Environment) -> Vec<String> {
     if !settings.access_key.is_empty() && !settings.region.is_empty() {
         return Vec::new();
@@ -342,17 +344,17 @@ pub(super) fn files(settings: &Sigv4, environment: &Environment) -> Vec<String> 
     files
 }
 
-/// Reads keys that AWS lends, and until when they hold.
+/// Parses temporary credentials and their expiry from an STS response.
 pub(super) fn lent(xml: &str) -> Option<(Keys, Timestamp)> {
     borrowed("SessionToken", &|name| answer::element(xml, name))
 }
 
-/// Makes keys of what a container or a machine lends, which is JSON.
+/// Parses temporary credentials from the JSON of a container or instance metadata endpoint.
 pub(super) fn lent_here(json: &Json) -> Option<(Keys, Timestamp)> {
     borrowed("Token", &|name| json[name].as_str().map(String::from))
 }
 
-/// Makes borrowed keys of their parts by name, with the time until which they hold.
+/// Builds temporary credentials from named fields, with their expiry less `MARGIN`.
 fn borrowed(token: &str, part: &dyn Fn(&str) -> Option<String>) -> Option<(Keys, Timestamp)> {
     let part = |name| part(name).filter(|text| !text.is_empty());
     let until = parse_rfc3339(&part("Expiration")?).ok()?.at;

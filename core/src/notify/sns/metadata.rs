@@ -1,4 +1,4 @@
-//! Keys that the container or the machine lends on which campana runs.
+//! Temporary credentials from the container endpoint or the EC2 instance metadata service.
 
 use alloc::{
     format,
@@ -17,14 +17,14 @@ use crate::{
     notify::service::{Talk, Turn},
 };
 
-/// For how long the machine lets one ask, in seconds.
+/// The lifetime of the metadata session token, in seconds.
 const TOKEN_LIFE: &str = "21600";
-/// What is asked lives on this machine, or is not there at all.
+/// The request timeout. It is short because the endpoint is either local or absent.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// Where the machine has the keys of its role.
+/// The metadata path for the credentials of the instance's role.
 const ROLES: &str = "latest/meta-data/iam/security-credentials/";
 
-/// Returns the keys of the container, or the request that borrows them.
+/// Returns the container's credentials, or the request for them.
 pub(super) fn of_container(
     talk: &Talk<'_>,
     url: &str,
@@ -46,8 +46,8 @@ pub(super) fn of_container(
     take(talk, answer, name, prefix, progress)
 }
 
-/// Returns the keys of the machine, or the next request that leads to them: for the right to ask,
-/// for the name of its role, and for the keys.
+/// Returns the instance's credentials, or the next of three requests: for a session token, for the
+/// role's name, and for the credentials.
 pub(super) fn of_machine(
     talk: &Talk<'_>,
     endpoint: &str,
@@ -98,7 +98,7 @@ fn text_of(talk: &Talk<'_>, answer: &Answer, prefix: &str) -> Result<String, Out
     }
 }
 
-/// Takes keys that were lent, and remembers them.
+/// Parses the credentials in a response, and caches them.
 fn take(
     talk: &Talk<'_>,
     answer: &Answer,

@@ -1,7 +1,7 @@
-//! The files that AWS' tools share: profiles with keys and a region.
+//! Parses the shared AWS files, whose profiles contain credentials and a region.
 
-/// Returns the value of a key in a profile, as `~/.aws/credentials` and `~/.aws/config` spell it.
-/// The last one counts; lines that are indented belong to another setting.
+/// Returns the value of a key in a profile, in the format of `~/.aws/credentials` and
+/// `~/.aws/config`. The last value wins; indented lines belong to a nested setting.
 pub(super) fn value<'a>(text: &'a str, profile: &str, key: &str) -> Option<&'a str> {
     let mut found = None;
     let mut is_in = false;

@@ -1,4 +1,4 @@
-//! AWS' signatures, version 4.
+//! AWS Signature Version 4.
 
 use alloc::{
     format,
@@ -14,22 +14,22 @@ use crate::{
     time::{Timestamp, civil::Civil},
 };
 
-/// The bytes that SHA-256 works on at a time.
+/// The block size of SHA-256.
 const BLOCK: usize = 64;
 
-/// What is signed of a request.
+/// The signed parts of a request.
 pub(super) struct Canonical<'a> {
     pub(super) method: &'a str,
     /// The path, percent-encoded as it is sent.
     pub(super) path: &'a str,
     /// The query, sorted and percent-encoded.
     pub(super) query: &'a str,
-    /// Names in lower case, sorted, and values without blanks around them.
+    /// The headers, sorted, with names in lower case and values trimmed.
     pub(super) headers: &'a [(&'a str, &'a str)],
     pub(super) body: &'a [u8],
 }
 
-/// Where a signature holds.
+/// The credential scope of a signature.
 pub(super) struct Scope<'a> {
     /// The time, as [`stamp`] writes it.
     pub(super) stamp: &'a str,
@@ -61,7 +61,7 @@ pub(super) fn authorize(keys: &Keys, scope: &Scope<'_>, request: &Canonical<'_>)
     )
 }
 
-/// Writes a request in the one form that both sides sign, and the names of its headers.
+/// Returns the canonical request and the names of the signed headers.
 fn canonical(request: &Canonical<'_>) -> (String, String) {
     let mut headers = String::new();
     let mut names = String::new();

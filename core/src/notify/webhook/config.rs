@@ -17,19 +17,19 @@ use crate::{
 schema! {
     /// The settings in `webhook_configs`.
     pub struct WebhookConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where to post; a template.
+        /// The URL to post to; a template.
         pub url: TemplateUrl,
         /// The file with that URL.
         pub url_file: String; always,
-        /// The most alerts in one notification; 0 means all.
+        /// The maximum number of alerts in one notification; 0 means no limit.
         pub max_alerts: u64; always,
-        /// How long one attempt may take; 0 leaves it to the notification's deadline.
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
         pub timeout: GoSpan; always,
-        /// What is posted instead of the standard body; a structure of templates.
+        /// A custom payload that replaces the standard body; a structure of templates.
         pub payload: Option<Any>,
     }
 }
@@ -59,7 +59,7 @@ impl Service for WebhookConfig {
         let mut render = talk.render(self.max_alerts);
         let url = talk.inline_or_file(&self.url.0, &self.url_file);
         let url = if url.contains("{{") {
-            // What a label brings along is no template any more.
+            // Braces from a label value are data, not a template.
             render.text(url).replace("{{", "%7B%7B")
         } else {
             url.into()

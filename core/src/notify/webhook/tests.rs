@@ -79,7 +79,7 @@ fn recorded_job(case: &Value) -> Job {
     job
 }
 
-/// What Alertmanager 0.33.1 sent, and how it judged the answers.
+/// Compares with the requests that Alertmanager 0.33.1 sent, and how it classified the responses.
 #[test]
 fn requests_equal_alertmanagers() {
     for line in include_str!("recorded.jsonl").lines() {

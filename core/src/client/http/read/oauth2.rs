@@ -1,4 +1,4 @@
-//! `oauth2`: how an access token is got.
+//! Parses the `oauth2` settings.
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -35,11 +35,11 @@ const KEYS: [&str; 23] = [
     "proxy_connect_header",
 ];
 
-/// Reads the settings. Also tells of the secret and of the key whether both ways to give it are
-/// used, for [`check`].
+/// Reads the settings. For [`check`], also returns whether the secret and the key are each given
+/// both inline and as a file.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// The first invalid value.
 pub(super) fn read(at: &At<'_>, context: &Context<'_>) -> Result<(OAuth2, [bool; 2]), Abort> {
     let mut read = OAuth2::default();
     let mut secret = Pair::default();
@@ -84,7 +84,7 @@ pub(super) fn read(at: &At<'_>, context: &Context<'_>) -> Result<(OAuth2, [bool;
     Ok((read, twice))
 }
 
-/// Further parameters by name.
+/// Additional token request parameters, as name and value.
 type Parameters = Vec<(Arc<str>, Arc<str>)>;
 
 fn parameters(at: &At<'_>) -> Result<Parameters, Abort> {
@@ -97,10 +97,10 @@ fn parameters(at: &At<'_>) -> Result<Parameters, Abort> {
     Ok(read)
 }
 
-/// Checks what the settings say together, in Alertmanager's order.
+/// Checks that the settings are consistent, in Alertmanager's order.
 ///
 /// # Errors
-/// The first rule they break.
+/// The first rule that is violated.
 pub(super) fn check(oauth2: &OAuth2, twice: [bool; 2]) -> Result<(), &'static str> {
     let is_jwt = *oauth2.grant_type == *JWT_BEARER;
     if oauth2.client_id.is_empty() {
