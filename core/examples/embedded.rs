@@ -37,12 +37,12 @@ receivers: [{name: here, log_configs: [{}]}]
 ";
 
 /// Executes the node's outputs.
-struct Hands {
+struct Executor {
     inputs: Sender<Input>,
-    is_over: bool,
+    is_stopped: bool,
 }
 
-impl Execute for Hands {
+impl Execute for Executor {
     fn execute(&mut self, output: Output) {
         let input = match output {
             Output::Log(Event::Notification { status, alerts, .. }) => {
@@ -50,7 +50,7 @@ impl Execute for Hands {
                 return;
             }
             Output::Stopped => {
-                self.is_over = true;
+                self.is_stopped = true;
                 return;
             }
             // This example persists nothing across restarts.
@@ -60,7 +60,7 @@ impl Execute for Hands {
             Output::Work(id, work) => Input::Worked(id, work.run()),
             _ => return,
         };
-        self.inputs.send(input).expect("the node's thread listens");
+        self.inputs.send(input).expect("the event loop is running");
     }
 
     fn run(&mut self, work: Work) -> Done {
@@ -70,7 +70,7 @@ impl Execute for Hands {
 
 fn start() -> (Sender<Input>, JoinHandle<()>) {
     let (inputs, received) = mpsc::channel();
-    let mut hands = Hands { inputs: inputs.clone(), is_over: false };
+    let mut executor = Executor { inputs: inputs.clone(), is_stopped: false };
     let options = Arc::new(Options::default());
     let start = Start {
         config: Arc::new(load_config(CONFIG.as_bytes(), &options).expect("it is valid")),
@@ -81,7 +81,7 @@ fn start() -> (Sender<Input>, JoinHandle<()>) {
         gossip: None,
         seed: Seed::from_number(1),
     };
-    let owner = thread::spawn(move || {
+    let event_loop = thread::spawn(move || {
         let begin = time::Instant::now();
         let now = || {
             let wall = SystemTime::UNIX_EPOCH.elapsed().expect("it is after 1970");
@@ -92,8 +92,8 @@ fn start() -> (Sender<Input>, JoinHandle<()>) {
         let mut first = None;
         loop {
             let next = || first.take().or_else(|| received.try_recv().ok());
-            let deadline = drive::turn(&mut node, now(), next, &mut hands);
-            if hands.is_over {
+            let deadline = drive::turn(&mut node, now(), next, &mut executor);
+            if executor.is_stopped {
                 return;
             }
             let wait = deadline.map_or(Duration::MAX, |next| next.at.since(now().instant));
@@ -104,19 +104,19 @@ fn start() -> (Sender<Input>, JoinHandle<()>) {
             }
         }
     });
-    (inputs, owner)
+    (inputs, event_loop)
 }
 
 fn main() {
-    let (node, owner) = start();
+    let (node, event_loop) = start();
     let mut batch = AlertBatch::new();
     for disk in ["sda", "sdb"] {
         let labels = Labels::from_pairs([("alertname", "DiskFull"), ("disk", disk)]);
         batch.push_labels(&labels, &Labels::empty(), "", (None, None));
     }
-    let send = |input| node.send(input).expect("the node's thread listens");
+    let send = |input| node.send(input).expect("the event loop is running");
     send(Input::Call(CallId(1), Call::PostAlerts(batch)));
     thread::sleep(Duration::from_millis(1500));
     send(Input::Shutdown);
-    owner.join().expect("it ends by itself");
+    event_loop.join().expect("the event loop does not panic");
 }

@@ -28,35 +28,38 @@ receivers:
 ";
 
 /// How long the alert fires.
-const LASTS: Duration = Duration::from_secs(3 * 3600);
+const FIRING_FOR: Duration = Duration::from_secs(3 * 3600);
 
 fn main() {
-    let mut words = env::args().skip(1);
-    let text = words.next().map_or_else(
+    let mut args = env::args().skip(1);
+    let text = args.next().map_or_else(
         || CONFIG.to_owned(),
-        |file| fs::read_to_string(&file).unwrap_or_else(|why| panic!("{file}: {why}")),
+        |file| fs::read_to_string(&file).unwrap_or_else(|error| panic!("{file}: {error}")),
     );
     let config = load_config(text.as_bytes(), &Options::default())
-        .unwrap_or_else(|why| panic!("the configuration is refused: {why}"));
+        .unwrap_or_else(|error| panic!("the configuration is refused: {error}"));
 
     let mut pairs: Vec<(String, String)> = vec![("alertname".into(), "Example".into())];
-    pairs.extend(words.filter_map(|it| it.split_once('=').map(|(a, b)| (a.into(), b.into()))));
+    pairs.extend(args.filter_map(|it| it.split_once('=').map(|(a, b)| (a.into(), b.into()))));
     if pairs.len() == 1 {
         pairs.push(("severity".into(), "critical".into()));
     }
-    let begins = Timestamp::from_parts(0, 0);
+    let start = Timestamp::from_parts(0, 0);
     let mut batch = AlertBatch::new();
-    let end = Stamp::utc(begins + LASTS);
+    let end = Stamp::utc(start + FIRING_FOR);
     let labels = Labels::from_pairs(pairs.iter().map(|(name, value)| (&**name, &**value)));
     batch.push_labels(&labels, &Labels::empty(), "", (None, Some(end)));
 
-    println!("{labels} fires for {LASTS:?}");
-    for told in foresee(Question {
+    println!("{labels} fires for {FIRING_FOR:?}");
+    for notification in foresee(Question {
         happenings: vec![(Duration::ZERO, Input::Call(CallId(1), Call::PostAlerts(batch)))],
-        lasts: LASTS + Duration::from_secs(3600),
-        ..Question::new(config, begins)
+        lasts: FIRING_FOR + Duration::from_secs(3600),
+        ..Question::new(config, start)
     }) {
-        let after = told.at.since(begins);
-        println!("{after:>8.0?} {}/{}: {}", told.receiver, told.integration, told.reason);
+        let after = notification.at.since(start);
+        println!(
+            "{after:>8.0?} {}/{}: {}",
+            notification.receiver, notification.integration, notification.reason
+        );
     }
 }

@@ -49,7 +49,7 @@ fn main() {
             }
         }
         // A real runtime would sleep until the deadline. This example advances the clocks.
-        let next = node.deadline().expect("there is always something to come").at;
+        let next = node.deadline().expect("a running node has a deadline").at;
         now = Now { instant: next, wall: now.wall + next.since(now.instant) };
         node.handle(now, Input::Timeout);
     }

@@ -224,7 +224,7 @@ fn ask(view: &View, target: &str) -> Response {
 fn bodies_equal_the_recorded_ones() {
     let view = view();
     let update = std::env::var_os("UPDATE_GOLDEN").is_some();
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/api");
+    let directory = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/api");
     let mut wrong = Vec::new();
     for (name, target) in [
         ("alerts", "/api/v2/alerts"),
@@ -250,9 +250,9 @@ fn bodies_equal_the_recorded_ones() {
         assert_eq!(response.status, 200, "{target}");
         let body = String::from_utf8(response.body).expect("UTF-8");
         serde_json::from_str::<serde_json::Value>(&body).expect("valid JSON");
-        let file = folder.join(format!("{name}.json"));
+        let file = directory.join(format!("{name}.json"));
         if update {
-            fs::write(&file, &body).expect("a writable folder");
+            fs::write(&file, &body).expect("a writable directory");
         } else if fs::read_to_string(&file).unwrap_or_default() != body {
             wrong.push(format!("{name} ({target}):\n{body}"));
         }
@@ -261,7 +261,7 @@ fn bodies_equal_the_recorded_ones() {
 }
 
 #[test]
-fn a_list_in_pieces_equals_the_whole() {
+fn a_chunked_list_equals_the_whole() {
     let view = Arc::new(view());
     let site = site();
     let traffic = Traffic::new(8);
@@ -269,45 +269,52 @@ fn a_list_in_pieces_equals_the_whole() {
     for target in ["alerts", "alerts/groups", "silences", "alerts?filter=nope%3D1"] {
         let target = format!("/api/v2/{target}");
         let whole = ask(&view, &target).body;
-        for piece in (1..whole.len() + 3).chain([usize::MAX]) {
+        for chunk_size in (1..whole.len() + 3).chain([usize::MAX]) {
             let head = Head { method: "GET", target: &target, headers: &[] };
             let Action::Query(query) = site.handle(&head, b"").action else { panic!("a query") };
-            let (response, mut rest) = query.begin(&site, &view, WALL, &side, piece);
+            let (response, mut rest) = query.begin(&site, &view, WALL, &side, chunk_size);
             let mut all = response.body;
             let mut out = Vec::new();
             while let Some(more) = &mut rest {
                 let last = out.len();
-                assert!(all.len() >= piece && (last == 0 || last >= piece), "a piece is full");
+                assert!(
+                    all.len() >= chunk_size && (last == 0 || last >= chunk_size),
+                    "a chunk is full"
+                );
                 out.clear();
-                if !more.write(&mut out, piece) {
+                if !more.write(&mut out, chunk_size) {
                     rest = None;
                 }
                 all.extend_from_slice(&out);
             }
-            assert_eq!(String::from_utf8_lossy(&all), String::from_utf8_lossy(&whole), "{piece}");
+            assert_eq!(
+                String::from_utf8_lossy(&all),
+                String::from_utf8_lossy(&whole),
+                "{chunk_size}"
+            );
         }
     }
 }
 
 #[test]
-fn a_long_list_gives_way() {
-    static TURNS: AtomicUsize = AtomicUsize::new(0);
-    let turn = || {
-        TURNS.fetch_add(1, Relaxed);
+fn a_long_list_yields() {
+    static YIELDS: AtomicUsize = AtomicUsize::new(0);
+    let on_yield = || {
+        YIELDS.fetch_add(1, Relaxed);
     };
     let alert = |i| format!(r#"{{"labels":{{"alertname":"Many","number":"{i}"}}}}"#);
     let view = view_of(&format!("[{}]", (0..5000).map(alert).collect::<Vec<_>>().join(",")));
     let everything = AlertFilter::default();
-    let rows = view.list_alerts(&everything, WALL, turn);
+    let rows = view.list_alerts(&everything, WALL, on_yield);
     assert!(
         rows.as_slice().is_sorted_by_key(|row| row.fingerprint) && rows.as_slice().len() == 5000
     );
-    assert!(TURNS.swap(0, Relaxed) >= 5, "looking at alerts and sorting them takes turns");
-    let listed = view.list_groups(&everything, WALL, turn);
+    assert!(YIELDS.swap(0, Relaxed) >= 5, "filtering and sorting alerts yields");
+    let listed = view.list_groups(&everything, WALL, on_yield);
     assert_eq!(listed.alerts(&listed.groups[0]).len(), 5000);
-    assert!(TURNS.swap(0, Relaxed) >= 20, "groups sort by labels, which takes longer");
-    assert_eq!(view_of(ALERTS).list_alerts(&everything, WALL, turn).as_slice().len(), 4);
-    assert_eq!(TURNS.load(Relaxed), 0, "a short list has no need to");
+    assert!(YIELDS.swap(0, Relaxed) >= 20, "groups sort by labels, which takes longer");
+    assert_eq!(view_of(ALERTS).list_alerts(&everything, WALL, on_yield).as_slice().len(), 4);
+    assert_eq!(YIELDS.load(Relaxed), 0, "a short list does not yield");
 }
 
 #[test]
@@ -326,7 +333,7 @@ fn the_status_has_alertmanagers_shape() {
 }
 
 #[test]
-fn what_is_not_there_and_what_is_counted() {
+fn a_missing_silence_is_404_and_metrics_count_the_state() {
     let view = view();
     let missing = ask(&view, "/api/v2/silence/00000000-0000-0000-0000-00000000000f");
     assert_eq!((missing.status, &*missing.body), (404, &b""[..]));
@@ -353,7 +360,7 @@ fn what_is_not_there_and_what_is_counted() {
 }
 
 #[test]
-fn an_empty_node_answers_with_empty_lists() {
+fn an_empty_node_returns_empty_lists() {
     let view = View {
         alerts: Snapshot::default(),
         groups: Snapshot::default(),

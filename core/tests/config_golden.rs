@@ -29,8 +29,8 @@ fn mode_of(name: &str) -> Mode {
 }
 
 fn cases(kind: &str) -> Vec<(String, Vec<u8>, std::path::PathBuf)> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/config").join(kind);
-    let mut cases: Vec<_> = fs::read_dir(folder)
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/config").join(kind);
+    let mut cases: Vec<_> = fs::read_dir(directory)
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "yml"))
@@ -95,7 +95,7 @@ fn bad_files_are_refused() {
 
 /// Ordinary files get exactly the expected lint warning, or none.
 #[test]
-fn ordinary_files_get_no_wrong_advice() {
+fn ordinary_files_get_no_false_lint_warnings() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/config/ordinary.yml");
     let text = fs::read_to_string(path).unwrap();
     let documents: Vec<&str> = text.split("\n---\n").skip(1).collect();
@@ -111,14 +111,14 @@ fn ordinary_files_get_no_wrong_advice() {
             }
         };
         let advice = advise(&config, document.as_bytes());
-        let said: Vec<String> =
+        let messages: Vec<String> =
             config.warnings.iter().chain(&advice).map(ToString::to_string).collect();
         let is_right = match right {
-            None => said.is_empty(),
-            Some(right) => said.len() == 1 && said[0].contains(right),
+            None => messages.is_empty(),
+            Some(right) => messages.len() == 1 && messages[0].contains(right),
         };
         if !is_right {
-            wrong.push(format!("{document}\nis told {said:#?}"));
+            wrong.push(format!("{document}\nhas the warnings {messages:#?}"));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
@@ -205,7 +205,7 @@ proptest! {
     /// excluded: Alertmanager prints them in a form that YAML 1.2, which the parser follows, does
     /// not treat as line breaks.
     #[test]
-    fn texts_survive_printing(value in prop_oneof![
+    fn strings_survive_printing(value in prop_oneof![
         "\\PC{0,40}",
         "[ \n\ta'\":#\\-]{0,12}",
         "[a-z ]{60,200}",

@@ -57,7 +57,7 @@ const KINDS: [(&str, &str, &str); 19] = [
 const BROKEN: &str = "'{{ .Nope }}'";
 
 /// The required fields, which decide where a notification goes and who receives it.
-const NEEDED: [(&str, &[&str]); 10] = [
+const REQUIRED: [(&str, &[&str]); 10] = [
     ("email_configs", &["to", "from"]),
     ("slack_configs", &["channel"]),
     ("webhook_configs", &["payload"]),
@@ -83,7 +83,7 @@ fn config(list: &str, settings: &str) -> String {
 fn job(config: &Config, integration: &Arc<Integration>) -> Job {
     let labels = Labels::from_pairs([("alertname", "Down"), ("severity", "critical")]);
     let now = Timestamp::from_parts(1_709_251_200, 0);
-    let told = Told {
+    let entry = Told {
         fingerprint: labels.fingerprint(),
         hash: labels.nflog_hash(),
         resolved: false,
@@ -103,7 +103,7 @@ fn job(config: &Config, integration: &Arc<Integration>) -> Job {
             group_key: "{}:{}".into(),
             group_labels: Labels::empty(),
             route_labels: Labels::empty(),
-            alerts: vec![told].into(),
+            alerts: vec![entry].into(),
             external_url: "http://am.example:9093".into(),
             tick: now,
             flush: 1,
@@ -120,47 +120,47 @@ fn job(config: &Config, integration: &Arc<Integration>) -> Job {
 
 /// The record of one attempt.
 #[derive(Default)]
-struct Played {
+struct Transcript {
     /// Everything that was sent.
     sent: String,
     end: Option<Outcome>,
     /// The fields that were replaced by fallback values.
     replaced: Vec<String>,
     /// The warnings for the operator.
-    remarks: Vec<String>,
+    warnings: Vec<String>,
     /// All printed forms.
     seen: String,
 }
 
 /// Runs one attempt against a server that responds with 400 and echoes the request.
-fn play(job: &Job) -> Played {
+fn run_attempt(job: &Job) -> Transcript {
     let mut attempt = Attempt::new(job.notification.tick, 7, Arc::default());
-    let mut played = Played { seen: format!("{job:?}"), ..Played::default() };
+    let mut transcript = Transcript { seen: format!("{job:?}"), ..Transcript::default() };
     let mut fed = Fed::Start;
     loop {
         let step = attempt.step(job, fed);
-        played.seen += &format!("{step:?}{attempt:?}");
+        transcript.seen += &format!("{step:?}{attempt:?}");
         let replaced = attempt.take_replaced().into_iter().flat_map(|replaced| replaced.texts);
-        played.replaced.extend(replaced.map(|text| text.field));
-        played.remarks.extend(attempt.take_remarks().into_iter().flat_map(|it| it.texts));
+        transcript.replaced.extend(replaced.map(|text| text.field));
+        transcript.warnings.extend(attempt.take_remarks().into_iter().flat_map(|it| it.texts));
         fed = match step {
             Step::Read(_) => Fed::File(Ok("s3cret".into())),
             Step::Done(outcome) => {
-                played.end = Some(outcome);
-                return played;
+                transcript.end = Some(outcome);
+                return transcript;
             }
             Step::Send(exchange) => {
                 let mut body = exchange.url.expose().as_bytes().to_vec();
                 body.extend(b" ");
                 body.extend(&*exchange.body);
-                played.sent += &String::from_utf8_lossy(&body);
+                transcript.sent += &String::from_utf8_lossy(&body);
                 Fed::Sent(Ok(Answer { status: 400, headers: Vec::new(), body }))
             }
             Step::Mail(session) => {
-                played.sent += &String::from_utf8_lossy(&session.mail().content);
-                return played;
+                transcript.sent += &String::from_utf8_lossy(&session.mail().content);
+                return transcript;
             }
-            Step::Print(_) => return played,
+            Step::Print(_) => return transcript,
         };
     }
 }
@@ -168,11 +168,11 @@ fn play(job: &Job) -> Played {
 /// Checks what happens to a notification if the template of a field fails.
 fn try_broken(list: &str, field: &str, text: &str) {
     let config = read(text);
-    let needed = NEEDED.iter().find(|(known, _)| *known == list).map_or(&[][..], |(_, it)| it);
+    let required = REQUIRED.iter().find(|(known, _)| *known == list).map_or(&[][..], |(_, it)| it);
     for integration in &config.receivers[0].integrations {
-        let Played { sent, end, replaced, .. } = play(&job(&config, integration));
-        if needed.contains(&field) {
-            assert!(sent.is_empty(), "something left: {text}");
+        let Transcript { sent, end, replaced, .. } = run_attempt(&job(&config, integration));
+        if required.contains(&field) {
+            assert!(sent.is_empty(), "something was sent: {text}");
             let is_final = matches!(&end, Some(Outcome::Fail { error, .. })
                 if error.starts_with("failed to template: "));
             assert!(is_final, "{end:?} {text}");
@@ -194,16 +194,16 @@ fn broken_defaults(original: &str) -> Vec<(String, String)> {
     let original = original.replace("<secret>", "http://h.example/s3cret");
     let lines: Vec<&str> = original.lines().collect();
     let is_template = |line: &&str| line.split_once(": ").is_some_and(|(_, v)| v.contains("{{"));
-    let places = lines.iter().enumerate().filter(|(_, line)| is_template(line));
-    places
-        .map(|(place, line)| {
+    let templates = lines.iter().enumerate().filter(|(_, line)| is_template(line));
+    templates
+        .map(|(index, line)| {
             let (key, _) = line.split_once(": ").unwrap();
             let broken = format!("{key}: {BROKEN}");
             let mut lines = lines.clone();
-            lines[place] = &broken;
+            lines[index] = &broken;
             // A Jira template may be nested one level deeper.
             let is_inner = key.trim() == "template";
-            let key = if is_inner { lines[place - 1].trim_end_matches(':') } else { key };
+            let key = if is_inner { lines[index - 1].trim_end_matches(':') } else { key };
             (key.trim_matches([' ', '-']).to_owned(), lines.join("\n"))
         })
         .collect()
@@ -217,7 +217,7 @@ fn every_kind_has_its_row() {
 }
 
 #[test]
-fn a_broken_template_keeps_a_page_only_where_nobody_could_guess() {
+fn a_broken_template_blocks_a_notification_only_in_required_fields() {
     let mut tried = 0;
     for (list, settings, field) in KINDS.iter().filter(|(list, ..)| LISTS.contains(list)) {
         for (field, text) in broken_defaults(&read(&config(list, settings)).original) {
@@ -285,11 +285,11 @@ fn every_documented_constraint_is_enforced_with_a_warning() {
             settings += &format!(", {}", setting(other, empty));
         }
         let config = read(&config(&list, &settings));
-        let played = play(&job(&config, &config.receivers[0].integrations[0]));
+        let transcript = run_attempt(&job(&config, &config.receivers[0].integrations[0]));
         let warning = format!("{field} must be {constraint}");
-        let is_logged = played.remarks.iter().any(|remark| remark.starts_with(&warning));
-        assert!(is_logged, "{row}: {:?}", played.remarks);
-        assert!(!played.sent.is_empty() && !played.sent.contains(&long), "{row}");
+        let is_logged = transcript.warnings.iter().any(|logged| logged.starts_with(&warning));
+        assert!(is_logged, "{row}: {:?}", transcript.warnings);
+        assert!(!transcript.sent.is_empty() && !transcript.sent.contains(&long), "{row}");
     }
 }
 
@@ -297,8 +297,8 @@ fn every_documented_constraint_is_enforced_with_a_warning() {
 fn default_templates_need_no_repair() {
     for (list, settings, _) in KINDS {
         let config = read(&config(list, settings));
-        let played = play(&job(&config, &config.receivers[0].integrations[0]));
-        assert_eq!(played.remarks, Vec::<String>::new(), "{list}");
+        let transcript = run_attempt(&job(&config, &config.receivers[0].integrations[0]));
+        assert_eq!(transcript.warnings, Vec::<String>::new(), "{list}");
     }
 }
 
@@ -308,7 +308,7 @@ fn printed_forms_show_no_secret() {
         let config = read(&config(list, settings));
         assert!(!config.original.contains("s3cret"), "{}", config.original);
         let integration = &config.receivers[0].integrations[0];
-        let Played { end, seen, .. } = play(&job(&config, integration));
+        let Transcript { end, seen, .. } = run_attempt(&job(&config, integration));
         assert!(!seen.contains("s3cret"), "{list}: {end:?} {seen}");
         assert!(!format!("{integration:?}").contains("s3cret"), "{list}");
     }

@@ -42,7 +42,7 @@ fn an_alert_from_post_to_notification() {
     batch.push_labels(&labels, &Labels::empty(), "", (None, None));
     node.handle(now, Input::Call(CallId(1), Call::PostAlerts(batch)));
 
-    let mut told = None;
+    let mut notified = None;
     let alerts = loop {
         // Drain and execute the node's outputs.
         while let Some(output) = node.poll() {
@@ -51,11 +51,11 @@ fn an_alert_from_post_to_notification() {
                     assert!(refused.is_empty());
                 }
                 Output::Work(id, work) => node.handle(now, Input::Worked(id, work.run())),
-                Output::Log(Event::Notification { alerts, .. }) => told = Some(alerts),
+                Output::Log(Event::Notification { alerts, .. }) => notified = Some(alerts),
                 _ => {}
             }
         }
-        if let Some(alerts) = told.take() {
+        if let Some(alerts) = notified.take() {
             break alerts;
         }
         // Advance the clocks to the deadline instead of sleeping.

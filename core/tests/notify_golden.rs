@@ -44,12 +44,12 @@ const NOW: i64 = 1_709_251_200;
 
 #[derive(Default)]
 struct Case {
-    told: Vec<Told>,
+    alerts: Vec<Told>,
     group: Labels,
     reason: String,
     files: BTreeMap<String, String>,
     environment: Environment,
-    answers: Vec<Result<Answer, String>>,
+    responses: Vec<Result<Answer, String>>,
     after: Vec<i64>,
     stored: BTreeMap<String, nflog::Value>,
     secrets: Vec<String>,
@@ -60,7 +60,7 @@ fn labels(value: &Value) -> Labels {
     Labels::from_pairs(pairs.map(|(name, value)| (name.as_str(), value.as_str().unwrap())))
 }
 
-fn told(value: &Value) -> Told {
+fn parse_alert(value: &Value) -> Told {
     let stamp = |key: &str, or: &str| parse_api(value[key].as_str().unwrap_or(or)).unwrap();
     let labels = labels(&value["labels"]);
     let resolved = !value["endsAt"].is_null();
@@ -92,28 +92,30 @@ impl Case {
             let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
             let (first, second) = rest.split_once(' ').unwrap_or((rest, ""));
             let named = |ends: Option<&str>| {
-                told(&serde_json::json!({ "labels": { "alertname": rest }, "endsAt": ends }))
+                parse_alert(&serde_json::json!({ "labels": { "alertname": rest }, "endsAt": ends }))
             };
             match word {
-                "told" => case.told.push(told(&json(rest))),
-                "firing" => case.told.push(named(None)),
-                "resolved" => case.told.push(named(Some("2024-01-02T00:00:00Z"))),
+                "told" => case.alerts.push(parse_alert(&json(rest))),
+                "firing" => case.alerts.push(named(None)),
+                "resolved" => case.alerts.push(named(Some("2024-01-02T00:00:00Z"))),
                 "group" => case.group = labels(&json(rest)),
                 "reason" => rest.clone_into(&mut case.reason),
                 "file" => drop(case.files.insert(first.into(), second.replace("\\n", "\n"))),
                 "environment" => {
                     drop(case.environment.insert(first.into(), Secret::new(second)));
                 }
-                "answer" => case.answers.push(Ok(Answer {
+                "answer" => case.responses.push(Ok(Answer {
                     status: first.parse().unwrap(),
                     headers: Vec::new(),
                     body: second.into(),
                 })),
                 "header" => {
-                    let Some(Ok(answer)) = case.answers.last_mut() else { panic!("no answer") };
-                    answer.headers.push((first.into(), second.into()));
+                    let Some(Ok(response)) = case.responses.last_mut() else {
+                        panic!("no response")
+                    };
+                    response.headers.push((first.into(), second.into()));
                 }
-                "broken" => case.answers.push(Err(rest.into())),
+                "broken" => case.responses.push(Err(rest.into())),
                 "stored" => {
                     let value = nflog::Value::Str(second.into());
                     drop(case.stored.insert(first.into(), value));
@@ -123,8 +125,9 @@ impl Case {
                 _ => panic!("{line}"),
             }
         }
-        if case.told.is_empty() {
-            case.told.push(told(&serde_json::json!({ "labels": { "alertname": "Down" } })));
+        if case.alerts.is_empty() {
+            case.alerts
+                .push(parse_alert(&serde_json::json!({ "labels": { "alertname": "Down" } })));
         }
         case
     }
@@ -139,7 +142,7 @@ impl Case {
                 group_key: format!("{{}}:{}", self.group).into(),
                 group_labels: self.group.clone(),
                 route_labels: Labels::empty(),
-                alerts: self.told.clone().into(),
+                alerts: self.alerts.clone().into(),
                 external_url: "http://am.example:9093".into(),
                 tick: Timestamp::from_parts(NOW, 0),
                 flush: 1,
@@ -155,8 +158,8 @@ impl Case {
     }
 
     /// Runs the attempts of one integration and appends a transcript to `out`.
-    fn play(&self, mut job: Job, out: &mut String) {
-        let mut answers: VecDeque<_> = self.answers.iter().cloned().collect();
+    fn run(&self, mut job: Job, out: &mut String) {
+        let mut responses: VecDeque<_> = self.responses.iter().cloned().collect();
         let mut memory = Arc::default();
         let mut now = NOW;
         let mut seen = format!("{job:?}");
@@ -184,7 +187,7 @@ impl Case {
                         let mail = session.mail();
                         writeln!(out, "> MAIL {} {:?}", mail.from, mail.to).unwrap();
                         writeln!(out, "{}", String::from_utf8_lossy(&mail.content)).unwrap();
-                        Fed::Sent(answer(out, answers.pop_front()))
+                        Fed::Sent(response(out, responses.pop_front()))
                     }
                     Step::Read(path) => Fed::File(match self.files.get(&*path) {
                         Some(text) => Ok(text.clone().into()),
@@ -192,7 +195,7 @@ impl Case {
                     }),
                     Step::Send(exchange) => {
                         request(out, &exchange);
-                        Fed::Sent(answer(out, answers.pop_front()))
+                        Fed::Sent(response(out, responses.pop_front()))
                     }
                 };
             }
@@ -206,8 +209,8 @@ impl Case {
         }
         for secret in &self.secrets {
             let end = out.rfind("= ").unwrap();
-            let told = !seen.contains(secret) && !out[end..].contains(secret);
-            assert!(told, "{secret} in {seen}{}", &out[end..]);
+            let is_redacted = !seen.contains(secret) && !out[end..].contains(secret);
+            assert!(is_redacted, "{secret} in {seen}{}", &out[end..]);
         }
     }
 }
@@ -226,15 +229,18 @@ fn request(out: &mut String, exchange: &Exchange) {
     }
 }
 
-fn answer(out: &mut String, answer: Option<Result<Answer, String>>) -> Result<Answer, SendError> {
-    match answer {
+fn response(
+    out: &mut String,
+    response: Option<Result<Answer, String>>,
+) -> Result<Answer, SendError> {
+    match response {
         Some(Err(message)) => Err(SendError { kind: SendErrorKind::Connection, message }),
-        answer => {
-            let answer = answer
+        response => {
+            let response = response
                 .and_then(Result::ok)
                 .unwrap_or_else(|| Answer { status: 200, ..Answer::default() });
-            writeln!(out, "< {}", answer.status).unwrap();
-            Ok(answer)
+            writeln!(out, "< {}", response.status).unwrap();
+            Ok(response)
         }
     }
 }
@@ -266,14 +272,14 @@ fn transcript(text: &str, name: &str) -> String {
     for integration in &config.receivers[0].integrations {
         let job = case.job(integration, config.templates.as_ref().unwrap());
         writeln!(out, "{}[{}]", integration.name, integration.index).unwrap();
-        case.play(job, &mut out);
+        case.run(job, &mut out);
     }
     out
 }
 
 fn cases() -> Vec<PathBuf> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/notify");
-    let mut cases: Vec<_> = fs::read_dir(folder)
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/notify");
+    let mut cases: Vec<_> = fs::read_dir(directory)
         .unwrap()
         .map(|entry| entry.unwrap().path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "yml"))
@@ -283,7 +289,7 @@ fn cases() -> Vec<PathBuf> {
 }
 
 #[test]
-fn integrations_say_what_is_expected() {
+fn integrations_send_the_expected_requests() {
     let mut wrong = Vec::new();
     for path in cases() {
         let text = fs::read_to_string(&path).unwrap();

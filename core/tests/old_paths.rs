@@ -13,7 +13,7 @@ fn way_of(exchange: &exchange::Exchange) -> Result<way::Way, exchange::SendError
 }
 
 #[test]
-fn what_moved_is_still_where_it_was() {
+fn moved_items_keep_their_old_paths() {
     let environment: job::Environment = Environment::new();
     let proxies = proxy::Proxies::new(&http::ProxyConfig::default(), &environment);
     let exchange = Exchange {

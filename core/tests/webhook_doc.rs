@@ -26,7 +26,7 @@ fn read(text: &str) -> Config {
     load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
-fn told() -> Told {
+fn sample_alert() -> Told {
     let labels = [("alertname", "DiskFull"), ("instance", "db1"), ("severity", "critical")];
     let labels = Labels::from_pairs(labels);
     let now = Timestamp::from_parts(1_709_251_200, 0);
@@ -54,7 +54,7 @@ fn post(config: &Config) -> Exchange {
             group_key: "{}:{alertname=\"DiskFull\"}".into(),
             group_labels: Labels::from_pairs([("alertname", "DiskFull")]),
             route_labels: Labels::empty(),
-            alerts: vec![told()].into(),
+            alerts: vec![sample_alert()].into(),
             external_url: "http://am.example:9093".into(),
             tick: Timestamp::from_parts(1_709_251_200, 0),
             flush: 1,
@@ -79,7 +79,7 @@ fn post(config: &Config) -> Exchange {
 }
 
 #[test]
-fn examples_post_what_the_document_says() {
+fn examples_post_the_documented_bodies() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/WEBHOOK.md");
     let text = fs::read_to_string(path).unwrap();
     let configs = blocks(&text, "yaml");

@@ -11,7 +11,7 @@ use super::{
     hidden::{Hidden, shorten},
     http::Auth,
     memory::{Exclusive, Memory},
-    oauth2::{Asking, Circumstances, Client, Told},
+    oauth2::{AuthStyle, Client, RequestContext, TokenResult},
     outcome::{fail, retry},
     request,
     secret::MASK,
@@ -38,7 +38,7 @@ impl Fed {
     pub(crate) fn is_light(&self) -> bool {
         match self {
             Self::Start | Self::Sent(Err(_)) => true,
-            Self::Sent(Ok(answer)) => answer.body.len() <= LIGHT_ANSWER_BYTES_MAX,
+            Self::Sent(Ok(response)) => response.body.len() <= LIGHT_ANSWER_BYTES_MAX,
             // The file may contain a template.
             Self::File(_) => false,
         }
@@ -86,13 +86,13 @@ pub struct Conversation {
     /// The request that is awaiting a response.
     request: Option<Box<Request>>,
     /// The token request in flight, which precedes `request`.
-    asking: Option<Asking>,
+    token_request: Option<AuthStyle>,
     /// The access token for a protocol other than HTTP, such as SMTP.
     pub(crate) token: Option<Secret>,
     /// Whether the token was fetched during this conversation.
     is_fresh: bool,
     /// Whether `memory` has changed.
-    has_learned: bool,
+    is_memory_changed: bool,
 }
 
 impl Conversation {
@@ -105,10 +105,10 @@ impl Conversation {
             files,
             hidden: Hidden::default(),
             request: None,
-            asking: None,
+            token_request: None,
             token: None,
             is_fresh: false,
-            has_learned: false,
+            is_memory_changed: false,
         }
     }
 
@@ -116,14 +116,14 @@ impl Conversation {
     pub fn feed(&mut self, sender: &Sender<'_>, fed: Fed) -> Next {
         match fed {
             // An attempt starts over if it has waited for another one to fetch the token.
-            Fed::Start => self.asking = None,
+            Fed::Start => self.token_request = None,
             Fed::File(content) => {
                 if let Err(outcome) = self.files.put(content) {
                     return Next::Done(outcome);
                 }
             }
-            Fed::Sent(Ok(answer)) => return self.hear(sender, answer),
-            Fed::Sent(Err(error)) => return Next::Done(self.unsent(sender, &error)),
+            Fed::Sent(Ok(response)) => return self.on_response(sender, response),
+            Fed::Sent(Err(error)) => return Next::Done(self.on_transport_error(sender, &error)),
         }
         match self.files.missing() {
             Some(path) => Next::Read(path),
@@ -146,8 +146,8 @@ impl Conversation {
             self.token = Some(token);
             return Next::Turn(None);
         }
-        let first = client.first(&self.memory, self.now);
-        self.ask(sender, first)
+        let first_style = client.first_style(&self.memory, self.now);
+        self.request_token(sender, first_style)
     }
 
     /// Discards the token of [`fetch_token`](Self::fetch_token), which was refused.
@@ -161,12 +161,12 @@ impl Conversation {
     /// Returns how the last request is serialized, if it is one for a token.
     pub(crate) fn exclusive(&self, sender: &Sender<'_>) -> Option<Exclusive> {
         let Auth::OAuth2(config) = &sender.http.auth else { return None };
-        self.asking.map(|_| Client::new(config, &self.files).exclusive())
+        self.token_request.map(|_| Client::new(config, &self.files).exclusive())
     }
 
     /// Returns the cache for the next conversation, if this one has changed it.
     pub fn learned(&self) -> Option<&Memory> {
-        self.has_learned.then_some(&self.memory)
+        self.is_memory_changed.then_some(&self.memory)
     }
 
     fn send_with(&mut self, sender: &Sender<'_>, token: Option<Secret>) -> Next {
@@ -177,8 +177,8 @@ impl Conversation {
                 match client.recall(&self.memory, self.now) {
                     Some(token) => Some(token),
                     None => {
-                        let first = client.first(&self.memory, self.now);
-                        return self.ask(sender, first);
+                        let first_style = client.first_style(&self.memory, self.now);
+                        return self.request_token(sender, first_style);
                     }
                 }
             }
@@ -191,10 +191,10 @@ impl Conversation {
     }
 
     /// Sends a token request.
-    fn ask(&mut self, sender: &Sender<'_>, asking: Asking) -> Next {
+    fn request_token(&mut self, sender: &Sender<'_>, token_request: AuthStyle) -> Next {
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(None) };
         let request = self.request.as_deref();
-        let of = Circumstances {
+        let context = RequestContext {
             environment: sender.environment,
             user_agent: request.and_then(|it| it.user_agent).unwrap_or(sender.user_agent),
             timeout: request.and_then(|it| it.timeout),
@@ -202,22 +202,26 @@ impl Conversation {
             nonce: self.nonce,
             memory: &self.memory,
         };
-        match Client::new(config, &self.files).ask(asking, &of, &mut self.hidden) {
+        match Client::new(config, &self.files).request_token(
+            token_request,
+            &context,
+            &mut self.hidden,
+        ) {
             Ok(exchange) => {
-                self.asking = Some(asking);
+                self.token_request = Some(token_request);
                 Next::Send(exchange)
             }
-            Err(why) => Next::Done(fail(format!("{}{why}", self.place()))),
+            Err(why) => Next::Done(fail(format!("{}{why}", self.error_prefix()))),
         }
     }
 
     /// Handles a response from the token endpoint or from the target server.
-    fn hear(&mut self, sender: &Sender<'_>, answer: Answer) -> Next {
-        let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(Some(answer)) };
+    fn on_response(&mut self, sender: &Sender<'_>, response: Answer) -> Next {
+        let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(Some(response)) };
         let client = Client::new(config, &self.files);
-        if let Some(asking) = self.asking.take() {
-            return match client.read(asking, &answer, &self.memory, self.now) {
-                Told::Token(token, memory) => {
+        if let Some(token_request) = self.token_request.take() {
+            return match client.read(token_request, &response, &self.memory, self.now) {
+                TokenResult::Token(token, memory) => {
                     self.remember(memory);
                     self.is_fresh = true;
                     if self.request.is_none() {
@@ -226,37 +230,37 @@ impl Conversation {
                     }
                     self.send_with(sender, Some(token))
                 }
-                Told::Again(asking) => self.ask(sender, asking),
-                Told::Refused(why) => {
+                TokenResult::Retry(token_request) => self.request_token(sender, token_request),
+                TokenResult::Failed(why) => {
                     let message = shorten(self.hidden.hide(&why), ERROR_DETAIL_BYTES_MAX);
                     let kind = SendErrorKind::Connection;
-                    Next::Done(self.unsent(sender, &SendError { kind, message }))
+                    Next::Done(self.on_transport_error(sender, &SendError { kind, message }))
                 }
             };
         }
-        if answer.status == 401 {
+        if response.status == 401 {
             self.remember(client.forget(&self.memory));
             if !self.is_fresh {
                 // The token was revoked before it expired; a new one may work.
                 return self.send_with(sender, None);
             }
         }
-        Next::Turn(Some(answer))
+        Next::Turn(Some(response))
     }
 
     pub(crate) fn remember(&mut self, memory: Memory) {
         self.memory = Arc::new(memory);
-        self.has_learned = true;
+        self.is_memory_changed = true;
     }
 
     /// Returns the prefix of error messages about the current request.
-    fn place(&self) -> String {
+    fn error_prefix(&self) -> String {
         let Some(request) = &self.request else { return String::new() };
         format!("{}{} \"<redacted>\": ", request.prefix, request::title(request.method))
     }
 
     /// Classifies a transport error.
-    fn unsent(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
+    fn on_transport_error(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
         // An SMTP session's error already names the operation and has its secrets redacted.
         let Some(request) = &self.request else {
             // Refused logins are paused, which makes a retry safe.
@@ -273,7 +277,7 @@ impl Conversation {
             let limit = format_go_span(timeout);
             message += &format!(": configured {name} timeout reached ({limit})");
         }
-        let text = self.place() + &message;
+        let text = self.error_prefix() + &message;
         match error.kind {
             SendErrorKind::Invalid => fail(text),
             _ if !request.retries_transport => fail(text),

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use super::{SendError, SendErrorKind, way::Way};
 
 /// Named sets of ranges. The first is denied whenever the filter is enabled.
-const WORDS: [(&str, &[&str]); 3] = [
+const NAMED_RANGES: [(&str, &[&str]); 3] = [
     (
         "metadata",
         &[
@@ -84,7 +84,7 @@ fn split(ip: IpAddr) -> (bool, u128, u8) {
 }
 
 /// Returns the IPv4 address embedded in an IPv4-mapped, IPv4-compatible, NAT64 or 6to4 address.
-fn inner(ip: Ipv6Addr) -> Option<Ipv4Addr> {
+fn embedded_ipv4(ip: Ipv6Addr) -> Option<Ipv4Addr> {
     let v4 =
         |high: u16, low: u16| Some(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)));
     match ip.segments() {
@@ -108,7 +108,7 @@ impl Egress {
             return Err("exceptions need a deny list; set --notify.deny-egress".to_string());
         }
         if !egress.denied.is_empty() {
-            egress.denied.extend(word(WORDS[0].0).unwrap_or_default());
+            egress.denied.extend(named_ranges(NAMED_RANGES[0].0).unwrap_or_default());
         }
         Ok(egress)
     }
@@ -120,11 +120,11 @@ impl Egress {
     pub fn check(&self, ip: IpAddr) -> Result<(), SendError> {
         let within = |ranges: &[Range], ip| ranges.iter().any(|range| range.contains(ip));
         let denies = |ip| within(&self.denied, ip) && !within(&self.allowed, ip);
-        let stands_for = match ip {
+        let embedded = match ip {
             IpAddr::V4(_) => None,
-            IpAddr::V6(ip) => inner(ip).map(IpAddr::V4),
+            IpAddr::V6(ip) => embedded_ipv4(ip).map(IpAddr::V4),
         };
-        if !denies(ip) && !stands_for.is_some_and(denies) {
+        if !denies(ip) && !embedded.is_some_and(denies) {
             return Ok(());
         }
         let message = format!("connections to {ip} are denied by --notify.deny-egress");
@@ -167,12 +167,12 @@ fn ranges(lists: &[String]) -> Result<Vec<Range>, String> {
     let parts = lists.iter().flat_map(|list| list.split(',')).map(str::trim);
     let mut ranges = Vec::new();
     for part in parts.filter(|part| !part.is_empty()) {
-        match word(part) {
+        match named_ranges(part) {
             Some(known) => ranges.extend(known),
             None => ranges.push(Range::parse(part).ok_or_else(|| {
-                let words = WORDS.map(|(name, _)| name).join(", ");
+                let names = NAMED_RANGES.map(|(name, _)| name).join(", ");
                 format!(
-                    "{part:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {words}"
+                    "{part:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {names}"
                 )
             })?),
         }
@@ -180,8 +180,8 @@ fn ranges(lists: &[String]) -> Result<Vec<Range>, String> {
     Ok(ranges)
 }
 
-fn word(name: &str) -> Option<Vec<Range>> {
-    let (_, list) = WORDS.iter().find(|(known, _)| *known == name)?;
+fn named_ranges(name: &str) -> Option<Vec<Range>> {
+    let (_, list) = NAMED_RANGES.iter().find(|(known, _)| *known == name)?;
     Some(list.iter().filter_map(|text| Range::parse(text)).collect())
 }
 
@@ -200,9 +200,9 @@ mod tests {
     }
 
     #[test]
-    fn every_word_is_made_of_ranges() {
-        for (name, list) in WORDS {
-            assert_eq!(word(name).expect("it is known").len(), list.len(), "{name}");
+    fn every_named_range_parses() {
+        for (name, list) in NAMED_RANGES {
+            assert_eq!(named_ranges(name).expect("it is known").len(), list.len(), "{name}");
         }
     }
 
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn once_on_it_denies_metadata_whatever_is_listed() {
+    fn an_enabled_filter_always_denies_metadata() {
         let on = egress("10.0.0.0/8,2001:db8::/32", "169.254.7.0/24");
         for ip in [
             "10.1.2.3",
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_reached_by_what_is_left() {
+    fn denied_addresses_of_a_host_are_removed() {
         let on = egress("10.0.0.0/8", "");
         let at = |text: &str| text.parse::<SocketAddr>().expect("an address");
         let both = [at("10.0.0.1:80"), at("192.0.2.1:80")];
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_range_is_told() {
+    fn invalid_ranges_are_reported() {
         for text in ["x", "10.0.0.0/33", "10.0.0.0/", "10.0.0.0/+8", "::/129", "10.0.0/8", "1/2/3"]
         {
             let error = Egress::parse(&[text.into()], &[]).expect_err(text);
@@ -269,7 +269,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_range_holds_what_shares_its_first_bits(
+        fn a_range_contains_the_addresses_with_its_prefix(
             base: u32, other: u32, prefix in 0_u8..=32, wide: u128, far: u128, long in 0_u8..=128,
         ) {
             let same = prefix == 0 || base >> (32 - prefix) == other >> (32 - prefix);
@@ -286,7 +286,7 @@ mod tests {
         }
 
         #[test]
-        fn an_exception_opens_what_it_names_and_no_more(ip: u32, prefix in 0_u8..=32) {
+        fn an_exception_allows_only_its_own_range(ip: u32, prefix in 0_u8..=32) {
             let ip = Ipv4Addr::from_bits(ip);
             let range = format!("{ip}/{prefix}");
             let on = egress("0.0.0.0/0,::/0", &range);

@@ -69,12 +69,12 @@ impl Exchange {
     ///
     /// # Errors
     /// `error`, if the response is a 2xx whose body is needed.
-    pub fn broken_off(&self, answer: Answer, error: SendError) -> Result<Answer, SendError> {
-        if self.reads_answer && (200..300).contains(&answer.status) {
+    pub fn broken_off(&self, response: Answer, error: SendError) -> Result<Answer, SendError> {
+        if self.reads_answer && (200..300).contains(&response.status) {
             let message = format!("could not read response body: {}", error.message);
             return Err(SendError { kind: error.kind, message });
         }
-        Ok(Answer { body: Vec::new(), ..answer })
+        Ok(Answer { body: Vec::new(), ..response })
     }
 }
 

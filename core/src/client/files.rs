@@ -145,8 +145,8 @@ impl Files {
 
     /// As [`content`](Self::content), but returns `None` if the file has not been read.
     pub fn find(&self, path: &str) -> Option<&str> {
-        let place = self.wanted.iter().position(|wanted| *wanted.path == *path);
-        place.and_then(|place| self.contents.get(place)).map(Secret::expose)
+        let index = self.wanted.iter().position(|wanted| *wanted.path == *path);
+        index.and_then(|index| self.contents.get(index)).map(Secret::expose)
     }
 
     fn want_secret(&mut self, role: &'static str, source: Option<&SecretSource>) {

@@ -53,9 +53,9 @@ pub struct Call {
     settings: Settings,
     state: State,
     /// Received bytes that have not been parsed yet.
-    heard: Vec<u8>,
+    received: Vec<u8>,
     /// The total number of bytes received.
-    heard_bytes: usize,
+    received_bytes: usize,
     /// Bytes waiting to be written.
     out: Vec<u8>,
     /// The request message. `begin` prepends the gRPC message header.
@@ -79,13 +79,13 @@ pub struct Call {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
     /// The connection is not established yet.
-    Dialing,
+    Connecting,
     /// The TLS handshake is in progress.
-    Securing,
+    Handshaking,
     /// The message is being compressed.
-    Packing,
-    Talking,
-    Over,
+    Compressing,
+    Open,
+    Finished,
 }
 
 impl Call {
@@ -93,9 +93,9 @@ impl Call {
     pub fn new(settings: Settings, message: Vec<u8>) -> Self {
         Self {
             settings,
-            state: State::Dialing,
-            heard: Vec::new(),
-            heard_bytes: 0,
+            state: State::Connecting,
+            received: Vec::new(),
+            received_bytes: 0,
             out: Vec::new(),
             message,
             sent: 0,
@@ -129,10 +129,10 @@ impl Call {
 
     /// Queues the preface, the SETTINGS and HEADERS frames, and as much of the message as flow
     /// control allows.
-    fn begin(&mut self, packed: u8) {
-        self.state = State::Talking;
+    fn begin(&mut self, compressed_flag: u8) {
+        self.state = State::Open;
         let length = (self.message.len() as u32).to_be_bytes();
-        self.message.splice(..0, [packed].into_iter().chain(length));
+        self.message.splice(..0, [compressed_flag].into_iter().chain(length));
         self.out.extend_from_slice(http2::PREFACE);
         // Disable server push and limit the size of header lists.
         let mut settings = Vec::new();
@@ -141,19 +141,19 @@ impl Call {
             settings.extend_from_slice(&value.to_be_bytes());
         }
         http2::write(&mut self.out, kind::SETTINGS, 0, 0, &settings);
-        let block = self.head();
-        let mut pieces = block.chunks(PAYLOAD_MAX).peekable();
+        let block = self.header_block();
+        let mut fragments = block.chunks(PAYLOAD_MAX).peekable();
         let mut kind = kind::HEADERS;
-        while let Some(piece) = pieces.next() {
-            let flags = if pieces.peek().is_none() { flag::END_HEADERS } else { 0 };
-            http2::write(&mut self.out, kind, flags, STREAM, piece);
+        while let Some(chunk) = fragments.next() {
+            let flags = if fragments.peek().is_none() { flag::END_HEADERS } else { 0 };
+            http2::write(&mut self.out, kind, flags, STREAM, chunk);
             kind = kind::CONTINUATION;
         }
         self.send_message();
     }
 
     /// Returns the HPACK-encoded request headers.
-    fn head(&self) -> Vec<u8> {
+    fn header_block(&self) -> Vec<u8> {
         let settings = &self.settings;
         let mut block = Vec::new();
         let scheme = if settings.tls.is_some() { "https" } else { "http" };
@@ -179,24 +179,24 @@ impl Call {
 
     /// Queues as much of the message as the flow-control windows allow.
     fn send_message(&mut self) {
-        while self.state == State::Talking && self.sent < self.message.len() {
+        while self.state == State::Open && self.sent < self.message.len() {
             let [connection, stream] = self.windows;
             let room = usize::try_from(connection.min(stream)).unwrap_or(0);
             let count = (self.message.len() - self.sent).min(room).min(self.payload_max);
             if count == 0 {
                 return;
             }
-            let piece = &self.message[self.sent..self.sent + count];
+            let chunk = &self.message[self.sent..self.sent + count];
             self.sent += count;
             let is_last = self.sent == self.message.len();
             let flags = if is_last { flag::END_STREAM } else { 0 };
-            http2::write(&mut self.out, kind::DATA, flags, STREAM, piece);
+            http2::write(&mut self.out, kind::DATA, flags, STREAM, chunk);
             self.windows = self.windows.map(|window| window - count as i64);
         }
     }
 
     /// Handles a received frame.
-    fn hear(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    fn on_frame(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if !self.has_settings && (frame.kind != kind::SETTINGS || frame.has(flag::ACK)) {
             return Err("the first frame is not SETTINGS");
         }
@@ -205,24 +205,24 @@ impl Call {
         }
         let is_ours = frame.stream == STREAM;
         match frame.kind {
-            kind::SETTINGS if frame.stream == 0 => self.hear_settings(frame),
+            kind::SETTINGS if frame.stream == 0 => self.on_settings(frame),
             kind::PING if frame.stream == 0 && frame.payload.len() == 8 => {
                 if !frame.has(flag::ACK) {
                     http2::write(&mut self.out, kind::PING, flag::ACK, 0, &frame.payload);
                 }
                 Ok(())
             }
-            kind::WINDOW_UPDATE if frame.stream == 0 || is_ours => self.hear_window(frame),
-            kind::DATA if is_ours => self.hear_data(frame),
+            kind::WINDOW_UPDATE if frame.stream == 0 || is_ours => self.on_window_update(frame),
+            kind::DATA if is_ours => self.on_data(frame),
             kind::HEADERS if is_ours => {
                 let content = frame.content().ok_or("too much padding")?;
-                self.hear_block(content.to_vec(), frame.has(flag::END_STREAM), frame)
+                self.on_header_block(content.to_vec(), frame.has(flag::END_STREAM), frame)
             }
             kind::CONTINUATION => {
                 let (mut block, is_last) =
                     self.block.take().ok_or("CONTINUATION frame without HEADERS")?;
                 block.extend_from_slice(&frame.payload);
-                self.hear_block(block, is_last, frame)
+                self.on_header_block(block, is_last, frame)
             }
             kind::RST_STREAM if is_ours => {
                 let code = frame.number().ok_or("a frame is too short")?;
@@ -248,7 +248,7 @@ impl Call {
         }
     }
 
-    fn hear_settings(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    fn on_settings(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if frame.has(flag::ACK) {
             return if frame.payload.is_empty() {
                 Ok(())
@@ -282,7 +282,7 @@ impl Call {
         Ok(())
     }
 
-    fn hear_window(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    fn on_window_update(&mut self, frame: &Frame) -> Result<(), &'static str> {
         let more = frame.number().ok_or("a frame is too short")? & 0x7fff_ffff;
         let window = &mut self.windows[usize::from(frame.stream == STREAM)];
         *window += i64::from(more);
@@ -290,7 +290,7 @@ impl Call {
     }
 
     /// Discards response data and replenishes the receive windows.
-    fn hear_data(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    fn on_data(&mut self, frame: &Frame) -> Result<(), &'static str> {
         frame.content().ok_or("too much padding")?;
         if self.status.is_none() {
             return Err("DATA frame before HEADERS");
@@ -306,7 +306,7 @@ impl Call {
         Ok(())
     }
 
-    fn hear_block(
+    fn on_header_block(
         &mut self,
         block: Vec<u8>,
         is_last: bool,
@@ -350,7 +350,7 @@ impl Call {
             _ if status != 200 => format!("unexpected status code {status}"),
             Some(0) => {
                 self.result = Some(Ok(Answer { status, ..Answer::default() }));
-                self.state = State::Over;
+                self.state = State::Finished;
                 return;
             }
             None => "the response has no grpc-status".to_owned(),
@@ -383,17 +383,17 @@ impl Dialogue for Call {
 
     fn next(&mut self) -> Want {
         match self.state {
-            State::Dialing if self.settings.tls.is_some() => {
-                self.state = State::Securing;
+            State::Connecting if self.settings.tls.is_some() => {
+                self.state = State::Handshaking;
                 return Want::StartTls;
             }
-            State::Dialing | State::Securing if self.settings.gzip => {
-                self.state = State::Packing;
+            State::Connecting | State::Handshaking if self.settings.gzip => {
+                self.state = State::Compressing;
                 return Want::Pack(mem::take(&mut self.message));
             }
-            State::Dialing | State::Securing => self.begin(0),
-            State::Packing | State::Talking => {}
-            State::Over => return Want::Done(self.result()),
+            State::Connecting | State::Handshaking => self.begin(0),
+            State::Compressing | State::Open => {}
+            State::Finished => return Want::Done(self.result()),
         }
         if self.out.is_empty() {
             Want::Read(GRPC_WAIT)
@@ -404,28 +404,28 @@ impl Dialogue for Call {
 
     fn feed(&mut self, bytes: &[u8]) {
         match self.state {
-            State::Packing => {
+            State::Compressing => {
                 self.message = bytes.to_vec();
                 return self.begin(1);
             }
-            State::Talking => {}
-            State::Dialing | State::Securing | State::Over => return,
+            State::Open => {}
+            State::Connecting | State::Handshaking | State::Finished => return,
         }
         if bytes.is_empty() {
             return self.fail("EOF: the server closed the connection".to_owned());
         }
-        self.heard_bytes += bytes.len();
-        if self.heard_bytes > GRPC_ANSWER_MAX {
+        self.received_bytes += bytes.len();
+        if self.received_bytes > GRPC_ANSWER_MAX {
             return self.fail("the response is too large".to_owned());
         }
-        self.heard.extend_from_slice(bytes);
-        while self.state == State::Talking {
-            let heard = match Frame::take(&mut self.heard) {
+        self.received.extend_from_slice(bytes);
+        while self.state == State::Open {
+            let received = match Frame::take(&mut self.received) {
                 Ok(None) => break,
-                Ok(Some(frame)) => self.hear(&frame),
+                Ok(Some(frame)) => self.on_frame(&frame),
                 Err(error) => Err(error),
             };
-            if let Err(error) = heard {
+            if let Err(error) = received {
                 self.fail(if self.has_settings {
                     format!("http2: {error}")
                 } else {
@@ -437,7 +437,7 @@ impl Dialogue for Call {
     }
 
     fn broken(&mut self, error: &SendError) {
-        self.state = State::Over;
+        self.state = State::Finished;
         self.result.get_or_insert_with(|| Err(error.clone()));
     }
 

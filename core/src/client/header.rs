@@ -29,12 +29,12 @@ pub(crate) fn canonical(name: &str) -> String {
 /// Returns whether a string is a valid header name or method.
 pub(crate) fn is_token(name: impl AsRef<[u8]>) -> bool {
     let name = name.as_ref();
-    let marks = b"!#$%&'*+-.^_`|~";
-    !name.is_empty() && name.iter().all(|b| b.is_ascii_alphanumeric() || marks.contains(b))
+    let symbols = b"!#$%&'*+-.^_`|~";
+    !name.is_empty() && name.iter().all(|b| b.is_ascii_alphanumeric() || symbols.contains(b))
 }
 
 /// Returns whether a header name and value are both valid.
-pub(super) fn is_line(name: &str, value: &str) -> bool {
+pub(super) fn is_valid(name: &str, value: &str) -> bool {
     is_token(name) && is_value(value)
 }
 

@@ -36,7 +36,7 @@ use crate::{
 };
 
 /// How long before its expiry a token stops being used.
-const MARGIN: Duration = Duration::from_secs(10);
+const EXPIRY_MARGIN: Duration = Duration::from_secs(10);
 /// How long an assertion is valid, in seconds.
 const ASSERTION_AGE: u64 = 600;
 /// The names of the account's entries: the access token, the authentication style of the token
@@ -55,22 +55,22 @@ pub(crate) struct Client<'a> {
 
 /// How a token request authenticates the client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Asking {
+pub(super) struct AuthStyle {
     /// Whether the client credentials are in the body instead of the `Authorization` header.
     in_body: bool,
     /// Whether the style is being probed, so that the other one may be tried next.
-    is_guess: bool,
+    is_probe: bool,
 }
 
 /// The interpretation of a token response.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Told {
+pub(super) enum TokenResult {
     /// The value of `Authorization`, and the updated cache.
     Token(Secret, Memory),
     /// Repeat the request with this style.
-    Again(Asking),
+    Retry(AuthStyle),
     /// The request failed with this error.
-    Refused(String),
+    Failed(String),
 }
 
 /// Returns whether an entry of a memory is a rotated refresh token.
@@ -114,7 +114,7 @@ impl<'a> Client<'a> {
 
     /// Returns a string that changes with the settings and with the secrets.
     pub(crate) fn fingerprint(&self) -> String {
-        self.entry(&self.mark())
+        self.entry(&self.credentials_hash())
     }
 
     /// Returns the memory without the access token, which was refused.
@@ -123,7 +123,7 @@ impl<'a> Client<'a> {
     }
 
     /// Returns a hash of the credentials, so that a changed secret invalidates the cached token.
-    fn mark(&self) -> String {
+    fn credentials_hash(&self) -> String {
         let mut text = format!("{}\n{}\n{}", self.config.client_id, self.secret, self.key);
         if !self.refresh.is_empty() {
             text += &format!("\n{}", self.refresh);
@@ -133,20 +133,21 @@ impl<'a> Client<'a> {
 
     /// Returns the value of `Authorization` for a cached token that is still valid.
     pub(super) fn recall(&self, memory: &Memory, now: Timestamp) -> Option<Secret> {
-        let (mark, value) = memory.recall(&self.entry(TOKEN), now)?.expose().split_once(' ')?;
-        (mark == self.mark()).then(|| Secret::new(value))
+        let (credentials_hash, value) =
+            memory.recall(&self.entry(TOKEN), now)?.expose().split_once(' ')?;
+        (credentials_hash == self.credentials_hash()).then(|| Secret::new(value))
     }
 
     /// Returns the authentication style to try first.
-    pub(super) fn first(&self, memory: &Memory, now: Timestamp) -> Asking {
+    pub(super) fn first_style(&self, memory: &Memory, now: Timestamp) -> AuthStyle {
         let known =
             memory.recall(&self.entry(STYLE), now).and_then(|style| style.expose().split_once(' '));
         match known {
-            _ if self.is_jwt() => Asking { in_body: true, is_guess: false },
-            Some((mark, style)) if mark == self.mark() => {
-                Asking { in_body: style == "body", is_guess: false }
+            _ if self.is_jwt() => AuthStyle { in_body: true, is_probe: false },
+            Some((credentials_hash, style)) if credentials_hash == self.credentials_hash() => {
+                AuthStyle { in_body: style == "body", is_probe: false }
             }
-            _ => Asking { in_body: false, is_guess: true },
+            _ => AuthStyle { in_body: false, is_probe: true },
         }
     }
 
@@ -154,10 +155,10 @@ impl<'a> Client<'a> {
     ///
     /// # Errors
     /// The token URL, the proxy, a parameter or the claims are invalid.
-    pub(super) fn ask(
+    pub(super) fn request_token(
         &self,
-        asking: Asking,
-        of: &Circumstances<'_>,
+        auth_style: AuthStyle,
+        context: &RequestContext<'_>,
         hidden: &mut Hidden,
     ) -> Result<Exchange, String> {
         let config = self.config;
@@ -167,15 +168,15 @@ impl<'a> Client<'a> {
         hidden.add(self.refresh);
         let url =
             url::usable(&config.token_url).map_err(|why| format!("oauth2 token_url: {why}"))?;
-        let proxies = Proxies::new(&config.proxy, of.environment)?;
+        let proxies = Proxies::new(&config.proxy, context.environment)?;
         proxies.secrets().for_each(|secret| hidden.add(secret));
         let mut headers: Vec<(Arc<str>, Secret)> = Vec::new();
         let mut add = |name: &str, value: &str| headers.push((name.into(), Secret::new(value)));
         add("Content-Type", "application/x-www-form-urlencoded");
-        add("User-Agent", of.user_agent);
+        add("User-Agent", context.user_agent);
         let mut form = self.form()?;
         if !self.refresh.is_empty() {
-            let rotated = of.memory.recall(&self.account().entry(REFRESH), of.now);
+            let rotated = context.memory.recall(&self.account().entry(REFRESH), context.now);
             let current = rotated.map_or(self.refresh, Secret::expose);
             hidden.add(current);
             hidden.add(&escape_query(current));
@@ -186,8 +187,8 @@ impl<'a> Client<'a> {
             let assertion = ("assertion", String::new());
             form.push(assertion);
             form.sort();
-            signing = Some(self.signing(&form, of)?.into());
-        } else if asking.in_body {
+            signing = Some(self.signing(&form, context)?.into());
+        } else if auth_style.in_body {
             form.push(("client_id", config.client_id.to_string()));
             if !self.secret.is_empty() {
                 form.push(("client_secret", self.secret.to_string()));
@@ -204,7 +205,7 @@ impl<'a> Client<'a> {
             url: Secret::new(url),
             headers,
             body: encode(&form).into_bytes().into(),
-            timeout: of.timeout,
+            timeout: context.timeout,
             http: Arc::new(HttpConfig { tls: config.tls.clone(), ..HttpConfig::default() }),
             proxies: Arc::new(proxies),
             reads_answer: true,
@@ -236,7 +237,11 @@ impl<'a> Client<'a> {
         Ok(form)
     }
 
-    fn signing(&self, form: &[(&str, String)], of: &Circumstances<'_>) -> Result<Signing, String> {
+    fn signing(
+        &self,
+        form: &[(&str, String)],
+        context: &RequestContext<'_>,
+    ) -> Result<Signing, String> {
         let config = self.config;
         let or = |text: &'a Arc<str>, other: &'a Arc<str>| -> &'a str {
             if text.is_empty() { other } else { text }
@@ -250,11 +255,11 @@ impl<'a> Client<'a> {
         if !config.key_id.is_empty() {
             header["kid"] = Json::from(&*config.key_id);
         }
-        let now = of.now.parts().0;
+        let now = context.now.parts().0;
         let mut claims = json!({
             "iss": or(&config.issuer, &config.client_id),
             "sub": &*config.client_id,
-            "jti": unique(of),
+            "jti": unique_id(context),
             "aud": or(&config.audience, &config.token_url),
             "iat": now,
             "exp": now.saturating_add_unsigned(ASSERTION_AGE),
@@ -269,38 +274,38 @@ impl<'a> Client<'a> {
         let at = form.iter().position(|(name, _)| *name == "assertion").unwrap_or_default();
         let before = encode(&form[..=at]);
         let after = encode(&form[at + 1..]);
-        let joint = if after.is_empty() { "" } else { "&" };
+        let separator = if after.is_empty() { "" } else { "&" };
         Ok(Signing {
             algorithm,
             key: Secret::new(self.key),
             input: format!("{}.{}", part(&header), part(&claims)),
             before,
-            after: format!("{joint}{after}"),
+            after: format!("{separator}{after}"),
         })
     }
 
     /// Interprets a response from the token endpoint.
     pub(super) fn read(
         &self,
-        asking: Asking,
-        answer: &Answer,
+        auth_style: AuthStyle,
+        response: &Answer,
         memory: &Memory,
         now: Timestamp,
-    ) -> Told {
-        match parse(answer) {
-            Err(_) if asking.is_guess && !asking.in_body => {
-                Told::Again(Asking { in_body: true, is_guess: true })
+    ) -> TokenResult {
+        match parse(response) {
+            Err(_) if auth_style.is_probe && !auth_style.in_body => {
+                TokenResult::Retry(AuthStyle { in_body: true, is_probe: true })
             }
-            Err(why) => Told::Refused(why),
+            Err(why) => TokenResult::Failed(why),
             Ok(token) => {
-                let mark = self.mark();
+                let credentials_hash = self.credentials_hash();
                 let until = match token.seconds {
                     0 => Timestamp::MAX,
-                    seconds => now + Duration::from_secs(seconds) - MARGIN,
+                    seconds => now + Duration::from_secs(seconds) - EXPIRY_MARGIN,
                 };
                 let mut memory = memory.with(
                     &self.entry(TOKEN),
-                    Secret::new(format!("{mark} {}", token.value)),
+                    Secret::new(format!("{credentials_hash} {}", token.value)),
                     until,
                 );
                 if let Some(refresh) = token.refresh.filter(|_| !self.refresh.is_empty()) {
@@ -308,19 +313,19 @@ impl<'a> Client<'a> {
                         (self.account().entry(REFRESH), now + REFRESH_TOKEN_RETENTION);
                     memory = memory.with(&name, Secret::new(refresh), until);
                 }
-                if asking.is_guess {
-                    let style = if asking.in_body { "body" } else { "header" };
-                    let style = Secret::new(format!("{mark} {style}"));
+                if auth_style.is_probe {
+                    let style = if auth_style.in_body { "body" } else { "header" };
+                    let style = Secret::new(format!("{credentials_hash} {style}"));
                     memory = memory.with(&self.entry(STYLE), style, Timestamp::MAX);
                 }
-                Told::Token(Secret::new(token.value), memory)
+                TokenResult::Token(Secret::new(token.value), memory)
             }
         }
     }
 }
 
 /// The inputs of a token request other than the settings.
-pub(super) struct Circumstances<'a> {
+pub(super) struct RequestContext<'a> {
     pub(super) environment: &'a Environment,
     pub(super) user_agent: &'a str,
     pub(super) timeout: Option<Duration>,
@@ -330,8 +335,8 @@ pub(super) struct Circumstances<'a> {
 }
 
 /// Returns a unique UUID for the `jti` claim.
-fn unique(of: &Circumstances<'_>) -> String {
-    let digest = Sha256::digest(format!("{} {}", of.nonce, of.now.as_nanos()));
+fn unique_id(context: &RequestContext<'_>) -> String {
+    let digest = Sha256::digest(format!("{} {}", context.nonce, context.now.as_nanos()));
     let mut bytes = [0; 16];
     bytes.copy_from_slice(&digest[..16]);
     uuid::Builder::from_random_bytes(bytes).into_uuid().to_string()
@@ -341,9 +346,9 @@ fn unique(of: &Circumstances<'_>) -> String {
 fn encode(form: &[(&str, String)]) -> String {
     let mut out = String::new();
     for (name, value) in form {
-        let joint = if out.is_empty() { "" } else { "&" };
-        write!(out, "{joint}{}={}", escape_query(name), escape_query(value))
-            .expect("a String takes every write");
+        let separator = if out.is_empty() { "" } else { "&" };
+        write!(out, "{separator}{}={}", escape_query(name), escape_query(value))
+            .expect("writing to a String cannot fail");
     }
     out
 }
@@ -357,10 +362,10 @@ struct Token {
     refresh: Option<String>,
 }
 
-fn parse(answer: &Answer) -> Result<Token, String> {
-    let kind = answer.header("content-type").unwrap_or_default();
+fn parse(response: &Answer) -> Result<Token, String> {
+    let kind = response.header("content-type").unwrap_or_default();
     let kind = kind.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-    let text = String::from_utf8_lossy(&answer.body);
+    let text = String::from_utf8_lossy(&response.body);
     let is_form = matches!(&*kind, "application/x-www-form-urlencoded" | "text/plain");
     let body = if is_form { form_as_json(&text) } else { serde_json::from_str(&text) };
     let body = body.unwrap_or(Json::Null);
@@ -369,13 +374,13 @@ fn parse(answer: &Answer) -> Result<Token, String> {
         let mut error = format!("oauth2: {code:?}");
         for name in ["error_description", "error_uri"] {
             if let Some(text) = field(name) {
-                write!(error, " {text:?}").expect("a String takes every write");
+                write!(error, " {text:?}").expect("writing to a String cannot fail");
             }
         }
         return Err(error);
     }
-    if !(200..300).contains(&answer.status) {
-        return Err(format!("oauth2: cannot fetch token: {}\nResponse: {text}", answer.status));
+    if !(200..300).contains(&response.status) {
+        return Err(format!("oauth2: cannot fetch token: {}\nResponse: {text}", response.status));
     }
     if !is_form && !body.is_object() {
         return Err("oauth2: cannot parse json: the response is not a JSON object".into());

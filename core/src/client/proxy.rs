@@ -63,7 +63,8 @@ impl Proxies {
             let first = |names: [&str; 2]| {
                 names.iter().find_map(|name| environment.get(*name)).map(Secret::expose)
             };
-            let proxy = |names| first(names).map(|url| Proxy::guess(url, header)).transpose();
+            let proxy =
+                |names| first(names).map(|url| Proxy::parse_lenient(url, header)).transpose();
             let exceptions = first(["NO_PROXY", "no_proxy"]).unwrap_or_default();
             return Ok(Self {
                 http: proxy(["HTTP_PROXY", "http_proxy"])?,
@@ -78,7 +79,7 @@ impl Proxies {
             (Arc::new(Proxy::parse(url.expose(), header)?), None)
         } else {
             let exceptions = Exceptions::parse(&config.no_proxy);
-            (Proxy::guess(url.expose(), header)?, Some(exceptions))
+            (Proxy::parse_lenient(url.expose(), header)?, Some(exceptions))
         };
         Ok(Self { http: Some(proxy.clone()), https: Some(proxy), exceptions })
     }
@@ -86,7 +87,7 @@ impl Proxies {
     /// Returns the proxy for requests to a host, or `None` for a direct connection.
     pub fn of(&self, https: bool, host: &str, port: u16) -> Option<&Arc<Proxy>> {
         let proxy = if https { self.https.as_ref() } else { self.http.as_ref() };
-        let direct = self.exceptions.as_ref().is_some_and(|but| but.hold(host, port));
+        let direct = self.exceptions.as_ref().is_some_and(|list| list.bypasses(host, port));
         proxy.filter(|_| !direct)
     }
 
@@ -102,7 +103,7 @@ impl Proxies {
 
 impl Proxy {
     /// Parses a URL whose scheme defaults to `http`.
-    fn guess(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Arc<Self>, String> {
+    fn parse_lenient(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Arc<Self>, String> {
         let has_host = url.split_once("://").is_some_and(|(_, rest)| !rest.is_empty());
         let url = if has_host { url.to_owned() } else { format!("http://{url}") };
         Self::parse(&url, header).map(Arc::new)
@@ -135,7 +136,7 @@ impl Proxy {
             .collect();
         connect_header.sort_by(|(a, _), (b, _)| a.cmp(b));
         for (name, value) in &connect_header {
-            if !super::header::is_line(name, value.expose()) {
+            if !super::header::is_valid(name, value.expose()) {
                 return Err("proxy_connect_header contains an invalid header name or value".into());
             }
         }

@@ -19,7 +19,7 @@ use crate::limits::{REDIRECTS_MAX, SEE_OTHER_WAIT};
 const SEE_OTHER: &str = "campana-see-other";
 
 /// Headers that carry credentials, which are sent only to the original host and its subdomains.
-const CREDENTIALS: [&str; 6] = [
+const CREDENTIAL_HEADERS: [&str; 6] = [
     "authorization",
     "cookie",
     "cookie2",
@@ -29,11 +29,11 @@ const CREDENTIALS: [&str; 6] = [
 ];
 
 /// Headers that describe a body.
-const OF_BODY: [&str; 4] =
+const BODY_HEADERS: [&str; 4] =
     ["content-encoding", "content-language", "content-location", "content-type"];
 
 /// Google Apps Script processes the POST, then redirects to another host for the response.
-const SCRIPTS: (&str, &str) = ("script.google.com", "script.googleusercontent.com");
+const APPS_SCRIPT_HOSTS: (&str, &str) = ("script.google.com", "script.googleusercontent.com");
 
 /// A request and the redirects that follow it. A runtime sends [`request`](Self::request) and
 /// passes the result to [`advance`](Self::advance), until that returns the final result.
@@ -75,18 +75,18 @@ impl Redirects {
         &mut self,
         result: Result<Answer, SendError>,
     ) -> Option<Result<Answer, SendError>> {
-        let answer = match result {
-            Ok(answer) => answer,
+        let response = match result {
+            Ok(response) => response,
             Err(error) => return Some(self.conclude(Err(error))),
         };
         let request = self.request();
-        if self.count > 0 && is_login_form(&answer) {
+        if self.count > 0 && is_login_form(&response) {
             return Some(Err(login_error(request)));
         }
-        let Some(next) = request.follow(&self.first, &answer) else {
-            return Some(self.conclude(Ok(answer)));
+        let Some(next) = request.follow(&self.first, &response) else {
+            return Some(self.conclude(Ok(response)));
         };
-        self.is_accepted |= answer.status == 303 && !request.is_query();
+        self.is_accepted |= response.status == 303 && !request.is_query();
         let error = match next {
             Ok(next) if self.count < REDIRECTS_MAX => {
                 self.count += 1;
@@ -103,16 +103,18 @@ impl Redirects {
     /// Derives the final result from that of the last request.
     fn conclude(&self, result: Result<Answer, SendError>) -> Result<Answer, SendError> {
         let body = match result {
-            Ok(answer) if is_success(&answer) => {
-                if self.has_login_url && login::is_html(&answer.body) {
+            Ok(response) if is_success(&response) => {
+                if self.has_login_url && login::is_html(&response.body) {
                     return Err(login_error(self.request()));
                 }
-                return Ok(if self.is_accepted { answer.with_see_other() } else { answer });
+                return Ok(if self.is_accepted { response.with_see_other() } else { response });
             }
             Ok(Answer { status: 401 | 403, .. }) => return result,
             _ if !self.is_accepted => return result,
             _ if self.has_login_url => return Err(login_error(self.request())),
-            Ok(answer) => format!("303 See Other; its target returned status {}", answer.status),
+            Ok(response) => {
+                format!("303 See Other; its target returned status {}", response.status)
+            }
             Err(_) => "303 See Other; its target could not be read".to_string(),
         };
         Ok(Answer { status: 200, headers: Vec::new(), body: body.into_bytes() }.with_see_other())
@@ -152,14 +154,14 @@ impl Exchange {
     /// # Errors
     /// The target is not an HTTP URL, a 301 or 302 leads to another host, or an earlier redirect
     /// has led to a login form.
-    pub fn redirected(&self, first: &Self, answer: &Answer) -> Option<Result<Self, SendError>> {
+    pub fn redirected(&self, first: &Self, response: &Answer) -> Option<Result<Self, SendError>> {
         let is_redirected = self.url != first.url || self.method != first.method;
         let is_login_page =
-            || is_success(answer) && self.has_login_url(first) && login::is_html(&answer.body);
-        if is_redirected && (is_login_form(answer) || is_login_page()) {
+            || is_success(response) && self.has_login_url(first) && login::is_html(&response.body);
+        if is_redirected && (is_login_form(response) || is_login_page()) {
             return Some(Err(login_error(self)));
         }
-        self.follow(first, answer)
+        self.follow(first, response)
     }
 
     fn is_query(&self) -> bool {
@@ -173,11 +175,11 @@ impl Exchange {
         name.is_some() && name != login::page_name(first.url.expose())
     }
 
-    fn follow(&self, first: &Self, answer: &Answer) -> Option<Result<Self, SendError>> {
-        if !self.http.follow_redirects || !matches!(answer.status, 301 | 302 | 303 | 307 | 308) {
+    fn follow(&self, first: &Self, response: &Answer) -> Option<Result<Self, SendError>> {
+        if !self.http.follow_redirects || !matches!(response.status, 301 | 302 | 303 | 307 | 308) {
             return None;
         }
-        let location = answer.header("location").filter(|location| !location.is_empty())?;
+        let location = response.header("location").filter(|location| !location.is_empty())?;
         let url = resolve(self.url.expose(), location)
             .and_then(|url| url::usable(&url).map_err(String::from));
         let url = match url {
@@ -187,23 +189,24 @@ impl Exchange {
         let mut next = self.clone();
         let mut dropped = Vec::new();
         let (from, to) = (host(self.url.expose()), host(&url));
-        let drops_body = answer.status == 303 || self.is_query() || (from, to) == SCRIPTS;
-        if answer.status < 307 && drops_body {
+        let drops_body =
+            response.status == 303 || self.is_query() || (from, to) == APPS_SCRIPT_HOSTS;
+        if response.status < 307 && drops_body {
             next.body = Vec::new().into();
             if next.method != "HEAD" {
                 next.method = "GET";
             }
-            dropped.extend(OF_BODY);
-        } else if answer.status < 307 && !from.eq_ignore_ascii_case(to) {
+            dropped.extend(BODY_HEADERS);
+        } else if response.status < 307 && !from.eq_ignore_ascii_case(to) {
             let message = format!(
                 "status {} redirects to {to}, possibly a login page, so nothing was delivered; \
                  check the URL and the credentials",
-                answer.status
+                response.status
             );
             return Some(Err(failure(message)));
         }
         if !trusts(host(first.url.expose()), host(&url)) {
-            dropped.extend(CREDENTIALS);
+            dropped.extend(CREDENTIAL_HEADERS);
         }
         next.headers.retain(|(name, _)| !dropped.iter().any(|d| name.eq_ignore_ascii_case(d)));
         next.url = Secret::new(url);
@@ -211,12 +214,12 @@ impl Exchange {
     }
 }
 
-fn is_success(answer: &Answer) -> bool {
-    (200..300).contains(&answer.status)
+fn is_success(response: &Answer) -> bool {
+    (200..300).contains(&response.status)
 }
 
-fn is_login_form(answer: &Answer) -> bool {
-    is_success(answer) && login::has_login_form(&answer.body)
+fn is_login_form(response: &Answer) -> bool {
+    is_success(response) && login::has_login_form(&response.body)
 }
 
 fn login_error(request: &Exchange) -> SendError {
@@ -244,15 +247,18 @@ fn resolve(base: &str, location: &str) -> Result<String, String> {
     let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
     let path = path.split(['?', '#']).next().unwrap_or_default();
     let path = match location.as_bytes().first() {
-        Some(b'/') => normal(location),
+        Some(b'/') => remove_dot_segments(location),
         Some(b'?' | b'#') | None => format!("{path}{location}"),
-        Some(_) => normal(&format!("{}/{location}", path.rsplit_once('/').map_or("", |p| p.0))),
+        Some(_) => remove_dot_segments(&format!(
+            "{}/{location}",
+            path.rsplit_once('/').map_or("", |p| p.0)
+        )),
     };
     Ok(format!("{scheme}://{authority}{path}"))
 }
 
 /// Removes `.` and `..` from a path, which may have a query.
-fn normal(path: &str) -> String {
+fn remove_dot_segments(path: &str) -> String {
     let (path, query) = path.split_at(path.find(['?', '#']).unwrap_or(path.len()));
     let mut kept: Vec<&str> = Vec::new();
     for segment in path.split('/').skip(1) {
@@ -268,15 +274,15 @@ fn normal(path: &str) -> String {
     format!("/{}{query}", kept.join("/"))
 }
 
-/// Returns whether `other` may receive the credentials for `home`: it is the same host or a
+/// Returns whether `other` may receive the credentials for `origin`: it is the same host or a
 /// subdomain.
-fn trusts(home: &str, other: &str) -> bool {
-    let home = home.to_ascii_lowercase();
+fn trusts(origin: &str, other: &str) -> bool {
+    let origin = origin.to_ascii_lowercase();
     let other = other.to_ascii_lowercase();
-    let below = other.strip_suffix(&*home).is_some_and(|rest| rest.ends_with('.'));
+    let is_subdomain = other.strip_suffix(&*origin).is_some_and(|rest| rest.ends_with('.'));
     // An IP address has no subdomains.
-    let is_name = !home.starts_with('[') && home.bytes().any(|b| b.is_ascii_alphabetic());
-    home == other || (below && is_name)
+    let is_name = !origin.starts_with('[') && origin.bytes().any(|b| b.is_ascii_alphabetic());
+    origin == other || (is_subdomain && is_name)
 }
 
 #[cfg(test)]
@@ -302,7 +308,7 @@ mod tests {
         }
     }
 
-    fn answer(status: u16, location: &str) -> Answer {
+    fn response(status: u16, location: &str) -> Answer {
         let headers = [("location".to_string(), location.to_string())].into();
         Answer { status, headers, body: Vec::new() }
     }
@@ -314,9 +320,10 @@ mod tests {
     #[test]
     fn a_redirect_becomes_a_request() {
         let first = exchange("https://h/a");
-        let question = Exchange { method: "GET", ..first.clone() };
+        let get_request = Exchange { method: "GET", ..first.clone() };
         for status in [301, 302, 303] {
-            let next = question.redirected(&question, &answer(status, "/b?c")).expect("followed");
+            let next =
+                get_request.redirected(&get_request, &response(status, "/b?c")).expect("followed");
             let next = next.expect("a target");
             assert_eq!(
                 (next.method, next.url.expose(), &*next.body),
@@ -325,13 +332,13 @@ mod tests {
             assert_eq!(names(&next), ["User-Agent", "Authorization", "X-Own"]);
         }
         for status in [301, 302] {
-            let next = first.redirected(&first, &answer(status, "https://H:444/b"));
+            let next = first.redirected(&first, &response(status, "https://H:444/b"));
             let next = next.expect("followed").expect("a target");
             assert_eq!((next.method, &*next.body), ("POST", &b"body"[..]));
             assert_eq!(names(&next), names(&first));
         }
         for status in [307, 308] {
-            let next = first.redirected(&first, &answer(status, "http://x/")).expect("followed");
+            let next = first.redirected(&first, &response(status, "http://x/")).expect("followed");
             let next = next.expect("a target");
             assert_eq!(
                 (next.method, next.url.expose(), &*next.body),
@@ -339,25 +346,25 @@ mod tests {
             );
             assert_eq!(names(&next), ["Content-Type", "User-Agent", "X-Own"]);
             // Dropped credentials are not restored on a redirect back to the original host.
-            let back = next.redirected(&first, &answer(307, "https://h/")).expect("followed");
+            let back = next.redirected(&first, &response(307, "https://h/")).expect("followed");
             assert_eq!(names(&back.expect("a target")), ["Content-Type", "User-Agent", "X-Own"]);
         }
     }
 
     #[test]
-    fn a_page_takes_no_notification() {
+    fn a_301_or_302_to_another_host_is_not_a_delivery() {
         let first = exchange("https://h/a");
         for (status, location) in [301, 302].map(|status| (status, "https://login.example/?next=a"))
         {
-            let error = first.redirected(&first, &answer(status, location)).expect("followed");
+            let error = first.redirected(&first, &response(status, location)).expect("followed");
             let error = error.expect_err("nothing was delivered");
             assert_eq!(error.kind, SendErrorKind::Connection);
             assert!(error.message.contains("nothing was delivered"), "{error}");
             assert!(!error.message.contains("next=a"), "{error}");
         }
         let script = exchange("https://script.google.com/macros/s/x/exec");
-        let answer = answer(302, "https://script.googleusercontent.com/macros/echo?y");
-        let next = script.redirected(&script, &answer).expect("followed").expect("a target");
+        let response = response(302, "https://script.googleusercontent.com/macros/echo?y");
+        let next = script.redirected(&script, &response).expect("followed").expect("a target");
         assert_eq!((next.method, &*next.body), ("GET", &b""[..]));
     }
 
@@ -379,7 +386,7 @@ mod tests {
     fn see_other_is_followed_with_get_within_a_time_limit() {
         let mut redirects = Redirects::new(exchange("https://h/a"));
         assert_eq!(redirects.time_limit(|| None), None);
-        assert_eq!(redirects.advance(Ok(answer(303, "https://x/1"))), None);
+        assert_eq!(redirects.advance(Ok(response(303, "https://x/1"))), None);
         let next = redirects.request();
         assert_eq!((next.method, &*next.body), ("GET", &b""[..]));
         assert_eq!(names(next), ["User-Agent", "X-Own"]);
@@ -390,7 +397,7 @@ mod tests {
 
     #[test]
     fn only_a_login_undoes_a_see_other() {
-        let see = |location| Ok(answer(303, location));
+        let see = |location| Ok(response(303, location));
         let down = || Err(failure("connection refused".into()));
         for last in [page(200, "done"), page(404, ""), page(503, ""), down(), see("app://x")] {
             let result = chain(&[see("/1"), last]).expect("accepted");
@@ -403,7 +410,7 @@ mod tests {
         for results in [
             &[see("/1"), page(200, "<form>Please sign in</form>")][..],
             &[see("https://sso/login"), down()],
-            &[see("/oauth2/authorize?x"), Ok(answer(302, "/start")), page(200, "<html>")],
+            &[see("/oauth2/authorize?x"), Ok(response(302, "/start")), page(200, "<html>")],
         ] {
             let error = chain(results).expect_err("a login");
             assert!(error.message.contains("login page"), "{error}");
@@ -412,14 +419,14 @@ mod tests {
         assert!(!exchange("https://h/hooks/sso/").has_login_url(&hook));
         assert!(exchange("https://h/login").has_login_url(&hook));
         // Other redirects do not imply acceptance, and a page without a redirect is not inspected.
-        assert_eq!(chain(&[Ok(answer(307, "/1")), down()]), down());
-        assert_eq!(chain(&[Ok(answer(307, "/1")), page(404, "")]), page(404, ""));
+        assert_eq!(chain(&[Ok(response(307, "/1")), down()]), down());
+        assert_eq!(chain(&[Ok(response(307, "/1")), page(404, "")]), page(404, ""));
         assert_eq!(chain(&[page(200, "<form>Sign in")]), page(200, "<form>Sign in"));
     }
 
     #[test]
-    fn the_verdict_of_a_service_counts_after_a_see_other() {
-        let after = |body| chain(&[Ok(answer(303, "/1")), page(200, body)]).expect("accepted");
+    fn the_result_in_a_json_body_counts_after_a_see_other() {
+        let after = |body| chain(&[Ok(response(303, "/1")), page(200, body)]).expect("accepted");
         assert!(after("thanks").is_see_other_without("ok"));
         assert!(after(r#"{"id":1}"#).is_see_other_without("ok"));
         assert!(!after(r#"{"ok":false}"#).is_see_other_without("ok"));
@@ -432,21 +439,21 @@ mod tests {
         let form = page(200, "<form><input type=password>").expect("a page");
         assert!(first.redirected(&first, &form).is_none());
         for status in [302, 303, 307] {
-            let next = first.redirected(&first, &answer(status, "/b")).expect("followed");
+            let next = first.redirected(&first, &response(status, "/b")).expect("followed");
             assert!(next.expect("a target").redirected(&first, &form).expect("a login").is_err());
         }
     }
 
     #[test]
-    fn final_answers() {
+    fn final_responses_are_not_followed() {
         let first = exchange("https://h/a");
-        assert!(first.redirected(&first, &answer(200, "/b")).is_none());
-        assert!(first.redirected(&first, &answer(304, "/b")).is_none());
-        assert!(first.redirected(&first, &answer(302, "")).is_none());
-        assert!(first.redirected(&first, &answer(302, "ftp://x/")).expect("followed").is_err());
+        assert!(first.redirected(&first, &response(200, "/b")).is_none());
+        assert!(first.redirected(&first, &response(304, "/b")).is_none());
+        assert!(first.redirected(&first, &response(302, "")).is_none());
+        assert!(first.redirected(&first, &response(302, "ftp://x/")).expect("followed").is_err());
         let http = HttpConfig { follow_redirects: false, ..HttpConfig::default() };
         let stays = Exchange { http: Arc::new(http), ..first.clone() };
-        assert!(stays.redirected(&first, &answer(302, "/b")).is_none());
+        assert!(stays.redirected(&first, &response(302, "/b")).is_none());
     }
 
     #[test]
@@ -462,7 +469,7 @@ mod tests {
     }
 
     #[test]
-    fn credentials_stay_home() {
+    fn credentials_are_limited_to_the_host_and_its_subdomains() {
         let trusts = |a: &str, b: &str| trusts(host(a), host(b));
         assert!(
             trusts("http://a.b/", "https://u:p@A.b:1/x") && trusts("http://a.b", "http://x.a.b")

@@ -123,9 +123,9 @@ pub fn exchange(
     token: Option<&Secret>,
     hidden: &mut Hidden,
 ) -> Result<Exchange, Outcome> {
-    let place = || format!("{}{} \"<redacted>\"", request.prefix, title(request.method));
+    let error_prefix = || format!("{}{} \"<redacted>\"", request.prefix, title(request.method));
     let target = Target::parse(request.url.expose())
-        .map_err(|error| fail(format!("{}: {error}", place())))?;
+        .map_err(|error| fail(format!("{}: {error}", error_prefix())))?;
     let http = sender.http;
     hidden.add_url(request.url.expose());
     hidden.add_url(&target.url);
@@ -152,11 +152,11 @@ pub fn exchange(
     }
     add_configured(&mut headers, http, files, hidden);
     let proxies = Proxies::new(&http.proxy, sender.environment)
-        .map_err(|error| fail(format!("{}: {error}", place())))?;
+        .map_err(|error| fail(format!("{}: {error}", error_prefix())))?;
     proxies.secrets().for_each(|secret| hidden.add(secret));
     for (name, value) in &headers {
         header::check_line(name, value.expose())
-            .map_err(|outcome| outcome.with_prefix(&format!("{}: ", place())))?;
+            .map_err(|outcome| outcome.with_prefix(&format!("{}: ", error_prefix())))?;
     }
     Ok(Exchange {
         method: request.method,
@@ -185,24 +185,25 @@ pub fn title(method: &str) -> String {
 /// the group's next flush. `now` is needed because `Retry-After` may be a date.
 pub fn judge(
     now: Timestamp,
-    answer: &Answer,
+    response: &Answer,
     hidden: &Hidden,
     also_retry: &[u16],
     detail: &str,
 ) -> Outcome {
-    let status = answer.status;
+    let status = response.status;
     if (200..300).contains(&status) {
         return Outcome::Delivered;
     }
-    let retry_after = requested_wait(now, answer);
+    let retry_after = requested_wait(now, response);
     let mut error = format!("unexpected status code {status}");
     if !detail.is_empty() {
         error.push_str(": ");
         error.push_str(&shorten(hidden.hide(detail), ERROR_DETAIL_BYTES_MAX));
     }
     let cause = Cause::of_status(status);
-    let again = (500..600).contains(&status) || status == 429 || also_retry.contains(&status);
-    if again {
+    let is_retryable =
+        (500..600).contains(&status) || status == 429 || also_retry.contains(&status);
+    if is_retryable {
         Outcome::Retry { error, cause, retry_after }
     } else {
         Outcome::Fail { error, cause }
@@ -210,8 +211,8 @@ pub fn judge(
 }
 
 /// Returns the wait that the `Retry-After` header of a response asks for.
-pub(crate) fn requested_wait(now: Timestamp, answer: &Answer) -> Option<Duration> {
-    let wait = retry_after::parse(answer.header("retry-after")?, now)?;
+pub(crate) fn requested_wait(now: Timestamp, response: &Answer) -> Option<Duration> {
+    let wait = retry_after::parse(response.header("retry-after")?, now)?;
     Some(wait.min(RETRY_AFTER_MAX))
 }
 

@@ -24,7 +24,7 @@ use core::{fmt, mem, time::Duration};
 
 pub use self::auth::{Login, Mechanism};
 use self::{
-    auth::Exchange,
+    auth::AuthExchange,
     reply::{Buffer, Reply},
 };
 pub use super::dialogue::Want;
@@ -83,11 +83,11 @@ pub struct Session {
     mail: Mail,
     state: State,
     buffer: Buffer,
-    offers: Offers,
+    extensions: Extensions,
     is_secured: bool,
     hidden: Hidden,
     /// The recipients accepted since the last `MAIL`.
-    taken: Vec<String>,
+    accepted: Vec<String>,
     /// The recipients that were rejected or deferred.
     refused: Vec<Refused>,
     /// Whether other recipients got the mail in an earlier session.
@@ -117,21 +117,21 @@ pub(crate) const TRY_LATER: &str = "try-later";
 pub(crate) const ALL_REFUSED: u16 = 550;
 
 /// The reply code for too many recipients in one transaction.
-const TOO_MANY: u16 = 452;
+const TOO_MANY_RECIPIENTS: u16 = 452;
 
 /// The I/O state of a session.
 enum State {
     /// The connection is not established yet.
-    Dialing,
+    Connecting,
     /// The TLS handshake is next.
     Upgrading,
     /// The TLS handshake is in progress.
-    Securing,
+    Handshaking,
     /// These bytes are to be written, after which a reply is expected.
-    Speaking(Vec<u8>, Stage),
+    Writing(Vec<u8>, Stage),
     /// Waiting for a reply.
-    Listening(Stage),
-    Over,
+    Reading(Stage),
+    Finished,
 }
 
 /// The protocol step that the server's next reply belongs to.
@@ -141,7 +141,7 @@ enum Stage {
     Ehlo,
     Helo,
     StartTls,
-    Auth(Exchange),
+    Auth(AuthExchange),
     Mail,
     /// The recipient at this index.
     Rcpt(usize),
@@ -152,7 +152,7 @@ enum Stage {
 
 impl Stage {
     /// Returns the operation's name, which prefixes error messages.
-    fn doing(&self) -> String {
+    fn operation(&self) -> String {
         match self {
             Self::Greeting => "create SMTP client",
             Self::Ehlo | Self::Helo => "send EHLO command",
@@ -168,7 +168,7 @@ impl Stage {
     }
 
     /// Returns how long to wait for the reply.
-    const fn patience(&self) -> Duration {
+    const fn timeout(&self) -> Duration {
         match self {
             Self::Content => SMTP_ACCEPT_WAIT,
             Self::Quit => SMTP_FAREWELL_WAIT,
@@ -179,7 +179,7 @@ impl Stage {
 
 /// The extensions that the server advertises.
 #[derive(Clone, Debug, Default)]
-struct Offers {
+struct Extensions {
     start_tls: bool,
     eight_bit: bool,
     utf8: bool,
@@ -187,24 +187,24 @@ struct Offers {
     auth: Option<Vec<String>>,
 }
 
-impl Offers {
+impl Extensions {
     /// Parses the reply to EHLO. Its first line is the server's name.
     fn read(reply: &Reply) -> Self {
-        let mut offers = Self::default();
+        let mut extensions = Self::default();
         for line in reply.lines.iter().skip(1) {
             let (name, rest) = line.split_once(' ').unwrap_or((line, ""));
             match &*name.to_ascii_uppercase() {
-                "STARTTLS" => offers.start_tls = true,
-                "8BITMIME" => offers.eight_bit = true,
-                "SMTPUTF8" => offers.utf8 = true,
+                "STARTTLS" => extensions.start_tls = true,
+                "8BITMIME" => extensions.eight_bit = true,
+                "SMTPUTF8" => extensions.utf8 = true,
                 "AUTH" => {
                     let words = rest.split_ascii_whitespace().map(str::to_ascii_uppercase);
-                    offers.auth = Some(words.collect());
+                    extensions.auth = Some(words.collect());
                 }
                 _ => {}
             }
         }
-        offers
+        extensions
     }
 }
 
@@ -218,12 +218,12 @@ impl Session {
         Self {
             settings,
             mail,
-            state: State::Dialing,
+            state: State::Connecting,
             buffer: Buffer::default(),
-            offers: Offers::default(),
+            extensions: Extensions::default(),
             is_secured: false,
             hidden,
-            taken: Vec::new(),
+            accepted: Vec::new(),
             refused: Vec::new(),
             is_follow_up: false,
             result: None,
@@ -265,44 +265,44 @@ impl Session {
     #[allow(clippy::should_implement_trait, reason = "it never ends with `None`")]
     pub fn next(&mut self) -> Want {
         loop {
-            match mem::replace(&mut self.state, State::Over) {
-                State::Dialing if self.settings.security == Security::Implicit => {
+            match mem::replace(&mut self.state, State::Finished) {
+                State::Connecting if self.settings.security == Security::Implicit => {
                     self.state = State::Upgrading;
                 }
-                State::Dialing => self.state = State::Listening(Stage::Greeting),
+                State::Connecting => self.state = State::Reading(Stage::Greeting),
                 State::Upgrading => {
-                    self.state = State::Securing;
+                    self.state = State::Handshaking;
                     return Want::StartTls;
                 }
-                State::Securing => {
+                State::Handshaking => {
                     self.is_secured = true;
                     match self.settings.security {
-                        Security::Implicit => self.state = State::Listening(Stage::Greeting),
+                        Security::Implicit => self.state = State::Reading(Stage::Greeting),
                         Security::Required | Security::None => self.greet(),
                     }
                 }
-                State::Speaking(bytes, stage) => {
+                State::Writing(bytes, stage) => {
                     self.state = match stage {
                         // After a failure, do not wait for the reply to QUIT.
                         Stage::Quit
                             if !matches!(self.result, Some(Ok(Answer { status: 250, .. }))) =>
                         {
-                            State::Over
+                            State::Finished
                         }
-                        stage => State::Listening(stage),
+                        stage => State::Reading(stage),
                     };
                     return Want::Write(bytes);
                 }
-                State::Listening(stage) => match self.buffer.take() {
+                State::Reading(stage) => match self.buffer.take() {
                     Ok(None) => {
-                        let patience = stage.patience();
-                        self.state = State::Listening(stage);
-                        return Want::Read(patience);
+                        let timeout = stage.timeout();
+                        self.state = State::Reading(stage);
+                        return Want::Read(timeout);
                     }
-                    Ok(Some(reply)) => self.hear(stage, &reply),
+                    Ok(Some(reply)) => self.on_reply(stage, &reply),
                     Err(fault) => self.end(&stage, &fault),
                 },
-                State::Over => return Want::Done(self.result()),
+                State::Finished => return Want::Done(self.result()),
             }
         }
     }
@@ -319,17 +319,19 @@ impl Session {
 
     /// Reports that the last operation failed. The error message must not contain a credential.
     pub fn broken(&mut self, error: &SendError) {
-        let doing = match mem::replace(&mut self.state, State::Over) {
-            State::Dialing => String::from("establish connection to server"),
-            State::Upgrading | State::Securing if self.settings.security == Security::Implicit => {
+        let operation = match mem::replace(&mut self.state, State::Finished) {
+            State::Connecting => String::from("establish connection to server"),
+            State::Upgrading | State::Handshaking
+                if self.settings.security == Security::Implicit =>
+            {
                 String::from("establish TLS connection to server")
             }
-            State::Upgrading | State::Securing => Stage::StartTls.doing(),
-            State::Speaking(_, stage) | State::Listening(stage) => stage.doing(),
-            State::Over => return,
+            State::Upgrading | State::Handshaking => Stage::StartTls.operation(),
+            State::Writing(_, stage) | State::Reading(stage) => stage.operation(),
+            State::Finished => return,
         };
         if self.result.is_none() {
-            let message = format!("{doing}: {}", error.message);
+            let message = format!("{operation}: {}", error.message);
             self.result = Some(Err(SendError { kind: error.kind, message }));
         }
     }
@@ -340,23 +342,23 @@ impl Session {
     /// # Errors
     /// The reason why the email was not accepted, or why the outcome is unknown.
     pub fn result(&self) -> Result<Answer, SendError> {
-        let mut answer = self.result.clone().unwrap_or_else(|| {
+        let mut response = self.result.clone().unwrap_or_else(|| {
             let message = String::from("internal error: the session ended without a result");
             Err(SendError { kind: SendErrorKind::Connection, message })
         })?;
         let header = |it: &Refused| {
-            if is_final(it.code) {
+            if is_permanent(it.code) {
                 (REFUSED.to_string(), format!("{}: {}", it.address, it.why))
             } else {
                 (TRY_LATER.to_string(), format!("{}\n{}", it.address, it.why))
             }
         };
-        answer.headers = self.refused.iter().map(header).collect();
-        Ok(answer)
+        response.headers = self.refused.iter().map(header).collect();
+        Ok(response)
     }
 
     /// Handles a reply.
-    fn hear(&mut self, stage: Stage, reply: &Reply) {
+    fn on_reply(&mut self, stage: Stage, reply: &Reply) {
         // After these stages, extra bytes from the server are harmless.
         let is_last = matches!(stage, Stage::Content | Stage::Quit);
         if !self.buffer.is_empty() && !is_last {
@@ -366,50 +368,50 @@ impl Session {
         match stage {
             Stage::Greeting if code == 220 => self.greet(),
             Stage::Ehlo if code == 250 => {
-                self.offers = Offers::read(reply);
+                self.extensions = Extensions::read(reply);
                 self.secure();
             }
             Stage::Ehlo if code != 421 && !self.is_secured => {
                 let hello = self.settings.hello.clone();
-                self.say(&format!("HELO {hello}"), Stage::Helo);
+                self.send(&format!("HELO {hello}"), Stage::Helo);
             }
             Stage::Helo if code == 250 => self.secure(),
             Stage::StartTls if code == 220 => self.state = State::Upgrading,
-            Stage::Auth(exchange) => self.hear_auth(exchange, reply),
-            Stage::Mail if code == 250 => self.say_recipient(0),
+            Stage::Auth(exchange) => self.on_auth_reply(exchange, reply),
+            Stage::Mail if code == 250 => self.send_rcpt_to(0),
             // Each recipient gets a separate reply.
             Stage::Rcpt(number) if code != 421 => {
                 let address = self.mail.to[number].clone();
                 if code / 10 == 25 {
-                    self.taken.push(address);
+                    self.accepted.push(address);
                 } else {
                     self.note_refusal(address, reply);
                 }
-                self.say_recipient(number + 1);
+                self.send_rcpt_to(number + 1);
             }
             Stage::Data if code == 354 => {
-                let content = stuffed(&self.mail.content);
-                self.state = State::Speaking(content, Stage::Content);
+                let content = dot_stuffed(&self.mail.content);
+                self.state = State::Writing(content, Stage::Content);
             }
             Stage::Content if code == 250 => {
                 let body = reply.text().into_bytes();
                 self.result = Some(Ok(Answer { status: code, headers: Vec::new(), body }));
-                let taken = mem::take(&mut self.taken);
-                self.refused.retain(|it| !taken.contains(&it.address));
-                let left = self.refused.iter().filter(|it| it.code == TOO_MANY);
+                let accepted = mem::take(&mut self.accepted);
+                self.refused.retain(|it| !accepted.contains(&it.address));
+                let left = self.refused.iter().filter(|it| it.code == TOO_MANY_RECIPIENTS);
                 let left: Vec<String> = left.map(|it| it.address.clone()).collect();
                 if left.is_empty() {
-                    self.say("QUIT", Stage::Quit);
+                    self.send("QUIT", Stage::Quit);
                 } else {
                     self.mail.to = left;
-                    self.say_sender();
+                    self.send_mail_from();
                 }
             }
             Stage::Mail if code / 100 == 4 && code != 421 => {
                 self.end_unaccepted(&stage, code, &format!("{code} {}", reply.text()));
             }
             Stage::Data | Stage::Content if code >= 400 && code != 421 => {
-                for address in mem::take(&mut self.taken) {
+                for address in mem::take(&mut self.accepted) {
                     self.note_refusal(address, reply);
                 }
                 self.end_unaccepted(&stage, code, &format!("{code} {}", reply.text()));
@@ -422,7 +424,7 @@ impl Session {
 
     fn greet(&mut self) {
         let hello = self.settings.hello.clone();
-        self.say(&format!("EHLO {hello}"), Stage::Ehlo);
+        self.send(&format!("EHLO {hello}"), Stage::Ehlo);
     }
 
     /// Sends STARTTLS if it is required, and otherwise proceeds to authentication.
@@ -430,8 +432,8 @@ impl Session {
         if self.settings.security != Security::Required || self.is_secured {
             return self.log_in();
         }
-        if self.offers.start_tls {
-            return self.say("STARTTLS", Stage::StartTls);
+        if self.extensions.start_tls {
+            return self.send("STARTTLS", Stage::StartTls);
         }
         let (host, port) = self.place();
         let error = format!(
@@ -442,42 +444,43 @@ impl Session {
     }
 
     fn log_in(&mut self) {
-        let (Some(login), Some(offered)) = (&self.settings.login, &self.offers.auth) else {
-            return self.say_sender();
+        let (Some(login), Some(offered)) = (&self.settings.login, &self.extensions.auth) else {
+            return self.send_mail_from();
         };
         let mechanism = match login.choose(offered) {
             Ok(mechanism) => mechanism,
             Err(error) => return self.fail(format!("find auth mechanism: {error}")),
         };
         let is_private = self.is_secured || is_local(&self.settings.host);
-        let begun = Exchange::begin(mechanism, login, is_private);
+        let begun = AuthExchange::begin(mechanism, login, is_private);
         match begun {
-            Ok((exchange, command)) => self.say_secret(&command, exchange),
+            Ok((exchange, command)) => self.send_secret(&command, exchange),
             Err(error) => self.fail(format!("{} auth: {error}", mechanism.as_str())),
         }
     }
 
-    fn hear_auth(&mut self, mut exchange: Exchange, reply: &Reply) {
+    fn on_auth_reply(&mut self, mut exchange: AuthExchange, reply: &Reply) {
         match (reply.code, &self.settings.login) {
-            (235, _) => self.say_sender(),
+            (235, _) => self.send_mail_from(),
             (334, Some(login)) => match exchange.respond(&reply.text(), login) {
-                Ok(response) => self.say_secret(&response, exchange),
+                Ok(response) => self.send_secret(&response, exchange),
                 Err(error) => self.end(&Stage::Auth(exchange), error),
             },
             _ => self.refuse(&Stage::Auth(exchange), reply),
         }
     }
 
-    fn say_sender(&mut self) {
-        if !self.offers.utf8 && self.mail.to.iter().any(|address| address.is_ascii()) {
+    fn send_mail_from(&mut self) {
+        if !self.extensions.utf8 && self.mail.to.iter().any(|address| address.is_ascii()) {
             for address in self.mail.to.extract_if(.., |address| !address.is_ascii()) {
                 let why = "the address needs SMTPUTF8, which the server does not advertise".into();
                 self.refused.push(Refused { address, code: ALL_REFUSED, why });
             }
         }
         let mail = &self.mail;
-        let odd = [&mail.from].into_iter().chain(&mail.to).find(|address| !address.is_ascii());
-        if let (false, Some(address)) = (self.offers.utf8, odd) {
+        let non_ascii =
+            [&mail.from].into_iter().chain(&mail.to).find(|address| !address.is_ascii());
+        if let (false, Some(address)) = (self.extensions.utf8, non_ascii) {
             let error = format!(
                 "send MAIL command: the address {address:?} needs the extension SMTPUTF8, which \
                  the server does not advertise"
@@ -485,19 +488,19 @@ impl Session {
             // The error is specific to this message, and a retry would fail again.
             let error = SendError { kind: SendErrorKind::Invalid, message: error };
             self.result.get_or_insert(Err(error));
-            return self.say("QUIT", Stage::Quit);
+            return self.send("QUIT", Stage::Quit);
         }
-        let eight_bit = if self.offers.eight_bit { " BODY=8BITMIME" } else { "" };
-        let utf8 = if self.offers.utf8 { " SMTPUTF8" } else { "" };
+        let eight_bit = if self.extensions.eight_bit { " BODY=8BITMIME" } else { "" };
+        let utf8 = if self.extensions.utf8 { " SMTPUTF8" } else { "" };
         let line = format!("MAIL FROM:<{}>{eight_bit}{utf8}", self.mail.from);
-        self.say(&line, Stage::Mail);
+        self.send(&line, Stage::Mail);
     }
 
-    fn say_recipient(&mut self, number: usize) {
+    fn send_rcpt_to(&mut self, number: usize) {
         match self.mail.to.get(number) {
-            Some(to) => self.say(&format!("RCPT TO:<{to}>"), Stage::Rcpt(number)),
-            None if self.taken.is_empty() => self.refuse_all(),
-            None => self.say("DATA", Stage::Data),
+            Some(to) => self.send(&format!("RCPT TO:<{to}>"), Stage::Rcpt(number)),
+            None if self.accepted.is_empty() => self.refuse_all(),
+            None => self.send("DATA", Stage::Data),
         }
     }
 
@@ -513,7 +516,7 @@ impl Session {
         let mut reasons: Vec<&str> = self.refused.iter().map(|it| &*it.why).collect();
         reasons.dedup();
         let reasons = reasons.join("; ");
-        let temporary = self.refused.iter().find(|it| !is_final(it.code));
+        let temporary = self.refused.iter().find(|it| !is_permanent(it.code));
         // A reply that is neither success nor 4xx nor 5xx counts as temporary.
         let code = temporary.map_or(ALL_REFUSED, |it| it.code.max(400));
         self.end_unaccepted(&Stage::Rcpt(0), code, &reasons);
@@ -521,72 +524,72 @@ impl Session {
 
     /// Ends the session because a working server does not accept this mail.
     fn end_unaccepted(&mut self, stage: &Stage, code: u16, text: &str) {
-        let error = self.error(&stage.doing(), text);
-        let result = if is_final(code) && !self.is_follow_up {
+        let error = self.error(&stage.operation(), text);
+        let result = if is_permanent(code) && !self.is_follow_up {
             Err(SendError { kind: SendErrorKind::Invalid, ..error })
         } else {
-            let status = if is_final(code) { ALL_REFUSED } else { code };
+            let status = if is_permanent(code) { ALL_REFUSED } else { code };
             Ok(Answer { status, headers: Vec::new(), body: error.message.into_bytes() })
         };
         self.result.get_or_insert(result);
-        self.say("QUIT", Stage::Quit);
+        self.send("QUIT", Stage::Quit);
     }
 
-    fn say(&mut self, line: &str, stage: Stage) {
+    fn send(&mut self, line: &str, stage: Stage) {
         if line.contains(['\r', '\n', '\0']) {
-            return self.fail(format!("{}: a line break in a command", stage.doing()));
+            return self.fail(format!("{}: a line break in a command", stage.operation()));
         }
-        self.state = State::Speaking(format!("{line}\r\n").into_bytes(), stage);
+        self.state = State::Writing(format!("{line}\r\n").into_bytes(), stage);
     }
 
     /// Sends a line with credentials, which are redacted from errors if the server echoes them.
-    fn say_secret(&mut self, line: &str, exchange: Exchange) {
+    fn send_secret(&mut self, line: &str, exchange: AuthExchange) {
         let secret = match line.strip_prefix("AUTH ") {
             Some(rest) => rest.split_once(' ').map_or("", |(_, initial)| initial),
             None => line,
         };
         self.hidden.add(secret);
-        self.say(line, Stage::Auth(exchange));
+        self.send(line, Stage::Auth(exchange));
     }
 
     /// Ends the session because of an error reply.
     fn refuse(&mut self, stage: &Stage, reply: &Reply) {
         if self.result.is_none() {
             let text = format!("{} {}", reply.code, reply.text());
-            let mut error = self.error(&stage.doing(), &text);
-            if is_final(reply.code) {
+            let mut error = self.error(&stage.operation(), &text);
+            if is_permanent(reply.code) {
                 error.kind = SendErrorKind::Invalid;
             }
             self.result = Some(Err(error));
         }
         // A server that replied 421 is closing the connection, so QUIT is not sent.
         if reply.code != 421 {
-            self.say("QUIT", Stage::Quit);
+            self.send("QUIT", Stage::Quit);
         }
     }
 
     /// Ends the session because the server does not follow the protocol.
     fn end(&mut self, stage: &Stage, error: &str) {
         if self.result.is_none() {
-            self.result = Some(Err(self.error(&stage.doing(), error)));
+            self.result = Some(Err(self.error(&stage.operation(), error)));
         }
     }
 
     /// Ends the session because of an error that the client detected.
     fn fail(&mut self, message: String) {
         self.result.get_or_insert(Err(SendError { kind: SendErrorKind::Connection, message }));
-        self.say("QUIT", Stage::Quit);
+        self.send("QUIT", Stage::Quit);
     }
 
     /// Builds an error from text that may come from the server, redacted and truncated.
-    fn error(&self, doing: &str, text: &str) -> SendError {
+    fn error(&self, operation: &str, text: &str) -> SendError {
         let text = shorten(self.hidden.hide(text), ERROR_DETAIL_BYTES_MAX);
-        SendError { kind: SendErrorKind::Connection, message: format!("{doing}: {text}") }
+        SendError { kind: SendErrorKind::Connection, message: format!("{operation}: {text}") }
     }
 }
 
 /// Returns the content as sent after DATA: dot-stuffed, and terminated by a line with a single dot.
-fn stuffed(content: &[u8]) -> Vec<u8> {
+fn dot_stuffed(content: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(content.len() + content.len() / 64 + 5);
     for line in content.split_inclusive(|byte| *byte == b'\n') {
         if line.starts_with(b".") {
@@ -602,7 +605,7 @@ fn stuffed(content: &[u8]) -> Vec<u8> {
 }
 
 /// Returns whether a reply code is a permanent failure, which must not be retried.
-const fn is_final(code: u16) -> bool {
+const fn is_permanent(code: u16) -> bool {
     code >= 500
 }
 
@@ -617,7 +620,6 @@ fn is_local(host: &str) -> bool {
     matches!(host, "localhost" | "127.0.0.1" | "::1")
 }
 
-/// Mails are long and commands may hold credentials, so neither is shown.
 impl Dialogue for Session {
     fn place(&self) -> (&str, u16) {
         self.place()
@@ -648,6 +650,7 @@ impl Dialogue for Session {
     }
 }
 
+/// Omits the content, which is long, and the commands, which may contain credentials.
 impl fmt::Debug for Session {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (host, port) = self.place();

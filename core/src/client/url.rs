@@ -65,7 +65,7 @@ fn encode(out: &mut String, path: &str) {
             continue;
         }
         for byte in c.encode_utf8(&mut [0; 4]).bytes() {
-            write!(out, "%{byte:02X}").expect("a String takes every write");
+            write!(out, "%{byte:02X}").expect("writing to a String cannot fail");
         }
     }
 }

@@ -137,11 +137,11 @@ impl Way {
 
     /// Builds the error for a failure to connect to [`dial`](Self::dial), with `why` as the cause.
     pub fn broken(&self, why: &str) -> SendError {
-        let place = match self.proxy.as_deref() {
+        let prefix = match self.proxy.as_deref() {
             None => "",
             Some(Proxy { kind: ProxyKind::Socks5, .. }) => "socks connect tcp: ",
             Some(_) => "proxyconnect tcp: ",
         };
-        SendError { kind: SendErrorKind::Connection, message: format!("{place}{why}") }
+        SendError { kind: SendErrorKind::Connection, message: format!("{prefix}{why}") }
     }
 }

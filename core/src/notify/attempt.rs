@@ -6,7 +6,7 @@ use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use super::{
     Integration, Job, Kind,
     email::LoginState,
-    render::{Broken, Notes, Role},
+    render::{Broken, Diagnostics, Role},
     service::{Keep, Talk, Turn},
 };
 pub use crate::client::Fed;
@@ -43,18 +43,18 @@ pub enum Step {
 #[derive(Clone, Debug)]
 pub struct Attempt {
     conversation: Conversation,
-    answers: Vec<Answer>,
+    responses: Vec<Answer>,
     keep: Keep,
     /// Template failures to report; see [`Attempt::take_replaced`].
     replaced: Option<Replaced>,
     /// Whether template failures have already been recorded in this attempt.
-    has_told_replaced: bool,
+    has_reported_fallback: bool,
     /// Warnings to report; see [`Attempt::take_remarks`].
-    remarks: Option<Remarks>,
+    warnings: Option<Remarks>,
     /// All warnings of this attempt so far, for deduplication.
-    said: Vec<String>,
+    seen_warnings: Vec<String>,
     /// The request that is sent instead of the integration's own; see [`Attempt::of`].
-    only: Option<Box<Request>>,
+    single_request: Option<Box<Request>>,
     /// The memory as it was when its changes were last taken.
     baseline: Arc<Memory>,
     /// Set if the last step asks for a request that is serialized per account.
@@ -102,13 +102,13 @@ impl Attempt {
             is_mailing: false,
             has_replaced_token: false,
             conversation: Conversation::new(now, nonce, memory, Files::default()),
-            answers: Vec::new(),
+            responses: Vec::new(),
             keep: Keep::default(),
             replaced: None,
-            has_told_replaced: false,
-            remarks: None,
-            said: Vec::new(),
-            only: None,
+            has_reported_fallback: false,
+            warnings: None,
+            seen_warnings: Vec::new(),
+            single_request: None,
         }
     }
 
@@ -116,12 +116,12 @@ impl Attempt {
     /// The integration's other settings are ignored. Any status but 2xx is a permanent failure.
     #[deprecated(since = "0.2.0", note = "use `client::Conversation`")]
     pub fn of(now: Timestamp, nonce: u64, memory: Arc<Memory>, request: Request) -> Self {
-        Self { only: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
+        Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }
 
     /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
     pub fn step(&mut self, job: &Job, fed: Fed) -> Step {
-        if let Some(request) = self.only.clone() {
+        if let Some(request) = self.single_request.clone() {
             return self.step_single_request(job, fed, request);
         }
         if matches!(fed, Fed::Start) {
@@ -131,8 +131,10 @@ impl Attempt {
             self.conversation.files = Files::new(own, &integration.http).with_optional(optional);
         }
         if let Fed::Sent(Err(error)) = &fed {
-            let notes = Notes::default();
-            if let Some(memory) = job.integration.kind.learn(&self.talk(job, &notes), error) {
+            let diagnostics = Diagnostics::default();
+            if let Some(memory) =
+                job.integration.kind.learn(&self.context(job, &diagnostics), error)
+            {
                 self.conversation.remember(memory);
             }
         }
@@ -142,8 +144,8 @@ impl Attempt {
             self.conversation.feed(&job.sender(), fed)
         };
         let step = match next {
-            Next::Turn(answer) => {
-                self.answers.extend(answer);
+            Next::Turn(response) => {
+                self.responses.extend(response);
                 self.turn(job)
             }
             next => next.into(),
@@ -169,10 +171,10 @@ impl Attempt {
 
     /// Returns the status and the start of the last response, with secrets redacted.
     pub fn last_answer(&self) -> Option<String> {
-        let answer = self.answers.last()?;
-        let body = String::from_utf8_lossy(&answer.body);
+        let response = self.responses.last()?;
+        let body = String::from_utf8_lossy(&response.body);
         let body = shorten(self.conversation.hidden.hide(body.trim()), ERROR_DETAIL_BYTES_MAX);
-        Some(format!("{} {body}", answer.status).trim_end().into())
+        Some(format!("{} {body}", response.status).trim_end().into())
     }
 
     /// Returns the fields that were replaced by fallback values, once per attempt.
@@ -182,7 +184,7 @@ impl Attempt {
 
     /// Returns new warnings for the operator. Each is returned once per attempt.
     pub fn take_remarks(&mut self) -> Option<Remarks> {
-        self.remarks.take()
+        self.warnings.take()
     }
 
     /// Returns the wall clock of the attempt.
@@ -253,9 +255,9 @@ impl Attempt {
         }
         let step = match self.conversation.feed(&job.sender(), fed) {
             Next::Turn(None) => self.conversation.send(&job.sender(), request).into(),
-            Next::Turn(Some(answer)) => {
-                let status = answer.status;
-                self.answers.push(answer);
+            Next::Turn(Some(response)) => {
+                let status = response.status;
+                self.responses.push(response);
                 Step::Done(match status {
                     200..300 => Outcome::Delivered,
                     _ => fail(format!("{} returned HTTP {status}", job.integration.name)),
@@ -270,16 +272,16 @@ impl Attempt {
     }
 
     /// Records the warnings of a step, except those that an earlier step has already produced.
-    fn keep_remarks(&mut self, job: &Job, notes: &Notes) {
-        let mut texts = notes.remarks.take();
-        texts.retain(|text| !self.said.contains(text));
+    fn record_warnings(&mut self, job: &Job, diagnostics: &Diagnostics) {
+        let mut texts = diagnostics.warnings.take();
+        texts.retain(|text| !self.seen_warnings.contains(text));
         if texts.is_empty() {
             return;
         }
-        self.said.extend(texts.iter().cloned());
+        self.seen_warnings.extend(texts.iter().cloned());
         // One step can call the integration twice, if a token is cached.
-        texts.splice(..0, self.remarks.take().into_iter().flat_map(|earlier| earlier.texts));
-        self.remarks = Some(Remarks {
+        texts.splice(..0, self.warnings.take().into_iter().flat_map(|earlier| earlier.texts));
+        self.warnings = Some(Remarks {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),
             group_key: job.notification.group_key.clone(),
@@ -289,14 +291,14 @@ impl Attempt {
 
     /// Records the template failures of the first step that has any. Later steps render the same
     /// message again.
-    fn keep_replaced(&mut self, job: &Job, notes: Notes) {
-        let failed = notes.failed.into_inner();
+    fn record_fallbacks(&mut self, job: &Job, diagnostics: Diagnostics) {
+        let failed = diagnostics.failed.into_inner();
         // If a required template failed, no message is sent.
-        let has_none = failed.iter().any(|failed| failed.role == Role::Needed);
-        if failed.is_empty() || has_none || self.has_told_replaced {
+        let is_unsendable = failed.iter().any(|failed| failed.role == Role::Needed);
+        if failed.is_empty() || is_unsendable || self.has_reported_fallback {
             return;
         }
-        self.has_told_replaced = true;
+        self.has_reported_fallback = true;
         self.replaced = Some(Replaced {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),
@@ -305,25 +307,25 @@ impl Attempt {
         });
     }
 
-    fn talk<'a>(&'a self, job: &'a Job, notes: &'a Notes) -> Talk<'a> {
+    fn context<'a>(&'a self, job: &'a Job, diagnostics: &'a Diagnostics) -> Talk<'a> {
         Talk {
             job,
             now: self.conversation.now,
             nonce: self.conversation.nonce,
-            answers: &self.answers,
+            answers: &self.responses,
             memory: &self.conversation.memory,
             token: self.conversation.token.as_ref(),
             files: &self.conversation.files,
             hidden: &self.conversation.hidden,
-            notes,
+            diagnostics,
         }
     }
 
     fn turn(&mut self, job: &Job) -> Step {
-        let notes = Notes::default();
-        let turn = job.integration.kind.turn(&self.talk(job, &notes));
-        self.keep_remarks(job, &notes);
-        self.keep_replaced(job, notes);
+        let diagnostics = Diagnostics::default();
+        let turn = job.integration.kind.turn(&self.context(job, &diagnostics));
+        self.record_warnings(job, &diagnostics);
+        self.record_fallbacks(job, diagnostics);
         let request = match turn {
             Err(outcome) => return Step::Done(outcome),
             Ok(Turn::Done(outcome, keep)) => {
@@ -344,7 +346,7 @@ impl Attempt {
                 request
             }
         };
-        if self.answers.len() >= ATTEMPT_REQUESTS_MAX {
+        if self.responses.len() >= ATTEMPT_REQUESTS_MAX {
             let text = "internal error: the delivery attempt exceeded its step limit";
             return Step::Done(fail(text));
         }

@@ -101,7 +101,7 @@ impl Constraint {
             Self::Ascii(max) if text.is_ascii() && text.trim().len() <= max => None,
             Self::Ascii(max) => {
                 let spaced = text.trim().replace(char::is_whitespace, " ");
-                changed(Markup::Ascii.write_cut(&spaced, max), "shortened to ASCII")
+                changed(Markup::Ascii.write_truncated(&spaced, max), "shortened to ASCII")
             }
             Self::OneOf(values) | Self::OneOfOr(values, _) | Self::Exactly(values)
                 if values.contains(&text) =>

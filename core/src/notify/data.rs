@@ -59,12 +59,12 @@ impl<'a> Data<'a> {
     fn about(notification: &'a Notification, alerts: Vec<&'a Told>, reason: Reason) -> Self {
         Self {
             receiver: quote_meta(&notification.receiver),
-            firing: alerts.iter().any(|told| !told.resolved),
+            firing: alerts.iter().any(|entry| !entry.resolved),
             truncated: 0,
             reason,
             group_labels: &notification.group_labels,
-            common_labels: common(alerts.iter().map(|told| &told.alert.labels)),
-            common_annotations: common(alerts.iter().map(|told| &told.alert.annotations)),
+            common_labels: common(alerts.iter().map(|entry| &entry.alert.labels)),
+            common_annotations: common(alerts.iter().map(|entry| &entry.alert.annotations)),
             route_labels: &notification.route_labels,
             external_url: &notification.external_url,
             group_key: &notification.group_key,
@@ -75,11 +75,11 @@ impl<'a> Data<'a> {
     /// Returns the data with at most `count` alerts, preferring firing ones and keeping their
     /// order. The common labels and annotations do not change.
     pub fn with_first(&self, count: usize) -> Self {
-        let firing = self.alerts.iter().filter(|told| !told.resolved).count();
+        let firing = self.alerts.iter().filter(|entry| !entry.resolved).count();
         let (mut firing_left, mut resolved_left) = (count, count.saturating_sub(firing));
         let mut data = self.clone();
-        data.alerts.retain(|told| {
-            let left = if told.resolved { &mut resolved_left } else { &mut firing_left };
+        data.alerts.retain(|entry| {
+            let left = if entry.resolved { &mut resolved_left } else { &mut firing_left };
             let is_kept = *left > 0;
             *left = left.saturating_sub(1);
             is_kept
@@ -117,11 +117,11 @@ pub fn key(labels: &Labels) -> Key<'_> {
 
 fn sorted<'a>(alerts: impl Iterator<Item = &'a Told>) -> Vec<&'a Told> {
     // The keys are looked up once per alert, not once per comparison.
-    let mut keyed: Vec<_> = alerts.map(|told| (key(&told.alert.labels), told)).collect();
-    keyed.sort_by(|(a, told), (b, other)| {
-        a.cmp(b).then_with(|| told.alert.labels.cmp_by_set(&other.alert.labels))
+    let mut keyed: Vec<_> = alerts.map(|entry| (key(&entry.alert.labels), entry)).collect();
+    keyed.sort_by(|(a, entry), (b, other)| {
+        a.cmp(b).then_with(|| entry.alert.labels.cmp_by_set(&other.alert.labels))
     });
-    keyed.into_iter().map(|(_, told)| told).collect()
+    keyed.into_iter().map(|(_, entry)| entry).collect()
 }
 
 /// Returns the pairs of the first set that are in all other sets too.

@@ -65,15 +65,15 @@ impl Service for DiscordConfig {
         [("webhook_url_file", &*self.webhook_url_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            let mut outcome = talk.judge_body(answer, &[]);
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            let mut outcome = context.judge_body(response, &[]);
             if let Outcome::Retry { cause: Cause::RateLimited, retry_after, .. } = &mut outcome {
-                *retry_after = retry_after.or_else(|| wait_in_body(&answer.body));
+                *retry_after = retry_after.or_else(|| wait_in_body(&response.body));
             }
             return Ok(outcome.into());
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let form = Form::line(Markup::Plain, TITLE_MAX);
         let title = render.told("title", &self.title, &form);
         let form = Form::lines(Markup::Markdown, CONTENT_MAX);
@@ -81,7 +81,7 @@ impl Service for DiscordConfig {
         let form = Form::lines(Markup::Markdown, DESCRIPTION_MAX);
         let description = render.told("message", &self.message, &form);
         render.finish()?;
-        let color = COLORS[usize::from(!talk.is_firing())];
+        let color = COLORS[usize::from(!context.is_firing())];
         let embed = Object::new()
             .text("title", &title)
             .text("description", &description)
@@ -93,14 +93,14 @@ impl Service for DiscordConfig {
         body.text("content", &content).raw("embeds", &json::list(has_embed.then_some(embed)));
         body.some_text("username", &render.repair("username", self.username.clone(), ""));
         body.some_text("avatar_url", &render.repair("avatar_url", self.avatar_url.clone(), ""));
-        let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
-        Ok(Request::post_json(waiting(url), body.done()).into())
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        Ok(Request::post_json(with_wait_param(url), body.done()).into())
     }
 }
 
 /// Adds `wait=true` to the URL, so that Discord responds only once it has stored the message.
 /// Otherwise it reports success for messages that it drops.
-fn waiting(url: &str) -> String {
+fn with_wait_param(url: &str) -> String {
     let query = url.split_once('?').map_or("", |(_, query)| query);
     if query.split('&').any(|pair| pair.starts_with("wait=")) {
         return url.to_string();

@@ -4,7 +4,7 @@ use alloc::string::String;
 
 use super::{
     Job, Kind,
-    render::{Notes, TEMPLATE_ERROR},
+    render::{Diagnostics, TEMPLATE_ERROR},
     service::{Talk, Turn},
 };
 use crate::client::{
@@ -28,7 +28,7 @@ pub(crate) fn failure(job: &Job) -> Option<String> {
             memory: &Memory::default(),
             files: &Files::made_up(integration.kind.files(), &integration.http),
             hidden: &Hidden::default(),
-            notes: &Notes { skips_optional: true, ..Notes::default() },
+            diagnostics: &Diagnostics { skips_optional: true, ..Diagnostics::default() },
         })
     };
     let error = error_of(turn(&[])).or_else(|| is_jira.then(|| error_of(turn(&no_issues)))?)?;

@@ -182,11 +182,11 @@ impl EmailConfig {
         }
     }
 
-    fn settings(&self, talk: &Talk<'_>) -> Result<Settings, Outcome> {
+    fn settings(&self, context: &Talk<'_>) -> Result<Settings, Outcome> {
         let port = port_number(&self.smarthost.port)
             .ok_or_else(|| fail(format!("unknown port in smarthost {}", self.smarthost)))?;
         let file_or_inline = |file: &str, inline: &Secret| {
-            if file.is_empty() { inline.clone() } else { Secret::new(talk.file(file)) }
+            if file.is_empty() { inline.clone() } else { Secret::new(context.file(file)) }
         };
         let mut login = (!self.auth_username.is_empty()).then(|| Login {
             username: self.auth_username.clone(),
@@ -195,15 +195,15 @@ impl EmailConfig {
             secret: file_or_inline(&self.auth_secret_file, &self.auth_secret),
             only: Mechanism::parse(&self.auth_mechanism),
         });
-        if let (Some(login), Some(token)) = (&mut login, talk.token) {
+        if let (Some(login), Some(token)) = (&mut login, context.token) {
             let token = token.expose().rsplit(' ').next().unwrap_or_default();
             login.password = Secret::new(token);
             login.only = Some(Mechanism::Xoauth2);
         }
         // Some relays reject clients that identify as localhost.
-        let hostname = &*talk.job.hostname;
+        let hostname = &*context.job.hostname;
         let hello = match &*self.hello {
-            "" | HELLO if is_full_name(hostname) => hostname,
+            "" | HELLO if is_fqdn(hostname) => hostname,
             "" => HELLO,
             hello => hello,
         };
@@ -218,11 +218,11 @@ impl EmailConfig {
         })
     }
 
-    fn mail(&self, talk: &Talk<'_>) -> Result<Mail, Outcome> {
-        let mut render = talk.render(0);
+    fn mail(&self, context: &Talk<'_>) -> Result<Mail, Outcome> {
+        let mut render = context.render(0);
         let from = render.text(&self.from);
         let mut lists = Vec::from([("to", render.text(&self.to))]);
-        let headers = self.headers(talk, &mut render, &mut lists);
+        let headers = self.headers(context, &mut render, &mut lists);
         let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let text = render.told("text", &self.text, &form);
         let form = Form::lines(Markup::HtmlPage, FACTS_BYTES_MAX);
@@ -234,7 +234,7 @@ impl EmailConfig {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
         let to = recipients(&render, &lists)?;
-        let content = mime::message(&headers, &boundary(talk), &text, &html);
+        let content = mime::message(&headers, &boundary(context), &text, &html);
         Ok(Mail { from, to, content })
     }
 
@@ -242,7 +242,7 @@ impl EmailConfig {
     /// `lists`.
     fn headers(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         render: &mut Render<'_>,
         lists: &mut Vec<(&'static str, String)>,
     ) -> Vec<(String, String)> {
@@ -284,24 +284,24 @@ impl EmailConfig {
             headers.push((name.to_string(), value));
         }
         if !self.headers.contains_key("Message-Id") {
-            headers.push(("Message-Id".to_string(), message_id(talk)));
+            headers.push(("Message-Id".to_string(), message_id(context)));
         }
         if self.threading.enabled {
-            let root = self.thread_root(talk);
+            let root = self.thread_root(context);
             headers.push(("References".to_string(), root.clone()));
             headers.push(("In-Reply-To".to_string(), root));
         }
-        headers.push(("Date".to_string(), mime::date(talk.now)));
+        headers.push(("Date".to_string(), mime::date(context.now)));
         headers
     }
 
     /// Returns the message ID of a nonexistent email, to which all emails of a thread reply.
-    fn thread_root(&self, talk: &Talk<'_>) -> String {
-        let hash = talk.key_hash();
+    fn thread_root(&self, context: &Talk<'_>) -> String {
+        let hash = context.key_hash();
         let day = match &*self.threading.thread_by_date {
             "none" => String::new(),
             _ => {
-                let Civil { year, month, day, .. } = Civil::at(talk.now, 0);
+                let Civil { year, month, day, .. } = Civil::at(context.now, 0);
                 format!("{year:04}-{month:02}-{day:02}")
             }
         };
@@ -334,29 +334,29 @@ fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<Strin
 }
 
 /// Returns the recipients that an earlier attempt left deferred while others got the mail.
-fn deferred_earlier<'a>(talk: &Talk<'a>) -> Vec<&'a str> {
-    match talk.stored(DEFERRED) {
+fn deferred_earlier<'a>(context: &Talk<'a>) -> Vec<&'a str> {
+    match context.stored(DEFERRED) {
         Some(Value::Str(addresses)) => addresses.lines().collect(),
         _ => Vec::new(),
     }
 }
 
 /// Ends an attempt with the result of its session, and stores who still needs the mail.
-fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
+fn conclude(context: &Talk<'_>, response: &Answer) -> Turn {
     let values = |header: &'static str| {
-        answer.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)
+        response.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)
     };
     let deferred: Vec<_> = values(smtp::TRY_LATER).filter_map(|it| it.split_once('\n')).collect();
-    let earlier = deferred_earlier(talk);
-    let is_temporary = answer.status / 100 == 4;
+    let earlier = deferred_earlier(context);
+    let is_temporary = response.status / 100 == 4;
     let has_shrunk = (1..earlier.len()).contains(&deferred.len());
     if is_temporary && !has_shrunk {
-        return retry(String::from_utf8_lossy(&answer.body)).into();
+        return retry(String::from_utf8_lossy(&response.body)).into();
     }
     for refused in values(smtp::REFUSED) {
-        talk.remark(format!("the mail server rejected a recipient: {refused}"));
+        context.remark(format!("the mail server rejected a recipient: {refused}"));
     }
-    let mut store = talk.job.stored.clone();
+    let mut store = context.job.stored.clone();
     let Some((address, reply)) = deferred.first() else {
         let store = store.remove(DEFERRED).map(|_| store);
         return Turn::Done(Outcome::Delivered, Keep { store, memory: None });
@@ -373,7 +373,7 @@ fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
 }
 
 /// Returns whether a host name is fully qualified.
-fn is_full_name(hostname: &str) -> bool {
+fn is_fqdn(hostname: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-');
     hostname.trim_matches('.').contains('.')
         && hostname.chars().all(is_plain)
@@ -392,18 +392,18 @@ fn port_number(text: &str) -> Option<u16> {
 }
 
 /// Returns a unique `Message-Id` that all attempts to send the same email share.
-fn message_id(talk: &Talk<'_>) -> String {
-    let digest = talk.digest();
+fn message_id(context: &Talk<'_>) -> String {
+    let digest = context.digest();
     let number = digest.iter().take(8).fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
-    let tick = talk.job.notification.tick.as_nanos();
-    format!("<{tick}.{number}@{}>", talk.job.hostname)
+    let tick = context.job.notification.tick.as_nanos();
+    format!("<{tick}.{number}@{}>", context.job.hostname)
 }
 
 /// Returns the MIME boundary, derived from a nonce so that alert content cannot predict it.
-fn boundary(talk: &Talk<'_>) -> String {
+fn boundary(context: &Talk<'_>) -> String {
     let digest = Sha256::new()
-        .chain_update(talk.nonce.to_le_bytes())
-        .chain_update(talk.now.as_nanos().to_le_bytes())
+        .chain_update(context.nonce.to_le_bytes())
+        .chain_update(context.now.as_nanos().to_le_bytes())
         .finalize();
     crate::hash::hex(&digest[..30])
 }
@@ -468,25 +468,25 @@ impl Service for EmailConfig {
         .into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(conclude(talk, answer));
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(conclude(context, response));
         }
-        let mut mail = self.mail(talk)?;
-        let login = LoginState::of(self, talk.files);
-        if let Some(until) = login.and_then(|it| it.paused_until(talk.memory, talk.now)) {
-            let wait = until.since(talk.now).as_secs() + 1;
+        let mut mail = self.mail(context)?;
+        let login = LoginState::of(self, context.files);
+        if let Some(until) = login.and_then(|it| it.paused_until(context.memory, context.now)) {
+            let wait = until.since(context.now).as_secs() + 1;
             return Err(retry(format!(
                 "the mail server refused the login of {}; retrying in {wait} s, or as soon as the \
                  credentials change",
                 self.auth_username
             )));
         }
-        if self.auth_oauth2.is_some() && talk.token.is_none() {
+        if self.auth_oauth2.is_some() && context.token.is_none() {
             return Ok(Turn::Token);
         }
-        let settings = self.settings(talk)?;
-        let owed = deferred_earlier(talk);
+        let settings = self.settings(context)?;
+        let owed = deferred_earlier(context);
         if owed.is_empty() {
             return Ok(Turn::Mail(Box::new(Session::new(settings, mail))));
         }

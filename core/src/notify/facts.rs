@@ -84,7 +84,7 @@ impl Markup {
             Self::HtmlPage if c == '\n' => out.push_str("<br>\n"),
             Self::Ascii if !c.is_ascii() => out.push('?'),
             _ => {
-                if self.marks().contains(c) {
+                if self.special_chars().contains(c) {
                     out.push('\\');
                 }
                 out.push(c);
@@ -93,7 +93,7 @@ impl Markup {
     }
 
     /// Returns the characters that must be escaped with a backslash.
-    const fn marks(self) -> &'static str {
+    const fn special_chars(self) -> &'static str {
         match self {
             Self::Markdown => r"\`*_~|<",
             Self::TelegramMarkdown => "_*`[",
@@ -115,7 +115,7 @@ impl Markup {
     }
 
     /// Escapes `text` and truncates it to `room` bytes, ending with `...` if it was truncated.
-    pub(super) fn write_cut(self, text: &str, room: usize) -> String {
+    pub(super) fn write_truncated(self, text: &str, room: usize) -> String {
         let dots = self.write("...");
         let mut out = String::new();
         let mut end = 0;
@@ -142,19 +142,19 @@ pub fn write(data: &Data<'_>, field: &str, error: &str, form: &Form) -> String {
     let markup = form.markup;
     let room = form.bytes_max.min(FACTS_BYTES_MAX);
     let between = if form.is_line { " " } else { "\n\n" };
-    let remark = format!("{between}(the template of {field} failed: {})", brief(error));
+    let error_note = format!("{between}(the template of {field} failed: {})", short_error(error));
     // If space is tight, the alerts take priority over the error.
-    let remark = markup.write_cut(&remark, room / 2);
+    let error_note = markup.write_truncated(&error_note, room / 2);
     let link = format!("{}/#/alerts?receiver={}", data.external_url, escape_query(&data.receiver));
     let link = markup.write(between) + &markup.write_link(&link);
     let facts = if form.is_line { line(data) } else { lines(data) };
-    let left = room.saturating_sub(remark.len());
+    let left = room.saturating_sub(error_note.len());
     let link = if link.len() <= left / 2 { &*link } else { "" };
-    markup.write_cut(&facts, left - link.len()) + link + &remark
+    markup.write_truncated(&facts, left - link.len()) + link + &error_note
 }
 
 /// Returns a template error without its source location, which only the log has space for.
-fn brief(error: &str) -> Cow<'_, str> {
+fn short_error(error: &str) -> Cow<'_, str> {
     let why = match error.rsplit_once(">: ") {
         Some((_, why)) => why,
         None => error.trim_start_matches("template: ").split_once(": ").map_or(error, |(_, w)| w),
@@ -169,29 +169,29 @@ fn brief(error: &str) -> Cow<'_, str> {
 
 /// Returns the numbers of alerts and their names: `[FIRING:2, RESOLVED:1] Down, Slow`.
 fn head(data: &Data<'_>) -> String {
-    let resolved = data.alerts.iter().filter(|told| told.resolved).count();
+    let resolved = data.alerts.iter().filter(|entry| entry.resolved).count();
     let firing = data.alerts.len() - resolved;
     let counts = match (firing, resolved) {
         (firing, 0) => format!("[FIRING:{firing}]"),
         (0, resolved) => format!("[RESOLVED:{resolved}]"),
         (firing, resolved) => format!("[FIRING:{firing}, RESOLVED:{resolved}]"),
     };
-    let names = data.alerts.iter().filter_map(|told| told.alert.labels.get("alertname"));
+    let names = data.alerts.iter().filter_map(|entry| entry.alert.labels.get("alertname"));
     let (names, left) = distinct(names.map(one_line));
     let more = if left { ", ..." } else { "" };
     format!("{counts} {}{more}", names.join(", "))
 }
 
 fn line(data: &Data<'_>) -> String {
-    let (sayings, _) = distinct(firing_first(data).map(saying));
-    format!("{}: {}", head(data), sayings.join("; "))
+    let (summaries, _) = distinct(firing_first(data).map(alert_summary));
+    format!("{}: {}", head(data), summaries.join("; "))
 }
 
 fn lines(data: &Data<'_>) -> String {
-    let items = firing_first(data).map(|told| {
-        let state = if told.resolved { "resolved" } else { "firing" };
-        let name = told.alert.labels.get("alertname").map(one_line).unwrap_or_default();
-        format!("{state}: {name}: {}", saying(told))
+    let items = firing_first(data).map(|entry| {
+        let state = if entry.resolved { "resolved" } else { "firing" };
+        let name = entry.alert.labels.get("alertname").map(one_line).unwrap_or_default();
+        format!("{state}: {name}: {}", alert_summary(entry))
     });
     let (items, left) = distinct(items);
     let mut out = head(data) + "\n";
@@ -206,14 +206,14 @@ fn lines(data: &Data<'_>) -> String {
 }
 
 fn firing_first<'a>(data: &Data<'a>) -> impl Iterator<Item = &'a Told> {
-    let firing = data.alerts.iter().filter(|told| !told.resolved);
-    let resolved = data.alerts.iter().filter(|told| told.resolved);
+    let firing = data.alerts.iter().filter(|entry| !entry.resolved);
+    let resolved = data.alerts.iter().filter(|entry| entry.resolved);
     firing.chain(resolved).copied().collect::<Vec<_>>().into_iter()
 }
 
 /// Returns an alert's summary, else its description, else its labels.
-fn saying(told: &Told) -> String {
-    let alert = &told.alert;
+fn alert_summary(entry: &Told) -> String {
+    let alert = &entry.alert;
     let annotation = |name| alert.annotations.get(name).filter(|text| !text.trim().is_empty());
     match annotation("summary").or_else(|| annotation("description")) {
         Some(text) => one_line(text),
@@ -254,7 +254,7 @@ mod tests {
         label::Labels,
         notify::{
             Kind,
-            fixture::{firing, job, resolved, told},
+            fixture::{firing, job, make_alert, resolved},
             webhook::WebhookConfig,
         },
     };
@@ -262,7 +262,7 @@ mod tests {
     const NOT_DEFINED: &str =
         "template: :1:12: executing \"\" at <{{template \"t\" .}}>: template \"t\" not defined";
 
-    fn about(alerts: Vec<Told>, error: &str, form: &Form) -> String {
+    fn fallback(alerts: Vec<Told>, error: &str, form: &Form) -> String {
         let kind = Kind::Webhook(WebhookConfig::default().into());
         let job = job(alerts, kind, HttpConfig::default());
         write(&Data::new(&job, 0), "title", error, form)
@@ -270,20 +270,20 @@ mod tests {
 
     fn down(summary: &str) -> Told {
         let annotations = Labels::from_pairs([("summary", summary), ("description", "long")]);
-        told(Labels::from_pairs([("alertname", "Down")]), annotations, "2024-01-01", "", "")
+        make_alert(Labels::from_pairs([("alertname", "Down")]), annotations, "2024-01-01", "", "")
     }
 
     #[test]
-    fn they_say_what_fires_and_has_ended() {
+    fn the_fallback_lists_firing_and_resolved_alerts() {
         let alerts = vec![resolved("Slow"), down("It is\n down."), down("It is down.")];
-        let text = about(alerts.clone(), NOT_DEFINED, &Form::lines(Markup::Plain, 1000));
+        let text = fallback(alerts.clone(), NOT_DEFINED, &Form::lines(Markup::Plain, 1000));
         assert_eq!(
             text,
             "[FIRING:2, RESOLVED:1] Down, Slow\n\n- firing: Down: It is down.\n- resolved: Slow: \
              {alertname=\"Slow\"}\n\nhttp://am.example:9093/#/alerts?receiver=x\n\n(the template of \
              title failed: template \"t\" not defined)"
         );
-        let text = about(alerts, NOT_DEFINED, &Form::line(Markup::Plain, 1000));
+        let text = fallback(alerts, NOT_DEFINED, &Form::line(Markup::Plain, 1000));
         assert_eq!(
             text,
             "[FIRING:2, RESOLVED:1] Down, Slow: It is down.; {alertname=\"Slow\"} \
@@ -295,7 +295,7 @@ mod tests {
     #[test]
     fn many_alerts_are_not_all_named() {
         let alerts = (0..FACTS_ALERTS_MAX + 1).map(|i| firing(&format!("A{i:02}"))).collect();
-        let text = about(alerts, NOT_DEFINED, &Form::lines(Markup::Plain, 4000));
+        let text = fallback(alerts, NOT_DEFINED, &Form::lines(Markup::Plain, 4000));
         assert!(text.starts_with("[FIRING:11] A00, ") && text.contains(", A09, ...\n"), "{text}");
         assert!(text.contains("\n- firing: A09: ") && text.contains("\n- ...\n\nhttp"), "{text}");
     }
@@ -312,12 +312,12 @@ mod tests {
             ),
             ("odd", "odd"),
         ] {
-            assert_eq!(brief(error), want);
+            assert_eq!(short_error(error), want);
         }
     }
 
     #[test]
-    fn marks_are_seen_as_they_are() {
+    fn special_characters_are_escaped() {
         for (markup, want) in [
             (Markup::Plain, "a_b *c* <d> & (e). ü"),
             (Markup::Ascii, "a_b *c* <d> & (e). ?"),
@@ -333,14 +333,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn they_have_room_and_no_mark_is_cut(
+        fn the_fallback_fits_and_splits_no_escape_sequence(
             summary in "[a_.<&ü\n]{0,400}",
             is_line: bool,
             bytes_max in 0_usize..1200,
         ) {
             for markup in [Markup::HtmlPage, Markup::TelegramMarkdownV2, Markup::Ascii] {
                 let form = Form { markup, is_line, bytes_max };
-                let text = about(vec![down(&summary)], NOT_DEFINED, &form);
+                let text = fallback(vec![down(&summary)], NOT_DEFINED, &form);
                 prop_assert!(text.len() <= bytes_max, "{}: {text}", text.len());
                 if markup == Markup::HtmlPage {
                     let entities = text.matches('&').count();
@@ -351,7 +351,7 @@ mod tests {
                     let mut chars = text.chars();
                     while let Some(c) = chars.next() {
                         let is_escaped = c == '\\' && chars.next().is_some();
-                        prop_assert!(is_escaped || !markup.marks().contains(c), "{text}");
+                        prop_assert!(is_escaped || !markup.special_chars().contains(c), "{text}");
                     }
                 }
                 if markup == Markup::Ascii {

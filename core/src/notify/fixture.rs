@@ -15,7 +15,7 @@ use crate::{
 pub(crate) const URL: &str = "http://hook.example/alerts/s3cret-path";
 
 /// An alert that started at `starts`, and is resolved if `ends` is not empty.
-pub(crate) fn told(
+pub(crate) fn make_alert(
     labels: Labels,
     annotations: Labels,
     starts: &str,
@@ -42,13 +42,13 @@ pub(crate) fn told(
 
 /// A firing alert with one label.
 pub(crate) fn firing(name: &str) -> Told {
-    told(Labels::from_pairs([("alertname", name)]), Labels::empty(), "2024-01-01", "", "")
+    make_alert(Labels::from_pairs([("alertname", name)]), Labels::empty(), "2024-01-01", "", "")
 }
 
 /// A resolved alert with one label.
 pub(crate) fn resolved(name: &str) -> Told {
     let labels = Labels::from_pairs([("alertname", name)]);
-    told(labels, Labels::empty(), "2024-01-01", "2024-01-02", "")
+    make_alert(labels, Labels::empty(), "2024-01-01", "2024-01-02", "")
 }
 
 pub(crate) fn notification(receiver: &str, alerts: Vec<Told>) -> Notification {

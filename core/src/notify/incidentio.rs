@@ -86,11 +86,11 @@ impl Service for IncidentioConfig {
             .into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(talk.judge(answer, &[429], &detail(&answer.body)).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge(response, &[429], &detail(&response.body)).into());
         }
-        let mut render = talk.render(self.max_alerts);
+        let mut render = context.render(self.max_alerts);
         let mut metadata = render.texts(&self.metadata);
         render.finish()?;
         let mut json = write_body(&render.data, &metadata);
@@ -112,12 +112,12 @@ impl Service for IncidentioConfig {
         }
         let url = match &self.url {
             Some(url) => &*url.0,
-            None => talk.file(&self.url_file),
+            None => context.file(&self.url_file),
         };
         let mut request = Request::post_json(url, json);
         if self.has_token() {
             let token =
-                talk.inline_or_file(&self.alert_source_token, &self.alert_source_token_file);
+                context.inline_or_file(&self.alert_source_token, &self.alert_source_token_file);
             request = request.header("Authorization", format!("Bearer {token}"));
         }
         request.timeout = self.timeout.limit();

@@ -45,9 +45,9 @@ impl Integration {
 
     /// Returns the alerts of a notification that this integration sends: all of them, or only the
     /// firing ones without `send_resolved`.
-    pub fn told<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
+    pub fn entry<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
         let with_resolved = self.send_resolved;
-        notification.alerts.iter().filter(move |told| with_resolved || !told.resolved)
+        notification.alerts.iter().filter(move |entry| with_resolved || !entry.resolved)
     }
 }
 
@@ -186,9 +186,9 @@ macro_rules! kinds {
             }
 
             /// Returns the cache for later attempts, if a transport error changes it.
-            pub fn learn(&self, talk: &Talk<'_>, error: &SendError) -> Option<Memory> {
+            pub fn learn(&self, context: &Talk<'_>, error: &SendError) -> Option<Memory> {
                 match self {
-                    $( Self::$kind(config) => config.learn(talk, error), )*
+                    $( Self::$kind(config) => config.learn(context, error), )*
                 }
             }
 
@@ -196,9 +196,9 @@ macro_rules! kinds {
             ///
             /// # Errors
             /// The outcome of the attempt, if there is no state to save.
-            pub fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
+            pub fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
                 match self {
-                    $( Self::$kind(config) => config.turn(talk), )*
+                    $( Self::$kind(config) => config.turn(context), )*
                 }
             }
         }

@@ -115,10 +115,10 @@ impl JiraConfig {
     }
 
     /// The first request: searches for the group's issue.
-    fn search(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
+    fn search(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
         // Render the issue now to find template errors before anything is sent.
-        let _ = self.issue(talk, &mut render, true, &[]);
+        let _ = self.issue(context, &mut render, true, &[]);
         let project = render.text(&self.project);
         render.finish()?;
         let mut jql = String::new();
@@ -127,14 +127,14 @@ impl JiraConfig {
             jql += &format!("(resolution is EMPTY or resolution != {resolution}) and ");
         }
         let minutes = self.reopen_duration.0.as_secs() / 60;
-        if talk.is_firing() && !self.reopen_transition.is_empty() && minutes > 0 {
+        if context.is_firing() && !self.reopen_transition.is_empty() && minutes > 0 {
             jql += "(resolutiondate is EMPTY OR resolutiondate >= -";
             jql += &format!("{minutes}m) and ");
         } else {
             jql += "statusCategory != Done and ";
         }
         let project = quote(&project);
-        let label = quote(&label(talk));
+        let label = quote(&label(context));
         jql += &format!("project={project} and labels={label} ");
         jql += "order by status ASC,resolutiondate DESC";
         let body = Object::new()
@@ -148,21 +148,21 @@ impl JiraConfig {
             self.url("search")
         };
         let mut request = self.request("POST", url, Some(body));
-        request.prefix = LOOK_UP.to_string();
+        request.prefix = SEARCH_PREFIX.to_string();
         Ok(request.into())
     }
 
     /// The second request: creates or updates the issue.
     fn write(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         found: Option<&Issue>,
         refused: &[String],
     ) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        let body = self.issue(talk, &mut render, found.is_none(), refused);
+        let mut render = context.render(0);
+        let body = self.issue(context, &mut render, found.is_none(), refused);
         render.finish()?;
-        let (method, path) = written(found);
+        let (method, path) = write_target(found);
         let mut request = self.request(method, self.url(&path), Some(body));
         request.prefix = write_prefix(found);
         Ok(request.into())
@@ -170,9 +170,9 @@ impl JiraConfig {
 
     /// Returns the optional fields that a response refuses, and logs Jira's reasons. Which fields
     /// and values a project accepts depends on the site, so they cannot be checked in advance.
-    fn refused_fields(&self, talk: &Talk<'_>, answer: &Answer) -> Vec<String> {
-        let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
-        let errors = json["errors"].as_object().filter(|_| answer.status == 400);
+    fn refused_fields(&self, context: &Talk<'_>, response: &Answer) -> Vec<String> {
+        let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
+        let errors = json["errors"].as_object().filter(|_| response.status == 400);
         let is_optional = |key: &str| match key {
             // Without its security level, the issue would be visible to more people.
             "project" | "issuetype" | "security" => false,
@@ -184,8 +184,9 @@ impl JiraConfig {
             return Vec::new();
         }
         let refused = errors.into_iter().flatten().map(|(key, why)| {
-            let why = shorten(talk.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
-            talk.remark(format!("Jira refused the field {key}: {why}; omitted"));
+            let why =
+                shorten(context.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
+            context.remark(format!("Jira refused the field {key}: {why}; omitted"));
             key.clone()
         });
         refused.collect()
@@ -194,7 +195,7 @@ impl JiraConfig {
     /// Renders the issue as JSON, without the configured values of the `refused` fields.
     fn issue(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         render: &mut Render<'_>,
         is_new: bool,
         refused: &[String],
@@ -213,7 +214,7 @@ impl JiraConfig {
         let labels = self.labels.iter().map(|label| render.beside("labels", label, NO_LABEL));
         let mut labels: Vec<String> =
             labels.filter(|label| !label.is_empty() && is_wanted("labels")).collect();
-        labels.push(label(talk));
+        labels.push(label(context));
         labels.sort();
         fields.insert("labels", json::list(labels.iter().map(|label| json::text(label))));
         let priority = render.beside("priority", &self.priority, "");
@@ -246,13 +247,13 @@ impl JiraConfig {
     }
 
     /// The third and fourth requests: reopens or resolves the issue to match the alerts.
-    fn become_right(
+    fn apply_transition(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         issue: &Issue,
-        answers: &[Answer],
+        responses: &[Answer],
     ) -> Result<Turn, Outcome> {
-        let transition = match (talk.is_firing(), issue.is_done) {
+        let transition = match (context.is_firing(), issue.is_done) {
             (true, true) => &*self.reopen_transition,
             (false, false) => &*self.resolve_transition,
             _ => "",
@@ -261,12 +262,12 @@ impl JiraConfig {
             return Ok(Outcome::Delivered.into());
         }
         let url = self.url(&format!("{}/transitions", issue.path()));
-        let Some(known) = answers.first() else {
+        let Some(known) = responses.first() else {
             return Ok(self.request("GET", url, None).into());
         };
-        succeed(talk, known, "")?;
-        if let Some(made) = answers.get(1) {
-            succeed(talk, made, "")?;
+        require_success(context, known, "")?;
+        if let Some(made) = responses.get(1) {
+            require_success(context, made, "")?;
             return Ok(Outcome::Delivered.into());
         }
         let known: Json = serde_json::from_slice(&known.body)
@@ -277,7 +278,7 @@ impl JiraConfig {
             .find(|one| one["name"].as_str() == Some(transition))
             .and_then(|one| one["id"].as_str());
         let Some(id) = id else {
-            let key = talk.hide(&issue.key);
+            let key = context.hide(&issue.key);
             return Err(fail(format!("can't find transition {transition} for issue {key}")));
         };
         let body = Object::new().raw("transition", &Object::new().text("id", id).done()).done();
@@ -291,7 +292,7 @@ const DESCRIPTION_MAX: usize = 32_767;
 /// The label that replaces one whose template failed.
 const NO_LABEL: &str = "template-failed";
 /// The prefix of errors from the search request.
-const LOOK_UP: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
+const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
 
 impl Service for JiraConfig {
     const NAME: &'static str = "jira";
@@ -300,48 +301,49 @@ impl Service for JiraConfig {
         self.api_url.or_global(&global.jira_api_url, "Jira Cloud")
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let Some((looked_up, answers)) = talk.answers.split_first() else {
-            return self.search(talk);
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let Some((search_response, responses)) = context.answers.split_first() else {
+            return self.search(context);
         };
-        succeed(talk, looked_up, LOOK_UP)?;
-        let found = Issue::read(&looked_up.body)
+        require_success(context, search_response, SEARCH_PREFIX)?;
+        let found = Issue::read(&search_response.body)
             .map_err(|error| fail(format!("failed to look up existing issues: {error}")))?;
-        if found.is_none() && !talk.is_firing() {
+        if found.is_none() && !context.is_firing() {
             return Ok(Outcome::Delivered.into());
         }
-        let refused = answers.first().map(|it| self.refused_fields(talk, it)).unwrap_or_default();
-        let answers = &answers[usize::from(!refused.is_empty())..];
-        let Some((wrote, answers)) = answers.split_first() else {
-            return self.write(talk, found.as_ref(), &refused);
+        let refused =
+            responses.first().map(|it| self.refused_fields(context, it)).unwrap_or_default();
+        let responses = &responses[usize::from(!refused.is_empty())..];
+        let Some((write_response, responses)) = responses.split_first() else {
+            return self.write(context, found.as_ref(), &refused);
         };
-        succeed(talk, wrote, &write_prefix(found.as_ref()))?;
+        require_success(context, write_response, &write_prefix(found.as_ref()))?;
         match found {
             None => Ok(Outcome::Delivered.into()),
-            Some(issue) => self.become_right(talk, &issue, answers),
+            Some(issue) => self.apply_transition(context, &issue, responses),
         }
     }
 }
 
 /// Returns the method and path of the second request.
-fn written(found: Option<&Issue>) -> (&'static str, String) {
+fn write_target(found: Option<&Issue>) -> (&'static str, String) {
     found.map_or(("POST", "issue".to_string()), |issue| ("PUT", issue.path()))
 }
 
 fn write_prefix(found: Option<&Issue>) -> String {
-    let (method, path) = written(found);
+    let (method, path) = write_target(found);
     format!("failed to {method} request to {path:?}: ")
 }
 
 /// Returns the attempt's outcome as an error unless the response is a success.
-fn succeed(talk: &Talk<'_>, answer: &Answer, prefix: &str) -> Result<(), Outcome> {
-    match talk.judge_body(answer, &[429]) {
+fn require_success(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<(), Outcome> {
+    match context.judge_body(response, &[429]) {
         Outcome::Delivered => Ok(()),
         outcome => Err(outcome.with_prefix(prefix)),
     }
 }
 
 /// Returns the label by which the group's issue is found again.
-fn label(talk: &Talk<'_>) -> String {
-    format!("ALERT{{{}}}", talk.key_hash())
+fn label(context: &Talk<'_>) -> String {
+    format!("ALERT{{{}}}", context.key_hash())
 }

@@ -98,8 +98,8 @@ impl Job {
     /// templates, and nothing to sign.
     pub fn is_light(&self) -> bool {
         let alerts = &self.notification.alerts;
-        let bytes = |told: &Told| {
-            told.alert.labels.as_bytes().len() + told.alert.annotations.as_bytes().len()
+        let bytes = |entry: &Told| {
+            entry.alert.labels.as_bytes().len() + entry.alert.annotations.as_bytes().len()
         };
         self.integration.kind.is_light()
             && !matches!(self.integration.http.auth, Auth::OAuth2(_))

@@ -25,8 +25,8 @@ schema! {
 impl Service for LogConfig {
     const NAME: &'static str = "log";
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        Ok(Turn::Print(print(talk.job)))
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        Ok(Turn::Print(print(context.job)))
     }
 }
 
@@ -34,12 +34,12 @@ impl Service for LogConfig {
 /// the first alerts, in the order in which a webhook would list them.
 fn print(job: &Job) -> Event {
     let data = Data::new(job, 0);
-    let resolved = data.alerts.iter().filter(|told| told.resolved).count();
+    let resolved = data.alerts.iter().filter(|entry| entry.resolved).count();
     let mut alerts: Vec<Arc<str>> = data
         .alerts
         .iter()
         .take(LOG_ALERTS_MAX)
-        .map(|told| shorten(told.alert.labels.to_string(), LOG_LABELS_BYTES_MAX).into())
+        .map(|entry| shorten(entry.alert.labels.to_string(), LOG_LABELS_BYTES_MAX).into())
         .collect();
     if data.alerts.len() > LOG_ALERTS_MAX {
         alerts.push(format!("and {} more", data.alerts.len() - LOG_ALERTS_MAX).into());

@@ -288,15 +288,15 @@ impl Service for MattermostConfig {
         [("webhook_url_file", &*self.webhook_url_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        if let [answer, ..] = talk.answers {
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        if let [response, ..] = context.answers {
             let prefix = format!("channel {:?}: ", render.text(&self.channel));
-            return Ok(talk.judge_body(answer, &[]).with_prefix(&prefix).into());
+            return Ok(context.judge_body(response, &[]).with_prefix(&prefix).into());
         }
         let body = self.body(&mut render);
         render.finish()?;
-        let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(url, body).into())
     }
 }

@@ -54,11 +54,11 @@ pub mod request {
     /// Classifies a response.
     pub fn judge(
         job: &Job,
-        answer: &Answer,
+        response: &Answer,
         hidden: &Hidden,
         also_retry: &[u16],
         detail: &str,
     ) -> Outcome {
-        client::request::judge(job.notification.tick, answer, hidden, also_retry, detail)
+        client::request::judge(job.notification.tick, response, hidden, also_retry, detail)
     }
 }

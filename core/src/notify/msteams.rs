@@ -8,7 +8,7 @@ use alloc::{
 use super::{
     facts::{Form, Markup},
     json::Object,
-    msteamsv2::{MESSAGE_BYTES_MAX, judge},
+    msteamsv2::{MESSAGE_BYTES_MAX, classify},
     pair::exactly_one,
     service::{Service, Talk, Turn},
 };
@@ -59,11 +59,11 @@ impl Service for MsTeamsConfig {
         [("webhook_url_file", &*self.webhook_url_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(judge(talk, answer).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(classify(context, response).into());
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let form = Form::line(Markup::Plain, TITLE_MAX);
         let title = render.told("title", &self.title, &form);
         let summary = render.told("summary", &self.summary, &form);
@@ -75,14 +75,14 @@ impl Service for MsTeamsConfig {
                 .text("title", &title)
                 .text("summary", &summary)
                 .text("text", text)
-                .text("themeColor", COLORS[usize::from(!talk.is_firing())])
+                .text("themeColor", COLORS[usize::from(!context.is_firing())])
                 .done()
         };
         let fits = |text: &str| message(text).len() <= MESSAGE_BYTES_MAX;
         let text = render.told_within("text", &self.text, &form, &fits);
         render.finish()?;
         let body = message(&text);
-        let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(url, body).into())
     }
 }

@@ -74,34 +74,34 @@ impl Service for MsTeamsV2Config {
         [("webhook_url_file", &*self.webhook_url_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(judge(talk, answer).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(classify(context, response).into());
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let form = Form::line(Markup::Markdown, TITLE_MAX);
         let title = render.told("title", &self.title, &form);
         let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
-        let color = COLORS[usize::from(!talk.is_firing())];
+        let color = COLORS[usize::from(!context.is_firing())];
         let fits = |text: &str| message(&title, text, color).len() <= MESSAGE_BYTES_MAX;
         let text = render.told_within("text", &self.text, &form, &fits);
         render.finish()?;
         let body = message(&title, &text, color);
-        let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(url, body).into())
     }
 }
 
 /// Classifies a response of Teams. Both integrations can post to a connector.
-pub(super) fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
-    let outcome = talk.judge_body(answer, &[]);
-    let body = String::from_utf8_lossy(&answer.body);
+pub(super) fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let outcome = context.judge_body(response, &[]);
+    let body = String::from_utf8_lossy(&response.body);
     let wrapped = body.split_once(WRAPPED_STATUS).and_then(|(_, rest)| rest.get(..3)?.parse().ok());
     // A failure without a status is retried.
     let status = wrapped.or_else(|| body.starts_with(DELIVERY_FAILED).then_some(500));
     match status {
         Some(status @ 400..) if outcome == Outcome::Delivered => {
-            talk.judge_body(&Answer { status, ..answer.clone() }, &[408, 412])
+            context.judge_body(&Answer { status, ..response.clone() }, &[408, 412])
         }
         _ => outcome,
     }
@@ -145,7 +145,7 @@ mod tests {
         label::Labels,
         notify::{
             Kind, Step, Told,
-            fixture::{attempt, job, told},
+            fixture::{attempt, job, make_alert},
         },
     };
 
@@ -162,22 +162,22 @@ mod tests {
     fn alert(n: usize, description: &str) -> Told {
         let labels = Labels::from_pairs([("alertname", format!("Pod{n:02}"))]);
         let annotations = Labels::from_pairs([("description", description)]);
-        told(labels, annotations, "2024-01-01", "", "http://prom/")
+        make_alert(labels, annotations, "2024-01-01", "", "http://prom/")
     }
 
     #[test]
-    fn a_long_message_speaks_of_fewer_alerts() {
+    fn a_long_message_includes_fewer_alerts() {
         let text = "The pod \"web\" keeps restarting. ".repeat(30);
         let long = body((0..60).map(|n| alert(n, &text)).collect());
         assert!(long.len() <= MESSAGE_BYTES_MAX, "{}", long.len());
         assert!(long.contains("[FIRING:60]"), "the title counts all");
-        let told = (0..60).filter(|n| long.contains(&format!("alertname = Pod{n:02}"))).count();
-        assert!(told > 10, "as many as there is room for: {told}");
-        assert!(long.contains(&format!("... and {} more", 60 - told)), "{told}");
+        let included = (0..60).filter(|n| long.contains(&format!("alertname = Pod{n:02}"))).count();
+        assert!(included > 10, "as many as fit: {included}");
+        assert!(long.contains(&format!("... and {} more", 60 - included)), "{included}");
     }
 
     #[test]
-    fn an_alert_without_an_end_is_cut() {
+    fn a_single_oversized_alert_is_truncated() {
         let long = body([alert(1, &"é\"".repeat(40_000))].into());
         assert!(long.len() <= MESSAGE_BYTES_MAX && long.len() > MESSAGE_BYTES_MAX - 10);
         assert!(long.contains("...\",\"wrap\":true"), "{}", &long[long.len() - 300..]);

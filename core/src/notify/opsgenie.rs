@@ -145,9 +145,9 @@ impl OpsgenieConfig {
 
     /// Returns the last path segment and the body of the next request. The number of requests
     /// depends on whether the alert is opened or closed.
-    fn request(&self, talk: &Talk<'_>, render: &mut Render<'_>) -> (&'static str, String) {
+    fn request(&self, context: &Talk<'_>, render: &mut Render<'_>) -> (&'static str, String) {
         let mut body = Object::new();
-        if !talk.is_firing() {
+        if !context.is_firing() {
             body.text("source", &render.beside("source", &self.source, ""));
             return ("close", body.done());
         }
@@ -155,7 +155,7 @@ impl OpsgenieConfig {
         let message = render.told("message", &self.message, &form);
         let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let description = render.told("description", &self.description, &form);
-        match talk.answers.len() {
+        match context.answers.len() {
             1 => return ("message", body.some_text("message", &message).done()),
             2 => return ("description", body.some_text("description", &description).done()),
             _ => {}
@@ -175,7 +175,7 @@ impl OpsgenieConfig {
         }
         let mut responders = Vec::new();
         self.responders.iter().for_each(|responder| responder.write(render, &mut responders));
-        body.text("alias", &talk.key_hash()).text("message", &message);
+        body.text("alias", &context.key_hash()).text("message", &message);
         body.some_text("description", &description).raw("details", &properties.done());
         body.text("source", &render.beside("source", &self.source, ""));
         list(&mut body, "responders", responders);
@@ -208,22 +208,22 @@ impl Service for OpsgenieConfig {
         [("api_key_file", &*self.api_key_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [.., answer] = talk.answers {
-            let outcome = talk.judge_body(answer, &[429]);
-            let requests = if self.update_alerts && talk.is_firing() { 3 } else { 1 };
-            if outcome != Outcome::Delivered || talk.answers.len() >= requests {
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [.., response] = context.answers {
+            let outcome = context.judge_body(response, &[429]);
+            let requests = if self.update_alerts && context.is_firing() { 3 } else { 1 };
+            if outcome != Outcome::Delivered || context.answers.len() >= requests {
                 return Ok(outcome.into());
             }
         }
-        let mut render = talk.render(0);
-        let (part, body) = self.request(talk, &mut render);
-        let key = render.text(talk.inline_or_file(&self.api_key, &self.api_key_file));
+        let mut render = context.render(0);
+        let (part, body) = self.request(context, &mut render);
+        let key = render.text(context.inline_or_file(&self.api_key, &self.api_key_file));
         render.finish()?;
         let url = match part {
             "" => self.api_url.extended("v2/alerts", &[]),
             part => {
-                let tail = format!("v2/alerts/{}/{part}", talk.key_hash());
+                let tail = format!("v2/alerts/{}/{part}", context.key_hash());
                 self.api_url.extended(&tail, BY_ALIAS)
             }
         };

@@ -113,10 +113,10 @@ struct Texts {
 
 impl Texts {
     /// Writes an Events API v1 event. `details` is already serialized.
-    fn event_v1(&self, talk: &Talk<'_>, details: &str) -> String {
-        let is_firing = talk.is_firing();
+    fn event_v1(&self, context: &Talk<'_>, details: &str) -> String {
+        let is_firing = context.is_firing();
         let mut event = Object::new();
-        event.text("service_key", &self.key).text("incident_key", &talk.key_hash());
+        event.text("service_key", &self.key).text("incident_key", &context.key_hash());
         event.text("event_type", if is_firing { "trigger" } else { "resolve" });
         event.some_text("description", &self.summary);
         event.text("event_action", "").raw("payload", "null");
@@ -127,15 +127,15 @@ impl Texts {
     }
 
     /// Writes an Events API v2 event. `details` is already serialized.
-    fn event_v2(&self, talk: &Talk<'_>, details: &str) -> String {
+    fn event_v2(&self, context: &Talk<'_>, details: &str) -> String {
         let mut payload = Object::new();
         payload.text("summary", &self.summary).text("source", &self.source);
         payload.text("severity", &self.severity).some_text("class", &self.class);
         payload.some_text("component", &self.component).some_text("group", &self.group);
         payload.raw("custom_details", details);
         let mut event = Object::new();
-        event.text("routing_key", &self.key).text("dedup_key", &talk.key_hash());
-        event.text("event_action", if talk.is_firing() { "trigger" } else { "resolve" });
+        event.text("routing_key", &self.key).text("dedup_key", &context.key_hash());
+        event.text("event_action", if context.is_firing() { "trigger" } else { "resolve" });
         event.raw("payload", &payload.done());
         event.some_text("client", &self.client).some_text("client_url", &self.client_url);
         for (name, list) in [("images", &self.images), ("links", &self.links)] {
@@ -162,26 +162,27 @@ impl Service for PagerdutyConfig {
         .into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         let is_v1 = self.is_v1();
-        if let [answer, ..] = talk.answers {
-            let detail = if answer.status == 400 { detail(&answer.body) } else { String::new() };
-            let outcome = talk.judge(answer, &[if is_v1 { 403 } else { 429 }], &detail);
+        if let [response, ..] = context.answers {
+            let detail =
+                if response.status == 400 { detail(&response.body) } else { String::new() };
+            let outcome = context.judge(response, &[if is_v1 { 403 } else { 429 }], &detail);
             return Ok(match outcome {
                 // API v1 reports a rate limit with 403 instead of 429.
-                Outcome::Retry { error, retry_after, .. } if is_v1 && answer.status == 403 => {
+                Outcome::Retry { error, retry_after, .. } if is_v1 && response.status == 403 => {
                     Outcome::Retry { error, cause: Cause::RateLimited, retry_after }.into()
                 }
                 outcome => outcome.into(),
             });
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let (what, inline, file) = if is_v1 {
             ("service", &self.service_key, &self.service_key_file)
         } else {
             ("routing", &self.routing_key, &self.routing_key_file)
         };
-        let key = render.text(talk.inline_or_file(inline, file));
+        let key = render.text(context.inline_or_file(inline, file));
         let mut details = String::new();
         json::write_value(&mut details, &self.details(&mut render));
         let texts = self.texts(&mut render, key);
@@ -190,11 +191,11 @@ impl Service for PagerdutyConfig {
             return Err(fail(format!("{what} key cannot be empty")));
         }
         let write = if is_v1 { Texts::event_v1 } else { Texts::event_v2 };
-        let mut event = write(&texts, talk, &details);
+        let mut event = write(&texts, context, &details);
         // The trailing line feed counts toward the limit.
         if event.len() >= EVENT_MAX {
             render.warn(format!("the event must be under {EVENT_MAX} bytes; omitted the details"));
-            event = write(&texts, talk, &Object::new().text("error", TOO_LARGE).done());
+            event = write(&texts, context, &Object::new().text("error", TOO_LARGE).done());
         }
         let mut request = Request::post_json(self.events_url(), event).secret(texts.key);
         request.timeout = self.timeout.limit();

@@ -24,7 +24,7 @@ const CANCEL: &str = "https://api.pushover.net/1/receipts/cancel_by_tag/";
 /// The emergency priority, at which a message repeats until it is acknowledged.
 const EMERGENCY: &str = "2";
 /// The notification log key that records that an emergency message may still be repeating.
-const RINGS: &str = "rings";
+const EMERGENCY_ACTIVE: &str = "rings";
 /// The size limits for a fallback message in the title and in the message.
 const TITLE_MAX: usize = 250;
 const MESSAGE_MAX: usize = 1024;
@@ -93,22 +93,22 @@ impl Service for PushoverConfig {
         [("user_key_file", &*self.user_key_file), ("token_file", &*self.token_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
         // The same values as the default template.
-        let urgency = if talk.is_firing() { EMERGENCY } else { "0" };
+        let urgency = if context.is_firing() { EMERGENCY } else { "0" };
         let priority = render.beside("priority", &self.priority, urgency);
         let is_emergency = priority == EMERGENCY;
         // Cancel the emergency once it resolves. If that fails, still send the resolved message.
-        let is_over = talk.stored(RINGS).is_some() && !talk.is_firing();
-        if let Some(answer) = talk.answers.get(usize::from(is_over)) {
-            let outcome = talk.judge_json(answer, "status", &0.into());
-            let rings = is_emergency.then(|| (RINGS.to_string(), Value::Int(1)));
-            let has_changed = outcome == Outcome::Delivered && (is_emergency || is_over);
-            let store = has_changed.then(|| rings.into_iter().collect());
+        let should_cancel = context.stored(EMERGENCY_ACTIVE).is_some() && !context.is_firing();
+        if let Some(response) = context.answers.get(usize::from(should_cancel)) {
+            let outcome = context.judge_json(response, "status", &0.into());
+            let marker = is_emergency.then(|| (EMERGENCY_ACTIVE.to_string(), Value::Int(1)));
+            let has_changed = outcome == Outcome::Delivered && (is_emergency || should_cancel);
+            let store = has_changed.then(|| marker.into_iter().collect());
             return Ok(Turn::Done(outcome, Keep { store, ..Keep::default() }));
         }
-        let tag = &talk.key_hash()[..32];
+        let tag = &context.key_hash()[..32];
         let form = Form::line(Markup::Plain, TITLE_MAX);
         let title = render.told("title", &self.title, &form);
         let markup = if self.html { Markup::Html } else { Markup::Plain };
@@ -119,8 +119,8 @@ impl Service for PushoverConfig {
         let sound = render.beside("sound", &self.sound, "");
         let [device, user, token] = [
             &*self.device,
-            talk.inline_or_file(&self.user_key, &self.user_key_file),
-            talk.inline_or_file(&self.token, &self.token_file),
+            context.inline_or_file(&self.user_key, &self.user_key_file),
+            context.inline_or_file(&self.token, &self.token_file),
         ]
         .map(|template| render.text(template));
         render.finish()?;
@@ -129,7 +129,7 @@ impl Service for PushoverConfig {
                 return Err(fail(format!("the Pushover {key} is empty")));
             }
         }
-        if is_over && talk.answers.is_empty() {
+        if should_cancel && context.answers.is_empty() {
             let url = Url::new(&format!("{CANCEL}{tag}.json"));
             let mut request = Request::new("POST", url.extended("", &[("token", &*token)]));
             request.content_type = "text/plain";

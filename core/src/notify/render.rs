@@ -58,30 +58,30 @@ pub struct Broken {
 
 /// The diagnostics collected while an integration builds a request.
 #[derive(Debug, Default)]
-pub(super) struct Notes {
+pub(super) struct Diagnostics {
     /// The templates that failed.
-    pub(super) failed: RefCell<Vec<Failed>>,
+    pub(super) failed: RefCell<Vec<FailedTemplate>>,
     /// All rendered templates; collected only for a sample render.
-    pub(super) rendered: Option<RefCell<Vec<Rendered>>>,
+    pub(super) rendered: Option<RefCell<Vec<RenderedTemplate>>>,
     /// Warnings for the operator.
-    pub(super) remarks: RefCell<Vec<String>>,
+    pub(super) warnings: RefCell<Vec<String>>,
     /// Whether only templates that can fail the notification are rendered, to save time.
     pub(super) skips_optional: bool,
 }
 
-impl Notes {
+impl Diagnostics {
     /// Adds a warning for the operator, unless it is a duplicate.
-    pub(super) fn remark(&self, text: String) {
-        let mut remarks = self.remarks.borrow_mut();
-        if !remarks.contains(&text) {
-            remarks.push(text);
+    pub(super) fn add_warning(&self, text: String) {
+        let mut warnings = self.warnings.borrow_mut();
+        if !warnings.contains(&text) {
+            warnings.push(text);
         }
     }
 }
 
 /// A template that failed, with the role of its field.
 #[derive(Clone, Debug)]
-pub(super) struct Failed {
+pub(super) struct FailedTemplate {
     pub(super) role: Role,
     /// The template; empty if it is one of several in a structure.
     pub(super) template: String,
@@ -90,7 +90,7 @@ pub(super) struct Failed {
 
 /// A template that was rendered, with the role of its field.
 #[derive(Clone, Debug)]
-pub(super) struct Rendered {
+pub(super) struct RenderedTemplate {
     pub(super) role: Role,
     pub(super) template: String,
     pub(super) is_html: bool,
@@ -106,7 +106,7 @@ pub struct Render<'a> {
     set: &'a Set,
     env: Env<'a>,
     error: Option<String>,
-    notes: Option<&'a Notes>,
+    diagnostics: Option<&'a Diagnostics>,
     rules: &'static [Rule],
     /// The non-blank fields on which a constraint of another field depends.
     filled: Vec<&'static str>,
@@ -117,13 +117,13 @@ impl<'a> Render<'a> {
     pub fn new(data: Data<'a>, set: &'a Set, now: Timestamp) -> Self {
         let env = Env { now, ..Env::default() };
         let (value, filled) = (OnceCell::new(), Vec::new());
-        Self { data, value, set, env, error: None, notes: None, rules: &[], filled }
+        Self { data, value, set, env, error: None, diagnostics: None, rules: &[], filled }
     }
 
-    /// Records failures and warnings in `notes`.
+    /// Records failures and warnings in `diagnostics`.
     #[must_use]
-    pub(super) fn noting(mut self, notes: &'a Notes) -> Self {
-        self.notes = Some(notes);
+    pub(super) fn with_diagnostics(mut self, diagnostics: &'a Diagnostics) -> Self {
+        self.diagnostics = Some(diagnostics);
         self
     }
 
@@ -165,8 +165,8 @@ impl<'a> Render<'a> {
 
     /// Logs a repair that concerns more than one field.
     pub(super) fn warn(&self, text: impl Into<String>) {
-        if let Some(notes) = self.notes.filter(|_| self.error.is_none()) {
-            notes.remark(text.into());
+        if let Some(diagnostics) = self.diagnostics.filter(|_| self.error.is_none()) {
+            diagnostics.add_warning(text.into());
         }
     }
 
@@ -300,11 +300,13 @@ impl<'a> Render<'a> {
         template: &str,
         is_html: bool,
     ) -> Result<String, String> {
-        self.keep_rendered(role, template, is_html);
+        self.record_rendered(role, template, is_html);
         if template.is_empty() || self.error.is_some() {
             return Ok(String::new());
         }
-        if role != Role::Needed && self.notes.is_some_and(|notes| notes.skips_optional) {
+        if role != Role::Needed
+            && self.diagnostics.is_some_and(|diagnostics| diagnostics.skips_optional)
+        {
             return Ok("-".into());
         }
         let text = if is_html {
@@ -326,7 +328,7 @@ impl<'a> Render<'a> {
     fn render_structure(&mut self, role: Role, field: &str, any: &Any) -> Result<Json, String> {
         let json = any.to_json();
         if let Ok(json) = &json {
-            self.keep_structure(role, json);
+            self.record_structure(role, json);
         }
         if self.error.is_some() {
             return Ok(Json::Null);
@@ -336,10 +338,10 @@ impl<'a> Render<'a> {
     }
 
     fn fail(&mut self, role: Role, field: &str, template: &str, error: String) -> String {
-        if let Some(notes) = self.notes {
+        if let Some(diagnostics) = self.diagnostics {
             let broken = Broken { field: field.into(), error: error.clone() };
-            let failed = Failed { role, template: template.into(), broken };
-            notes.failed.borrow_mut().push(failed);
+            let failed = FailedTemplate { role, template: template.into(), broken };
+            diagnostics.failed.borrow_mut().push(failed);
         }
         if role == Role::Needed {
             self.error = Some(error.clone());
@@ -347,25 +349,30 @@ impl<'a> Render<'a> {
         error
     }
 
-    fn keep_rendered(&self, role: Role, template: &str, is_html: bool) {
-        if let Some(rendered) = self.notes.and_then(|notes| notes.rendered.as_ref())
+    fn record_rendered(&self, role: Role, template: &str, is_html: bool) {
+        if let Some(rendered) =
+            self.diagnostics.and_then(|diagnostics| diagnostics.rendered.as_ref())
             && template.contains("{{")
         {
-            rendered.borrow_mut().push(Rendered { role, template: template.into(), is_html });
+            rendered.borrow_mut().push(RenderedTemplate {
+                role,
+                template: template.into(),
+                is_html,
+            });
         }
     }
 
-    fn keep_structure(&self, role: Role, json: &Json) {
-        if self.notes.is_none_or(|notes| notes.rendered.is_none()) {
+    fn record_structure(&self, role: Role, json: &Json) {
+        if self.diagnostics.is_none_or(|diagnostics| diagnostics.rendered.is_none()) {
             return;
         }
         match json {
-            Json::String(text) => self.keep_rendered(role, text, false),
-            Json::Array(items) => items.iter().for_each(|item| self.keep_structure(role, item)),
+            Json::String(text) => self.record_rendered(role, text, false),
+            Json::Array(items) => items.iter().for_each(|item| self.record_structure(role, item)),
             Json::Object(entries) => {
                 for (key, item) in entries {
-                    self.keep_rendered(role, key, false);
-                    self.keep_structure(role, item);
+                    self.record_rendered(role, key, false);
+                    self.record_structure(role, item);
                 }
             }
             _ => {}
@@ -408,7 +415,7 @@ pub fn structure(json: &Json, set: &Set, data: &Value, env: &Env<'_>) -> Result<
 /// Returns the data as templates see it.
 pub fn template_data(data: &Data<'_>) -> template::Data {
     let alerts: Vec<Arc<template::Alert>> =
-        data.alerts.iter().map(|told| Arc::new(template_alert(told))).collect();
+        data.alerts.iter().map(|entry| Arc::new(template_alert(entry))).collect();
     template::Data {
         receiver: data.receiver.as_str().into(),
         status: data.status().into(),
@@ -422,16 +429,16 @@ pub fn template_data(data: &Data<'_>) -> template::Data {
     }
 }
 
-fn template_alert(told: &Told) -> template::Alert {
-    let alert = &told.alert;
+fn template_alert(entry: &Told) -> template::Alert {
+    let alert = &entry.alert;
     template::Alert {
-        status: status(told.resolved).into(),
+        status: status(entry.resolved).into(),
         labels: kv(&alert.labels),
         annotations: kv(&alert.annotations),
         starts_at: Time::from(alert.starts_at),
         ends_at: Time::from(alert.ends_at),
         generator_url: Text::from(&*alert.generator_url),
-        fingerprint: told.fingerprint.to_string().as_str().into(),
+        fingerprint: entry.fingerprint.to_string().as_str().into(),
     }
 }
 
@@ -455,7 +462,7 @@ mod tests {
     };
 
     #[test]
-    fn texts_that_loop_leave_time_for_the_others() {
+    fn runaway_templates_leave_time_for_the_others() {
         let kind = Kind::Webhook(WebhookConfig::default().into());
         let job = job(vec![firing("Down")], kind, HttpConfig::default());
         let mut render = Render::new(Data::new(&job, 0), &job.templates, Timestamp::EPOCH);

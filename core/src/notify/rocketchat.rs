@@ -201,11 +201,13 @@ impl Service for RocketchatConfig {
         [("token_id_file", &*self.token_id_file), ("token_file", &*self.token_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        if let [answer, ..] = talk.answers {
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        if let [response, ..] = context.answers {
             let channel = render.text(&self.channel);
-            return Ok(judge(talk, answer).with_prefix(&format!("channel {channel:?}: ")).into());
+            return Ok(classify(context, response)
+                .with_prefix(&format!("channel {channel:?}: "))
+                .into());
         }
         let body = self.body(&mut render);
         render.finish()?;
@@ -216,47 +218,47 @@ impl Service for RocketchatConfig {
         let path = path.trim_end_matches('/');
         let url = format!("{path}/api/v1/chat.postMessage{query}");
         Ok(Request::post_json(url, body)
-            .header("X-Auth-Token", talk.inline_or_file(&self.token, &self.token_file))
-            .header("X-User-Id", talk.inline_or_file(&self.token_id, &self.token_id_file))
+            .header("X-Auth-Token", context.inline_or_file(&self.token, &self.token_file))
+            .header("X-User-Id", context.inline_or_file(&self.token_id, &self.token_id_file))
             .into())
     }
 }
 
 /// Returns the wait until `X-RateLimit-Reset`, which is a Unix time in milliseconds.
-fn reset_after(talk: &Talk<'_>, answer: &Answer) -> Option<Duration> {
-    let at: i64 = answer.header("x-ratelimit-reset")?.trim().parse().ok()?;
+fn reset_after(context: &Talk<'_>, response: &Answer) -> Option<Duration> {
+    let at: i64 = response.header("x-ratelimit-reset")?.trim().parse().ok()?;
     let at = Timestamp::from_nanos(at.checked_mul(1_000_000)?);
-    Some(at.since(talk.now).min(RETRY_AFTER_MAX))
+    Some(at.since(context.now).min(RETRY_AFTER_MAX))
 }
 
 /// Rocket.Chat's `errorType` for a rate limit.
 const RATE_LIMITED: &str = "error-too-many-requests";
 
 /// Classifies a response. A 2xx counts as success only if `success` is true in the body.
-fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
-    let outcome = talk.judge_body(answer, &[]);
-    let json = serde_json::from_slice::<Json>(&answer.body);
-    if answer.status == 429 || json.as_ref().is_ok_and(|json| json["errorType"] == RATE_LIMITED) {
+fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let outcome = context.judge_body(response, &[]);
+    let json = serde_json::from_slice::<Json>(&response.body);
+    if response.status == 429 || json.as_ref().is_ok_and(|json| json["errorType"] == RATE_LIMITED) {
         let error = match outcome {
             Outcome::Retry { error, .. } | Outcome::Fail { error, .. } => error,
             Outcome::Delivered => format!("error response from Rocketchat: {RATE_LIMITED}"),
         };
-        let retry_after = talk.retry_after(answer).or_else(|| reset_after(talk, answer));
+        let retry_after = context.retry_after(response).or_else(|| reset_after(context, response));
         return Outcome::Retry { error, cause: Cause::RateLimited, retry_after };
     }
-    if outcome != Outcome::Delivered || answer.is_see_other_without("success") {
+    if outcome != Outcome::Delivered || response.is_see_other_without("success") {
         return outcome;
     }
     let Ok(json) = json else {
         let body =
-            shorten(talk.hide(&String::from_utf8_lossy(&answer.body)), ERROR_DETAIL_BYTES_MAX);
+            shorten(context.hide(&String::from_utf8_lossy(&response.body)), ERROR_DETAIL_BYTES_MAX);
         return retry(format!("the response from Rocketchat is not valid JSON: {body}"));
     };
     if json["success"] == true {
         return Outcome::Delivered;
     }
     let why = json["error"].as_str().unwrap_or_default();
-    let why = shorten(talk.hide(why), ERROR_DETAIL_BYTES_MAX);
+    let why = shorten(context.hide(why), ERROR_DETAIL_BYTES_MAX);
     let error = format!("error response from Rocketchat: {why}");
     Outcome::Fail { error, cause: Cause::ClientError }
 }

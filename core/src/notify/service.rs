@@ -14,7 +14,7 @@ use super::{
     Job,
     data::Data,
     global::Global,
-    render::{Notes, Render},
+    render::{Diagnostics, Render},
 };
 pub use crate::client::{
     Request,
@@ -82,7 +82,7 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     ///
     /// # Errors
     /// The outcome, if there is no state to save. This allows the use of `?`.
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome>;
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome>;
 }
 
 /// The next action of an integration.
@@ -142,7 +142,7 @@ pub struct Talk<'a> {
     pub(super) files: &'a Files,
     pub(super) hidden: &'a Hidden,
     /// The collected template failures and warnings.
-    pub(super) notes: &'a Notes,
+    pub(super) diagnostics: &'a Diagnostics,
 }
 
 impl<'a> Talk<'a> {
@@ -169,12 +169,12 @@ impl<'a> Talk<'a> {
     pub fn render(&self, max_alerts: u64) -> Render<'a> {
         let data = Data::new(self.job, max_alerts);
         let render = Render::new(data, &self.job.templates, self.now);
-        render.noting(self.notes).constrained(self.job.integration.name)
+        render.with_diagnostics(self.diagnostics).constrained(self.job.integration.name)
     }
 
     /// Returns whether any alert of the notification fires.
     pub fn is_firing(&self) -> bool {
-        self.job.told().any(|told| !told.resolved)
+        self.job.told().any(|entry| !entry.resolved)
     }
 
     /// Returns the hexadecimal hash of the group's key, by which other systems know the group.
@@ -189,7 +189,7 @@ impl<'a> Talk<'a> {
 
     /// Logs a warning for the operator about the notification being sent.
     pub fn remark(&self, text: impl Into<String>) {
-        self.notes.remark(text.into());
+        self.diagnostics.add_warning(text.into());
     }
 
     /// Returns a digest that is unique to the notification and the same for all of its attempts, so
@@ -210,36 +210,36 @@ impl<'a> Talk<'a> {
 
     /// Classifies a response: 2xx is success; 5xx, 429 and `also_retry` are retried; the rest are
     /// permanent failures. `detail` is the part of the body to include in the error message.
-    pub fn judge(&self, answer: &Answer, also_retry: &[u16], detail: &str) -> Outcome {
-        request::judge(self.now, answer, self.hidden, also_retry, detail)
+    pub fn judge(&self, response: &Answer, also_retry: &[u16], detail: &str) -> Outcome {
+        request::judge(self.now, response, self.hidden, also_retry, detail)
     }
 
     /// As [`judge`](Self::judge), with the whole body as the detail.
-    pub fn judge_body(&self, answer: &Answer, also_retry: &[u16]) -> Outcome {
-        self.judge(answer, also_retry, &String::from_utf8_lossy(&answer.body))
+    pub fn judge_body(&self, response: &Answer, also_retry: &[u16]) -> Outcome {
+        self.judge(response, also_retry, &String::from_utf8_lossy(&response.body))
     }
 
     /// As [`judge_body`](Self::judge_body), for a service whose JSON body has `failure` in the
     /// field `key` if it did not accept the notification, whatever the status.
-    pub(super) fn judge_json(&self, answer: &Answer, key: &str, failure: &Json) -> Outcome {
-        let outcome = self.judge_body(answer, &[]);
-        let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
+    pub(super) fn judge_json(&self, response: &Answer, key: &str, failure: &Json) -> Outcome {
+        let outcome = self.judge_body(response, &[]);
+        let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
         if outcome != Outcome::Delivered || json[key] != *failure {
             return outcome;
         }
-        let body = self.hide(&String::from_utf8_lossy(&answer.body));
+        let body = self.hide(&String::from_utf8_lossy(&response.body));
         let error = format!("error response: {}", shorten(body, ERROR_DETAIL_BYTES_MAX));
         Outcome::Fail { error, cause: Cause::ClientError }
     }
 
     /// Returns the wait that the `Retry-After` header of a response asks for.
-    pub(super) fn retry_after(&self, answer: &Answer) -> Option<Duration> {
-        request::requested_wait(self.now, answer)
+    pub(super) fn retry_after(&self, response: &Answer) -> Option<Duration> {
+        request::requested_wait(self.now, response)
     }
 
     /// Makes the outcome of a rate limit that the service reports in the body of a response.
-    pub(super) fn rate_limited(&self, answer: &Answer, error: String) -> Outcome {
-        Outcome::Retry { error, cause: Cause::RateLimited, retry_after: self.retry_after(answer) }
+    pub(super) fn rate_limited(&self, response: &Answer, error: String) -> Outcome {
+        Outcome::Retry { error, cause: Cause::RateLimited, retry_after: self.retry_after(response) }
     }
 
     /// Redacts the request's secrets from `text`, for error messages.

@@ -39,12 +39,12 @@ const STORED: [&str; 2] = ["threadTs", "channelId"];
 
 /// A message that was posted earlier.
 #[derive(Clone, Debug)]
-struct Posted {
+struct PostedMessage {
     ts: String,
     channel: String,
 }
 
-impl Posted {
+impl PostedMessage {
     fn store(&self) -> BTreeMap<String, Value> {
         let values = [&self.ts, &self.channel].map(|text| Value::Str(text.clone()));
         STORED.map(String::from).into_iter().zip(values).collect()
@@ -75,18 +75,22 @@ impl SlackConfig {
     }
 
     /// Returns whether later notifications of a group update or reply to its message.
-    const fn goes_on(&self) -> bool {
+    const fn reuses_message(&self) -> bool {
         self.update_message || self.post_updates_to_thread
     }
 
     /// Returns the group's message, if later notifications update or reply to it.
-    fn posted(&self, talk: &Talk<'_>) -> Option<Posted> {
-        let stored = |key| match talk.stored(key) {
+    fn posted(&self, context: &Talk<'_>) -> Option<PostedMessage> {
+        let stored = |key| match context.stored(key) {
             Some(Value::Str(text)) if !text.is_empty() => Some(text.clone()),
             _ => None,
         };
         let [ts, channel] = STORED.map(stored);
-        if self.goes_on() { Some(Posted { ts: ts?, channel: channel? }) } else { None }
+        if self.reuses_message() {
+            Some(PostedMessage { ts: ts?, channel: channel? })
+        } else {
+            None
+        }
     }
 
     fn attachment(&self, render: &mut Render<'_>) -> String {
@@ -167,16 +171,17 @@ impl SlackConfig {
 
     /// Classifies a response, and returns the message that it identifies. Slack may respond with
     /// 200 and report an error in the body.
-    fn judge(&self, talk: &Talk<'_>, answer: &Answer) -> (Outcome, Option<Posted>) {
-        let outcome = talk.judge_body(answer, &[429]);
-        if outcome != Outcome::Delivered || answer.is_see_other_without("ok") {
+    fn classify(&self, context: &Talk<'_>, response: &Answer) -> (Outcome, Option<PostedMessage>) {
+        let outcome = context.judge_body(response, &[429]);
+        if outcome != Outcome::Delivered || response.is_see_other_without("ok") {
             return (outcome, None);
         }
-        let body = String::from_utf8_lossy(&answer.body);
-        let shown = |text: &str| shorten(talk.hide(text), ERROR_DETAIL_BYTES_MAX);
+        let body = String::from_utf8_lossy(&response.body);
+        let shown = |text: &str| shorten(context.hide(text), ERROR_DETAIL_BYTES_MAX);
         let cause = Cause::ClientError;
-        let is_json =
-            answer.header("content-type").is_some_and(|kind| kind.starts_with("application/json"));
+        let is_json = response
+            .header("content-type")
+            .is_some_and(|kind| kind.starts_with("application/json"));
         let json = parse(&body);
         if body.trim().eq_ignore_ascii_case("ok") {
             return (Outcome::Delivered, None);
@@ -184,7 +189,7 @@ impl SlackConfig {
         if !is_json && !json.as_ref().is_some_and(is_success) {
             let error = format!("received an error response from Slack: {}", shown(&body));
             if RATE_LIMITED.contains(&body.trim()) {
-                return (talk.rate_limited(answer, error), None);
+                return (context.rate_limited(response, error), None);
             }
             return (Outcome::Fail { error, cause }, None);
         }
@@ -197,27 +202,27 @@ impl SlackConfig {
             let why = text("error");
             let error = format!("error response from Slack: {}", shown(&why));
             if RATE_LIMITED.contains(&&*why) {
-                return (talk.rate_limited(answer, error), None);
+                return (context.rate_limited(response, error), None);
             }
-            if BUSY.contains(&&*why) {
+            if TRANSIENT.contains(&&*why) {
                 let cause = Cause::ServerError;
                 return (Outcome::Retry { error, cause, retry_after: None }, None);
             }
             return (Outcome::Fail { error, cause }, None);
         }
-        let posted = Posted { ts: text("ts"), channel: text("channel") };
+        let posted = PostedMessage { ts: text("ts"), channel: text("channel") };
         let is_whole = !posted.ts.is_empty() && !posted.channel.is_empty();
         (Outcome::Delivered, is_whole.then_some(posted))
     }
 
     /// Inherits the global app token if applicable, and authenticates with the token if one is set.
     fn inherit_token(&mut self, global: &Global, http: &mut HttpConfig) -> Result<(), String> {
-        let has_own_way = self.has_token()
+        let has_own_credentials = self.has_token()
             || !self.api_url.0.is_empty()
             // Alertmanager ignores the file, and posts as the global app.
             || !self.api_url_file.is_empty()
             || self.http_config.as_ref().is_some_and(is_authorized);
-        if !has_own_way {
+        if !has_own_credentials {
             self.app_token = global.slack_app_token.clone();
             self.app_token_file.clone_from(&global.slack_app_token_file);
         }
@@ -268,7 +273,7 @@ impl Service for SlackConfig {
         }
         let url = &self.api_url.0;
         let is_known = self.api_url_file.is_empty() && !url.is_masked();
-        match self.wants_bot() {
+        match self.bot_url_error() {
             Some(error) if is_known && url.expose() != POST_MESSAGE => Err(error),
             _ => Ok(()),
         }
@@ -278,16 +283,16 @@ impl Service for SlackConfig {
         [("api_url_file", &*self.api_url_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
         // The first request whose content was refused is repeated, so its response does not count.
-        let mut answers: Vec<&Answer> = talk.answers.iter().collect();
-        let refused = answers.iter().position(|answer| content_error(answer).is_some());
-        let refusal = refused.and_then(|index| content_error(answers.remove(index)));
-        let (known, answers) = match (self.posted(talk), &*answers) {
+        let mut responses: Vec<&Answer> = context.answers.iter().collect();
+        let refused = responses.iter().position(|response| content_error(response).is_some());
+        let refusal = refused.and_then(|index| content_error(responses.remove(index)));
+        let (known, responses) = match (self.posted(context), &*responses) {
             // Alertmanager fails here, and so does every later notification of the group.
-            (Some(_), [answer, answers @ ..]) if is_gone(answer) => (None, answers),
-            (known, answers) => (known, answers),
+            (Some(_), [response, responses @ ..]) if is_gone(response) => (None, responses),
+            (known, responses) => (known, responses),
         };
         let is_new = known.is_none();
         let steps = self.steps(!is_new);
@@ -297,33 +302,33 @@ impl Service for SlackConfig {
         };
         let mut message = known;
         let mut keep = Keep::default();
-        for (step, answer) in steps.iter().zip(answers) {
-            let (outcome, posted) = self.judge(talk, answer);
+        for (step, response) in steps.iter().zip(responses) {
+            let (outcome, posted) = self.classify(context, response);
             // A new message counts as delivered even if the copy in its thread failed.
             if outcome != Outcome::Delivered && !(is_new && *step == Step::Reply) {
                 let outcome = outcome.with_prefix(&format!("channel {channel:?}: "));
                 return Ok(Turn::Done(outcome, keep));
             }
-            if *step == Step::Reply || !self.goes_on() {
+            if *step == Step::Reply || !self.reuses_message() {
                 continue;
             }
-            keep.store = posted.as_ref().map(Posted::store);
+            keep.store = posted.as_ref().map(PostedMessage::store);
             if *step == Step::Post {
                 message = posted;
             }
         }
         let next =
-            steps.get(answers.len()).filter(|step| **step == Step::Post || message.is_some());
+            steps.get(responses.len()).filter(|step| **step == Step::Post || message.is_some());
         let Some(&step) = next else { return Ok(Turn::Done(Outcome::Delivered, keep)) };
-        let (ts, place) = match &message {
+        let (ts, target_channel) = match &message {
             Some(message) => (&*message.ts, &message.channel),
             None => ("", &channel),
         };
-        let body = self.body(&mut render, place, step, ts, refusal);
+        let body = self.body(&mut render, target_channel, step, ts, refusal);
         render.finish()?;
         let url = match step {
             Step::Edit => UPDATE,
-            Step::Post | Step::Reply => talk.inline_or_file(&self.api_url.0, &self.api_url_file),
+            Step::Post | Step::Reply => context.inline_or_file(&self.api_url.0, &self.api_url_file),
         };
         let mut request = Request::post_json(url, body);
         request.reads_answer = true;
@@ -355,8 +360,8 @@ const BAD_CONTENT: [&str; 4] =
     ["invalid_attachments", "attachment_payload_limit_exceeded", "msg_too_long", "no_text"];
 
 /// Returns the error code if Slack refused the content. A webhook has the code as its whole body.
-fn content_error(answer: &Answer) -> Option<&'static str> {
-    let body = String::from_utf8_lossy(&answer.body);
+fn content_error(response: &Answer) -> Option<&'static str> {
+    let body = String::from_utf8_lossy(&response.body);
     let json = parse(&body).unwrap_or_default();
     let error = json["error"].as_str().unwrap_or(body.trim());
     BAD_CONTENT.into_iter().find(|code| *code == error)
@@ -376,12 +381,13 @@ const GONE: [&str; 5] = [
 const RATE_LIMITED: [&str; 2] = ["ratelimited", "rate_limited"];
 
 /// Slack's error codes for a transient server failure.
-const BUSY: [&str; 4] = ["internal_error", "fatal_error", "service_unavailable", "request_timeout"];
+const TRANSIENT: [&str; 4] =
+    ["internal_error", "fatal_error", "service_unavailable", "request_timeout"];
 
 /// Returns whether Slack refused to update or reply to a message, so that a new one is needed.
-fn is_gone(answer: &Answer) -> bool {
-    let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
-    answer.status == 200 && json["error"].as_str().is_some_and(|error| GONE.contains(&error))
+fn is_gone(response: &Answer) -> bool {
+    let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
+    response.status == 200 && json["error"].as_str().is_some_and(|error| GONE.contains(&error))
 }
 
 fn action(action: &SlackAction, render: &mut Render<'_>) -> String {
@@ -409,9 +415,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn answers_that_were_cut_are_read_up_to_the_message() {
+    fn truncated_responses_are_parsed_up_to_the_message() {
         let cut = r#"{"ok":true,"channel":"C1","ts":"17.5","message":{"text":"a long o"#;
-        let json = parse(cut).expect("what counts is there");
+        let json = parse(cut).expect("the relevant fields are present");
         assert_eq!((&json["ok"], &json["ts"]), (&Json::Bool(true), &Json::from("17.5")));
         assert_eq!(parse(r#"{"ok":true,"chan"#), None);
         assert_eq!(parse("[]"), None);

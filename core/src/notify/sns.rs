@@ -3,11 +3,11 @@
 //! An attempt may make several requests: fetch temporary credentials if there are no static ones,
 //! assume a role, and publish. Temporary credentials are cached until they expire.
 
-mod answer;
 mod credentials;
 mod metadata;
 mod profile;
 mod sign;
+mod xml;
 
 use alloc::{
     collections::BTreeMap,
@@ -18,7 +18,7 @@ use alloc::{
 use core::fmt::Write as _;
 
 use self::{
-    credentials::{Keys, Source, Surroundings},
+    credentials::{AwsEnvironment, Keys, Source},
     sign::{Canonical, Scope, authorize},
 };
 use super::{
@@ -123,42 +123,42 @@ struct Message {
 
 /// The progress of an attempt through its requests.
 struct Progress<'t> {
-    answers: &'t [Answer],
+    responses: &'t [Answer],
     memory: Memory,
     /// The cache keys of the temporary credentials in use.
-    lent: Vec<String>,
+    cache_keys: Vec<String>,
 }
 
 impl<'t> Progress<'t> {
     /// Returns the next response, if it has arrived.
     fn next(&mut self) -> Option<&'t Answer> {
-        let (answer, answers) = self.answers.split_first()?;
-        self.answers = answers;
-        Some(answer)
+        let (response, responses) = self.responses.split_first()?;
+        self.responses = responses;
+        Some(response)
     }
 
     /// Returns cached temporary credentials that are still valid.
-    fn recall(&mut self, talk: &Talk<'_>, name: &str) -> Option<Keys> {
-        let keys = Keys::of_secret(self.memory.recall(name, talk.now)?)?;
-        self.lent.push(name.to_string());
+    fn recall(&mut self, context: &Talk<'_>, name: &str) -> Option<Keys> {
+        let keys = Keys::of_secret(self.memory.recall(name, context.now)?)?;
+        self.cache_keys.push(name.to_string());
         Some(keys)
     }
 
     fn remember(&mut self, name: String, keys: &Keys, until: Timestamp) {
         self.memory = self.memory.with(&name, keys.to_secret(), until);
-        self.lent.push(name);
+        self.cache_keys.push(name);
     }
 }
 
 /// The STS endpoint that issues temporary credentials.
-struct Place<'t> {
+struct StsEndpoint<'t> {
     region: &'t str,
     /// The URL of STS.
     sts: String,
 }
 
 /// An STS request for temporary credentials.
-struct Loan<'t> {
+struct StsRequest<'t> {
     /// The cache key of the credentials.
     name: String,
     form: BTreeMap<String, String>,
@@ -218,7 +218,7 @@ impl SnsConfig {
         attributes
     }
 
-    fn message(&self, talk: &Talk<'_>, render: &mut Render<'_>) -> Message {
+    fn message(&self, context: &Talk<'_>, render: &mut Render<'_>) -> Message {
         let mut form = form("Publish", "2010-03-31");
         let mut put = |key: &str, text: String| drop(form.insert(key.to_string(), text));
         let (key, target) = self.target(render);
@@ -228,8 +228,8 @@ impl SnsConfig {
         let mut attributes = self.attributes(render);
         if key == "TopicArn" && target.ends_with(".fifo") {
             // SNS accepts the same id within five minutes, but does not deliver it.
-            put("MessageDeduplicationId", hex(&talk.digest()));
-            put("MessageGroupId", talk.key_hash());
+            put("MessageDeduplicationId", hex(&context.digest()));
+            put("MessageGroupId", context.key_hash());
         }
         put(key, target);
         let line = Form::line(Markup::Ascii, SUBJECT_MAX);
@@ -259,13 +259,13 @@ impl SnsConfig {
 
 /// Returns the credentials of a source, or the next request needed to obtain them.
 fn keys(
-    talk: &Talk<'_>,
-    place: &Place<'_>,
+    context: &Talk<'_>,
+    sts_endpoint: &StsEndpoint<'_>,
     source: &Source,
     progress: &mut Progress<'_>,
 ) -> Result<Result<Keys, Turn>, Outcome> {
     let session = |name: &str| match name {
-        "" => format!("campana-{}", talk.now.as_nanos()),
+        "" => format!("campana-{}", context.now.as_nanos()),
         name => name.to_string(),
     };
     match source {
@@ -276,10 +276,10 @@ fn keys(
             form.insert("RoleSessionName".to_string(), session(name));
             form.insert("WebIdentityToken".to_string(), token.expose().to_string());
             let name = format!("web identity {role}");
-            borrow(talk, place, Loan { name, form, keys: None }, progress)
+            assume_role(context, sts_endpoint, StsRequest { name, form, keys: None }, progress)
         }
         Source::Role { role, external_id, session: name, source } => {
-            let keys = match keys(talk, place, source, progress)? {
+            let keys = match keys(context, sts_endpoint, source, progress)? {
                 Ok(keys) => keys,
                 Err(turn) => return Ok(Err(turn)),
             };
@@ -290,38 +290,51 @@ fn keys(
             if !external_id.is_empty() {
                 form.insert("ExternalId".to_string(), external_id.clone());
             }
-            let name = format!("role {role} {external_id} {}", place.region);
-            borrow(talk, place, Loan { name, form, keys: Some(&keys) }, progress)
+            let name = format!("role {role} {external_id} {}", sts_endpoint.region);
+            assume_role(
+                context,
+                sts_endpoint,
+                StsRequest { name, form, keys: Some(&keys) },
+                progress,
+            )
         }
-        Source::Container { url, token } => metadata::of_container(talk, url, token, progress),
-        Source::Machine { endpoint, searched } => {
-            metadata::of_machine(talk, endpoint, searched, progress)
+        Source::Container { url, token } => metadata::of_container(context, url, token, progress),
+        Source::Instance { endpoint, searched } => {
+            metadata::of_instance(context, endpoint, searched, progress)
         }
     }
 }
 
 /// Returns temporary credentials from STS, or the request for them.
-fn borrow(
-    talk: &Talk<'_>,
-    place: &Place<'_>,
-    loan: Loan<'_>,
+fn assume_role(
+    context: &Talk<'_>,
+    sts_endpoint: &StsEndpoint<'_>,
+    sts_request: StsRequest<'_>,
     progress: &mut Progress<'_>,
 ) -> Result<Result<Keys, Turn>, Outcome> {
-    if let Some(keys) = progress.recall(talk, &loan.name) {
+    if let Some(keys) = progress.recall(context, &sts_request.name) {
         return Ok(Ok(keys));
     }
-    let Some(answer) = progress.next() else {
-        let request = request(talk, &place.sts, &loan.form, loan.keys, place.region, ("sts", 1))?;
+    let Some(response) = progress.next() else {
+        let request = request(
+            context,
+            &sts_endpoint.sts,
+            &sts_request.form,
+            sts_request.keys,
+            sts_endpoint.region,
+            ("sts", 1),
+        )?;
         return Ok(Err(Request { prefix: "AWS STS: ".to_string(), ..request }.into()));
     };
-    let outcome = judge(talk, answer);
+    let outcome = classify(context, response);
     if outcome != Outcome::Delivered {
         return Err(outcome.with_prefix("AWS STS: "));
     }
-    let Some((keys, until)) = credentials::lent(&String::from_utf8_lossy(&answer.body)) else {
+    let Some((keys, until)) = credentials::from_sts(&String::from_utf8_lossy(&response.body))
+    else {
         return Err(retry("AWS STS: the response contains no credentials"));
     };
-    progress.remember(loan.name, &keys, until);
+    progress.remember(sts_request.name, &keys, until);
     Ok(Ok(keys))
 }
 
@@ -342,49 +355,51 @@ impl Service for SnsConfig {
         credentials::files(&self.sigv4, environment)
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        let message = self.message(talk, &mut render);
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        let message = self.message(context, &mut render);
         render.finish()?;
-        let file = |path: &str| talk.optional_file(path);
-        let surroundings = Surroundings { environment: &talk.job.environment, file: &file };
-        let region = surroundings.region(&self.sigv4).map_err(fail)?;
-        let mut progress =
-            Progress { answers: talk.answers, memory: talk.memory.clone(), lent: Vec::new() };
+        let file = |path: &str| context.optional_file(path);
+        let aws = AwsEnvironment { environment: &context.job.environment, file: &file };
+        let region = aws.region(&self.sigv4).map_err(fail)?;
+        let mut progress = Progress {
+            responses: context.answers,
+            memory: context.memory.clone(),
+            cache_keys: Vec::new(),
+        };
         let host = if self.sigv4.use_fips_sts_endpoint { "sts-fips" } else { "sts" };
-        let sts = surroundings.endpoint("AWS_ENDPOINT_URL_STS", host, &region);
-        let source = surroundings.source(&self.sigv4).map_err(retry)?;
-        let place = Place { region: &region, sts };
-        let keys = match keys(talk, &place, &source, &mut progress)? {
+        let sts = aws.endpoint("AWS_ENDPOINT_URL_STS", host, &region);
+        let source = aws.source(&self.sigv4).map_err(retry)?;
+        let sts_endpoint = StsEndpoint { region: &region, sts };
+        let keys = match keys(context, &sts_endpoint, &source, &mut progress)? {
             Ok(keys) => keys,
             Err(turn) => return Ok(turn),
         };
-        let tried = progress.answers.len();
-        let last = progress.answers.last();
-        let goes_on = tried < TRIES_MAX && last.is_none_or(|answer| asks_again(talk, answer));
-        let Some(answer) = last.filter(|_| !goes_on) else {
+        let tried = progress.responses.len();
+        let last = progress.responses.last();
+        let should_retry = tried < TRIES_MAX
+            && last.is_none_or(|response| is_retried_in_attempt(context, response));
+        let Some(response) = last.filter(|_| !should_retry) else {
             let url = match message.api_url {
-                url if url.is_empty() => {
-                    surroundings.endpoint("AWS_ENDPOINT_URL_SNS", "sns", &region)
-                }
+                url if url.is_empty() => aws.endpoint("AWS_ENDPOINT_URL_SNS", "sns", &region),
                 url => url,
             };
             let request =
-                request(talk, &url, &message.form, Some(&keys), &region, ("sns", tried + 1))?;
+                request(context, &url, &message.form, Some(&keys), &region, ("sns", tried + 1))?;
             return Ok(request.into());
         };
-        let mut outcome = judge_publish(talk, answer);
-        let body = String::from_utf8_lossy(&answer.body);
-        let code = answer::element(&body, "Code").unwrap_or_default();
-        if !progress.lent.is_empty() && STALE.contains(&&*code) {
-            for name in &progress.lent {
+        let mut outcome = classify_publish(context, response);
+        let body = String::from_utf8_lossy(&response.body);
+        let code = xml::element(&body, "Code").unwrap_or_default();
+        if !progress.cache_keys.is_empty() && STALE.contains(&&*code) {
+            for name in &progress.cache_keys {
                 progress.memory = progress.memory.without(name);
             }
             if let Outcome::Fail { error, cause } = outcome {
                 outcome = Outcome::Retry { error, cause, retry_after: None };
             }
         }
-        let changed = progress.memory != *talk.memory;
+        let changed = progress.memory != *context.memory;
         let keep = Keep { store: None, memory: changed.then_some(progress.memory) };
         Ok(Turn::Done(outcome, keep))
     }
@@ -395,19 +410,19 @@ const TRIES_MAX: usize = 3;
 
 /// Returns whether a response is retried within the attempt. A rate limit is not: it pauses the
 /// topic.
-fn asks_again(talk: &Talk<'_>, answer: &Answer) -> bool {
-    let outcome = judge_publish(talk, answer);
+fn is_retried_in_attempt(context: &Talk<'_>, response: &Answer) -> bool {
+    let outcome = classify_publish(context, response);
     matches!(outcome, Outcome::Retry { cause, .. } if cause != Cause::RateLimited)
 }
 
 /// Classifies a response to `Publish`. A page from an intermediary, such as a proxy, is not a
 /// success, whatever its status.
-fn judge_publish(talk: &Talk<'_>, answer: &Answer) -> Outcome {
-    let outcome = judge(talk, answer);
-    let body = String::from_utf8_lossy(&answer.body);
+fn classify_publish(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let outcome = classify(context, response);
+    let body = String::from_utf8_lossy(&response.body);
     let is_foreign = body.contains('<') && !body.contains("<PublishResult");
-    if outcome == Outcome::Delivered && is_foreign && !answer.is_see_other() {
-        let status = answer.status;
+    if outcome == Outcome::Delivered && is_foreign && !response.is_see_other() {
+        let status = response.status;
         return retry(format!("the SNS response (status {status}) has no PublishResult"));
     }
     outcome
@@ -416,7 +431,7 @@ fn judge_publish(talk: &Talk<'_>, answer: &Answer) -> Outcome {
 /// The error codes for temporary credentials that are no longer valid.
 const STALE: [&str; 3] = ["ExpiredToken", "ExpiredTokenException", "InvalidClientTokenId"];
 /// The error codes for a rate limit, which the status does not indicate.
-const BUSY: [&str; 7] = [
+const THROTTLED: [&str; 7] = [
     "KMSThrottling",
     "Throttling",
     "ThrottlingException",
@@ -427,14 +442,16 @@ const BUSY: [&str; 7] = [
 ];
 
 /// Classifies a response from AWS.
-fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
-    let body = String::from_utf8_lossy(&answer.body);
-    let message = answer::element(&body, "Message");
-    let outcome = talk.judge(answer, &[429], message.as_deref().unwrap_or(&body));
-    let code = answer::element(&body, "Code").unwrap_or_default();
+fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let body = String::from_utf8_lossy(&response.body);
+    let message = xml::element(&body, "Message");
+    let outcome = context.judge(response, &[429], message.as_deref().unwrap_or(&body));
+    let code = xml::element(&body, "Code").unwrap_or_default();
     match outcome {
-        Outcome::Fail { error, .. } | Outcome::Retry { error, .. } if BUSY.contains(&&*code) => {
-            talk.rate_limited(answer, error)
+        Outcome::Fail { error, .. } | Outcome::Retry { error, .. }
+            if THROTTLED.contains(&&*code) =>
+        {
+            context.rate_limited(response, error)
         }
         outcome => outcome,
     }
@@ -453,7 +470,7 @@ fn attribute_size((name, value): (&String, &String)) -> usize {
 
 /// Builds a form POST, signed if there are credentials.
 fn request(
-    talk: &Talk<'_>,
+    context: &Talk<'_>,
     url: &str,
     form: &BTreeMap<String, String>,
     keys: Option<&Keys>,
@@ -477,7 +494,7 @@ fn request(
         .header("Amz-Sdk-Request", attempt.as_str());
     request.content_type = "application/x-www-form-urlencoded";
     if let Some(keys) = keys {
-        let stamp = sign::stamp(talk.now);
+        let stamp = sign::stamp(context.now);
         let mut headers = Vec::from([
             ("amz-sdk-request", &*attempt),
             ("content-length", &*length),
@@ -523,7 +540,7 @@ fn escape(out: &mut String, text: &str) {
                 out.push(char::from(byte));
             }
             b' ' => out.push('+'),
-            byte => write!(out, "%{byte:02X}").expect("a String takes every write"),
+            byte => write!(out, "%{byte:02X}").expect("writing to a String cannot fail"),
         }
     }
 }
@@ -540,7 +557,7 @@ mod tests {
     };
 
     #[test]
-    fn attributes_take_room_from_the_message() {
+    fn attributes_count_toward_the_size_limit() {
         let sigv4 = Sigv4 {
             region: "eu-a-1".into(),
             access_key: "AK".into(),
@@ -561,6 +578,6 @@ mod tests {
         let sent = body.bytes().filter(|byte| *byte == b'x').count();
         let attributes = "note".len() + 2000 + "truncated".len() + "true".len() + 2 * STRING.len();
         assert_eq!(sent + attributes, MESSAGE_BYTES_MAX);
-        assert!(body.contains("Name=truncated"), "the reader is told");
+        assert!(body.contains("Name=truncated"), "the truncation is marked");
     }
 }

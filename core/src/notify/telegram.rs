@@ -90,8 +90,8 @@ impl TelegramConfig {
     }
 
     /// Renders the message. With `is_plain`, it is prepared for sending without a parse mode.
-    fn text(&self, talk: &Talk<'_>, is_plain: bool) -> Result<String, Outcome> {
-        let mut render = talk.render(0);
+    fn text(&self, context: &Talk<'_>, is_plain: bool) -> Result<String, Outcome> {
+        let mut render = context.render(0);
         let form = Form::lines(self.markup(), MESSAGE_CHARS_MAX);
         let mut message = render.told("message", &self.message, &form);
         render.finish()?;
@@ -99,13 +99,13 @@ impl TelegramConfig {
             message = render.repair_message("message", String::new(), &form);
         }
         let visible = match (&*self.parse_mode, is_plain) {
-            ("HTML", true) => seen_in_html(&message),
-            ("HTML", false) if seen_in_html(&message).chars().count() > MESSAGE_CHARS_MAX => {
+            ("HTML", true) => visible_html_text(&message),
+            ("HTML", false) if visible_html_text(&message).chars().count() > MESSAGE_CHARS_MAX => {
                 return Ok(render.replace("message", TOO_LONG, &form));
             }
             ("HTML", false) => return Ok(message),
             ("Markdown" | "MarkdownV2", false)
-                if seen_in_markdown(&message) <= MESSAGE_CHARS_MAX =>
+                if visible_markdown_len(&message) <= MESSAGE_CHARS_MAX =>
             {
                 return Ok(message);
             }
@@ -118,17 +118,17 @@ impl TelegramConfig {
     fn is_only_markup(&self, message: &str) -> bool {
         match &*self.parse_mode {
             "" => false,
-            "HTML" => seen_in_html(message).trim().is_empty(),
-            _ => seen_in_markdown(&message.replace(char::is_whitespace, "")) == 0,
+            "HTML" => visible_html_text(message).trim().is_empty(),
+            _ => visible_markdown_len(&message.replace(char::is_whitespace, "")) == 0,
         }
     }
 
     /// Returns the chat ID as a string.
-    fn chat(&self, talk: &Talk<'_>) -> Result<String, Outcome> {
+    fn chat(&self, context: &Talk<'_>) -> Result<String, Outcome> {
         if self.chat_id != 0 {
             return Ok(self.chat_id.to_string());
         }
-        let text = talk.file(&self.chat_id_file);
+        let text = context.file(&self.chat_id_file);
         let id: Result<i64, _> = text.parse();
         let path = &self.chat_id_file;
         id.map(|id| id.to_string()).map_err(|error| {
@@ -153,40 +153,43 @@ impl Service for TelegramConfig {
         [("bot_token_file", &*self.bot_token_file), ("chat_id_file", &*self.chat_id_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let written = self.chat(talk)?;
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let written = self.chat(context)?;
         let name = format!("moved {written}");
-        let known = talk.memory.recall(&name, talk.now).map(|id| id.expose().to_string());
+        let known = context.memory.recall(&name, context.now).map(|id| id.expose().to_string());
         let mut chat = known.unwrap_or(written);
         let mut is_plain = false;
         let mut memory = None;
         // The errors so far determine how the message is sent.
-        for answer in talk.answers {
-            match Refusal::read(answer) {
-                Some(Refusal::Moved(to)) if to != chat => {
-                    talk.remark(format!(
+        for response in context.answers {
+            match RecoverableError::read(response) {
+                Some(RecoverableError::Moved(to)) if to != chat => {
+                    context.remark(format!(
                         "the chat {chat} was migrated to {to}, where messages are now sent; set \
                          chat_id: {to}"
                     ));
                     let until = Timestamp::MAX;
-                    memory = Some(talk.memory.with(&name, Secret::new(to.as_str()), until));
+                    memory = Some(context.memory.with(&name, Secret::new(to.as_str()), until));
                     chat = to;
                 }
-                Some(Refusal::Markup(why)) if !is_plain && !self.parse_mode.is_empty() => {
-                    talk.remark(format!(
+                Some(RecoverableError::Markup(why)) if !is_plain && !self.parse_mode.is_empty() => {
+                    context.remark(format!(
                         "Telegram rejected the message as invalid {}, so it is sent without \
                          markup: {}",
                         self.parse_mode,
-                        talk.hide(&why)
+                        context.hide(&why)
                     ));
                     is_plain = true;
                 }
                 _ => {
-                    return Ok(Turn::Done(judge(talk, answer), Keep { memory, ..Keep::default() }));
+                    return Ok(Turn::Done(
+                        classify(context, response),
+                        Keep { memory, ..Keep::default() },
+                    ));
                 }
             }
         }
-        let text = self.text(talk, is_plain)?;
+        let text = self.text(context, is_plain)?;
         let mut body = Object::new();
         body.text("chat_id", &chat);
         if self.disable_notifications {
@@ -200,7 +203,7 @@ impl Service for TelegramConfig {
             body.some_text("parse_mode", &self.parse_mode);
         }
         body.text("text", &text);
-        let token = talk.inline_or_file(&self.bot_token, &self.bot_token_file);
+        let token = context.inline_or_file(&self.bot_token, &self.bot_token_file);
         let api = self.api_url.0.trim_end_matches('/');
         let mut request = Request::post_json(format!("{api}/bot{token}/sendMessage"), body.done());
         request.reads_answer = true;
@@ -214,16 +217,16 @@ impl Service for TelegramConfig {
 }
 
 /// An error after which Telegram accepts the message if it is sent differently.
-enum Refusal {
+enum RecoverableError {
     /// The group was upgraded, and now has this chat ID.
     Moved(String),
     /// Telegram cannot parse the markup, for this reason.
     Markup(String),
 }
 
-impl Refusal {
-    fn read(answer: &Answer) -> Option<Self> {
-        let json = serde_json::from_slice::<Json>(&answer.body).ok()?;
+impl RecoverableError {
+    fn read(response: &Answer) -> Option<Self> {
+        let json = serde_json::from_slice::<Json>(&response.body).ok()?;
         if let Some(id) = json["parameters"]["migrate_to_chat_id"].as_i64() {
             return Some(Self::Moved(id.to_string()));
         }
@@ -234,7 +237,7 @@ impl Refusal {
 
 /// Returns the visible text of an HTML message, to which Telegram's limit applies. Tags are
 /// removed, and an entity is one character.
-fn seen_in_html(html: &str) -> String {
+fn visible_html_text(html: &str) -> String {
     let mut seen = String::with_capacity(html.len());
     let mut rest = html;
     while let Some(c) = rest.chars().next() {
@@ -260,7 +263,7 @@ fn seen_in_html(html: &str) -> String {
 
 /// Counts the visible characters of a message in either of Telegram's Markdown dialects, excluding
 /// markup characters and link targets.
-fn seen_in_markdown(text: &str) -> usize {
+fn visible_markdown_len(text: &str) -> usize {
     let mut count = 0;
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {
@@ -295,33 +298,35 @@ fn entity_char(name: &str) -> Option<char> {
 }
 
 /// Classifies a response by its body, not its status. Every error is retried, as in Alertmanager.
-fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
-    if answer.is_see_other_without("ok") {
+fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    if response.is_see_other_without("ok") {
         return Outcome::Delivered;
     }
-    let Ok(json) = serde_json::from_slice::<Json>(&answer.body) else {
-        let cause = Cause::of_status(answer.status);
-        let body = String::from_utf8_lossy(&answer.body);
-        let body = shorten(talk.hide(&body), ERROR_DETAIL_BYTES_MAX);
-        let error =
-            format!("telegram: the response (status {}) is not valid JSON: {body}", answer.status);
-        return Outcome::Retry { error, cause, retry_after: talk.retry_after(answer) };
+    let Ok(json) = serde_json::from_slice::<Json>(&response.body) else {
+        let cause = Cause::of_status(response.status);
+        let body = String::from_utf8_lossy(&response.body);
+        let body = shorten(context.hide(&body), ERROR_DETAIL_BYTES_MAX);
+        let error = format!(
+            "telegram: the response (status {}) is not valid JSON: {body}",
+            response.status
+        );
+        return Outcome::Retry { error, cause, retry_after: context.retry_after(response) };
     };
     if json["ok"] == true {
         return Outcome::Delivered;
     }
     let code = json["error_code"].as_u64().and_then(|code| u16::try_from(code).ok());
-    let code = code.unwrap_or(answer.status);
+    let code = code.unwrap_or(response.status);
     let description = json["description"].as_str().unwrap_or("no reason given");
     let description = description.strip_prefix("Bad Request: ").unwrap_or(description);
-    let description = shorten(talk.hide(description), ERROR_DETAIL_BYTES_MAX);
+    let description = shorten(context.hide(description), ERROR_DETAIL_BYTES_MAX);
     let retry_after = json["parameters"]["retry_after"].as_u64().map(Duration::from_secs);
     Outcome::Retry {
         error: format!("telegram: {description} ({code})"),
         cause: if retry_after.is_some() { Cause::RateLimited } else { Cause::of_status(code) },
         retry_after: retry_after
             .map(|wait| wait.min(RETRY_AFTER_MAX))
-            .or_else(|| talk.retry_after(answer)),
+            .or_else(|| context.retry_after(response)),
     }
 }
 
@@ -330,7 +335,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_seen_counts_toward_the_limit() {
+    fn only_visible_text_counts_toward_the_limit() {
         for (html, seen) in [
             ("", ""),
             ("plain ü", "plain ü"),
@@ -342,7 +347,7 @@ mod tests {
             // Anything that is neither an entity nor a tag is text.
             ("R&D; a & b < c", "R&D; a & b < c"),
         ] {
-            assert_eq!(seen_in_html(html), seen);
+            assert_eq!(visible_html_text(html), seen);
         }
         for (markdown, chars) in [
             ("plain ü", 7),
@@ -350,7 +355,7 @@ mod tests {
             (r"1\.5 \> 1 ||hidden||", 14),
             ("not closed ](", 11),
         ] {
-            assert_eq!(seen_in_markdown(markdown), chars, "{markdown}");
+            assert_eq!(visible_markdown_len(markdown), chars, "{markdown}");
         }
     }
 }

@@ -7,7 +7,7 @@ pub use super::render::{Broken, Role};
 use super::{
     Integration, Job, Notification, Told,
     data::Data,
-    render::{Failed, Notes, Rendered, template_data},
+    render::{Diagnostics, FailedTemplate, RenderedTemplate, template_data},
     service::Talk,
 };
 use crate::{
@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// The start time of the sample alerts: 2024-01-01 00:00:00 UTC.
-const BEGIN: i64 = 1_704_067_200;
+const START: i64 = 1_704_067_200;
 
 /// A template of an integration that fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,10 +69,11 @@ impl<'a> Trials<'a> {
                 // Without `send_resolved`, resolved alerts alone cause no notification.
                 continue;
             }
-            let notes = Notes { rendered: Some(RefCell::default()), ..Notes::default() };
-            first_turn(&job, &notes);
-            for rendered in notes.rendered.into_iter().flat_map(RefCell::into_inner) {
-                let Rendered { role, template, is_html } = rendered;
+            let diagnostics =
+                Diagnostics { rendered: Some(RefCell::default()), ..Diagnostics::default() };
+            build_first_request(&job, &diagnostics);
+            for rendered in diagnostics.rendered.into_iter().flat_map(RefCell::into_inner) {
+                let RenderedTemplate { role, template, is_html } = rendered;
                 let mut known =
                     flaws.iter_mut().filter(|flaw| flaw.template == template).peekable();
                 if known.peek().is_some() {
@@ -80,13 +81,13 @@ impl<'a> Trials<'a> {
                     known.filter(|_| role == Role::Needed).for_each(|flaw| flaw.role = role);
                     continue;
                 }
-                let errors = self.certain(receiver, integration, &template, is_html);
+                let errors = self.static_errors(receiver, integration, &template, is_html);
                 flaws.extend(errors.iter().map(|error| {
                     let broken = Broken { field: String::new(), error: error.clone() };
                     Flaw { template: template.clone(), role, broken, is_certain: true }
                 }));
             }
-            for Failed { role, template, broken } in notes.failed.into_inner() {
+            for FailedTemplate { role, template, broken } in diagnostics.failed.into_inner() {
                 let is_known = flaws
                     .iter()
                     .any(|flaw| flaw.template == template || flaw.broken.error == broken.error);
@@ -104,7 +105,7 @@ impl<'a> Trials<'a> {
         flaws
     }
 
-    fn certain(
+    fn static_errors(
         &mut self,
         receiver: &Arc<str>,
         integration: &Arc<Integration>,
@@ -122,36 +123,36 @@ impl<'a> Trials<'a> {
 }
 
 /// Returns the path of the setting whose value is `template`.
-fn field_of(out: &Out, place: &str, template: &str) -> Option<String> {
+fn field_of(out: &Out, path: &str, template: &str) -> Option<String> {
     match out {
-        Out::Text(text) => (text == template && !text.is_empty()).then(|| place.into()),
+        Out::Text(text) => (text == template && !text.is_empty()).then(|| path.into()),
         Out::TextBeforeFlow(_) | Out::Bare(_) => None,
         Out::List(items) | Out::Flow(items) => items
             .iter()
             .enumerate()
-            .find_map(|(i, item)| field_of(item, &format!("{place}[{i}]"), template)),
-        Out::Map(entries) => entries.iter().find_map(|(key, value)| match place {
+            .find_map(|(i, item)| field_of(item, &format!("{path}[{i}]"), template)),
+        Out::Map(entries) => entries.iter().find_map(|(key, value)| match path {
             "" => field_of(value, key.as_str(), template),
-            place => field_of(value, &format!("{place}.{}", key.as_str()), template),
+            path => field_of(value, &format!("{path}.{}", key.as_str()), template),
         }),
     }
 }
 
-/// Builds the first request only to collect its templates in `notes`, and discards it.
-fn first_turn(job: &Job, notes: &Notes) {
+/// Builds the first request only to collect its templates in `diagnostics`, and discards it.
+fn build_first_request(job: &Job, diagnostics: &Diagnostics) {
     let integration = &job.integration;
-    let talk = Talk {
+    let context = Talk {
         job,
-        now: Timestamp::from_parts(BEGIN + 120, 0),
+        now: Timestamp::from_parts(START + 120, 0),
         nonce: 0,
         answers: &[],
         token: None,
         memory: &Memory::default(),
         files: &Files::made_up(integration.kind.files(), &integration.http),
         hidden: &Hidden::default(),
-        notes,
+        diagnostics,
     };
-    drop(integration.kind.turn(&talk));
+    drop(integration.kind.turn(&context));
 }
 
 fn job(
@@ -161,14 +162,14 @@ fn job(
     resolved: [bool; 2],
 ) -> Job {
     let group_labels = Labels::from_pairs([("alertname", "Trial")]);
-    let told = [("a", resolved[0]), ("b", resolved[1])].map(|(instance, resolved)| {
+    let entries = [("a", resolved[0]), ("b", resolved[1])].map(|(instance, resolved)| {
         let labels = Labels::from_pairs([
             ("alertname", "Trial"),
             ("instance", instance),
             ("job", "trial"),
             ("severity", "info"),
         ]);
-        let stamp = |secs| Stamp::utc(Timestamp::from_parts(BEGIN + secs, 0));
+        let stamp = |secs| Stamp::utc(Timestamp::from_parts(START + secs, 0));
         Told {
             fingerprint: labels.fingerprint(),
             hash: labels.nflog_hash(),
@@ -193,9 +194,9 @@ fn job(
             group_key: "{}:{alertname=\"Trial\"}".into(),
             group_labels,
             route_labels: Labels::empty(),
-            alerts: Vec::from(told).into(),
+            alerts: Vec::from(entries).into(),
             external_url: "http://localhost:9093".into(),
-            tick: Timestamp::from_parts(BEGIN + 120, 0),
+            tick: Timestamp::from_parts(START + 120, 0),
             flush: 1,
         }),
         integration: integration.clone(),
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_text_is_named() {
+    fn the_field_of_a_broken_template_is_named() {
         assert_eq!(trial(DiscordConfig::default()), None);
         let title = "{{ (index .Alerts 0).Labels.alertname }}".into();
         assert_eq!(
@@ -242,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn certain_flaws_are_told_from_those_of_made_up_alerts() {
+    fn static_errors_are_distinguished_from_sample_render_errors() {
         let config = DiscordConfig {
             title: "{{ if .CommonLabels.x }}{{ template \"nowhere\" . }}{{ end }}".into(),
             message: "{{ slice .Receiver 5 9 }}".into(),

@@ -104,12 +104,12 @@ impl Service for VictoropsConfig {
         [("api_key_file", &*self.api_key_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_json(answer, "result", &"failure".into()).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge_json(response, "result", &"failure".into()).into());
         }
-        let mut render = talk.render(0);
-        let kind = if talk.is_firing() {
+        let mut render = context.render(0);
+        let kind = if context.is_firing() {
             render.beside("message_type", &self.message_type, "CRITICAL")
         } else {
             "RECOVERY".to_string()
@@ -125,7 +125,7 @@ impl Service for VictoropsConfig {
         let form = Form::line(Markup::Plain, DISPLAY_NAME_MAX);
         let name = render.told("entity_display_name", &self.entity_display_name, &form);
         put("entity_display_name", name);
-        put("entity_id", talk.key_hash());
+        put("entity_id", context.key_hash());
         put("message_type", kind);
         put("monitoring_tool", render.beside("monitoring_tool", &self.monitoring_tool, ""));
         put("state_message", state);
@@ -135,7 +135,7 @@ impl Service for VictoropsConfig {
         for (name, text) in &fields {
             body.text(name, text);
         }
-        let key = talk.inline_or_file(&self.api_key, &self.api_key_file);
+        let key = context.inline_or_file(&self.api_key, &self.api_key_file);
         let tail = format!("{}/{}", escape_path(key), escape_path(&routing_key));
         let url = self.api_url.extended(&tail, &[]);
         Ok(Request::post_json(url, body.done()).secret(key).into())
@@ -149,7 +149,7 @@ fn escape_path(text: &str) -> String {
         if byte.is_ascii_alphanumeric() || b"-_.~$&+,/:;=@".contains(&byte) {
             out.push(char::from(byte));
         } else {
-            write!(out, "%{byte:02X}").expect("a String takes every write");
+            write!(out, "%{byte:02X}").expect("writing to a String cannot fail");
         }
     }
     out

@@ -50,11 +50,11 @@ impl Service for WebexConfig {
         self.api_url.or_global(&global.webex_api_url, "Webex")
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_body(answer, &[429]).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge_body(response, &[429]).into());
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
         let message = render.told("message", &self.message, &form);
         let room = render.text(&self.room_id);

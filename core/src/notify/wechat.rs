@@ -31,7 +31,7 @@ use crate::{
 /// The size limit for a fallback message.
 const MESSAGE_MAX: usize = 2048;
 /// How long a token is used; WeChat's own limit.
-const TOKEN_LIFE: Duration = Duration::from_secs(2 * 3600);
+const TOKEN_TTL: Duration = Duration::from_secs(2 * 3600);
 /// The cache key of the token.
 const TOKEN: &str = "access_token";
 /// WeChat's error code for a temporarily busy server.
@@ -91,11 +91,11 @@ impl WechatConfig {
     }
 
     /// Builds the token request.
-    fn ask(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
+    fn request_token(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
         // Send no request if the message cannot be rendered.
         let _ = self.message(&mut render);
-        let secret = render.text(talk.inline_or_file(&self.api_secret, &self.api_secret_file));
+        let secret = render.text(context.inline_or_file(&self.api_secret, &self.api_secret_file));
         let corp_id = render.text(&self.corp_id);
         render.finish()?;
         let query = [("corpid", &*corp_id), ("corpsecret", &*secret)];
@@ -106,28 +106,31 @@ impl WechatConfig {
     }
 
     /// Extracts the token from a response.
-    fn token(&self, talk: &Talk<'_>, answer: &Answer) -> Result<Secret, Outcome> {
-        if answer.status == 429 {
-            return Err(talk.judge(answer, &[], ""));
+    fn token(&self, context: &Talk<'_>, response: &Answer) -> Result<Secret, Outcome> {
+        if response.status == 429 {
+            return Err(context.judge(response, &[], ""));
         }
-        let json = serde_json::from_slice::<Json>(&answer.body).map_err(|_| {
-            let status = answer.status;
+        let json = serde_json::from_slice::<Json>(&response.body).map_err(|_| {
+            let status = response.status;
             let error = format!("the gettoken response is not valid JSON (status code {status})");
             // A 5xx comes from a gateway while the service is down.
             if (500..600).contains(&status) { retry(error) } else { fail(error) }
         })?;
         match json["errcode"].as_i64() {
             Some(BUSY) => return Err(retry("WeChat is busy")),
-            Some(code) if RATE_LIMITED.contains(&code) => return Err(limited(talk, answer, code)),
+            Some(code) if RATE_LIMITED.contains(&code) => {
+                return Err(rate_limit_outcome(context, response, code));
+            }
             _ => {}
         }
         match json[TOKEN].as_str() {
             Some(token) if !token.is_empty() => Ok(Secret::new(token)),
             _ => {
-                let corp_id = talk.render(0).text(&self.corp_id);
+                let corp_id = context.render(0).text(&self.corp_id);
                 let mut text = format!("invalid APISecret for CorpID: {corp_id}");
                 if let Some(message) = json["errmsg"].as_str().filter(|text| !text.is_empty()) {
-                    text += &format!(": {}", shorten(talk.hide(message), ERROR_DETAIL_BYTES_MAX));
+                    text +=
+                        &format!(": {}", shorten(context.hide(message), ERROR_DETAIL_BYTES_MAX));
                 }
                 Err(fail(text))
             }
@@ -151,8 +154,8 @@ impl WechatConfig {
         body.raw("markdown", &of("markdown")).done()
     }
 
-    fn send(&self, talk: &Talk<'_>, token: &Secret, is_new: bool) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
+    fn send(&self, context: &Talk<'_>, token: &Secret, is_new: bool) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
         let body = self.message(&mut render);
         render.finish()?;
         let url = self.api_url.extended("message/send", &[(TOKEN, token.expose())]);
@@ -160,42 +163,44 @@ impl WechatConfig {
         if !is_new {
             return Ok(request.into());
         }
-        let memory = talk.memory.with(TOKEN, token.clone(), talk.now + TOKEN_LIFE);
+        let memory = context.memory.with(TOKEN, token.clone(), context.now + TOKEN_TTL);
         Ok(Turn::SendKeeping(Box::new(request), memory))
     }
 
     /// Classifies the response to the message, and caches or discards the token.
-    fn end(talk: &Talk<'_>, token: &Secret, is_new: bool, answer: &Answer) -> Turn {
+    fn end(context: &Talk<'_>, token: &Secret, is_new: bool, response: &Answer) -> Turn {
         let known = || {
-            let until = talk.now + TOKEN_LIFE;
-            is_new.then(|| talk.memory.with(TOKEN, token.clone(), until))
+            let until = context.now + TOKEN_TTL;
+            is_new.then(|| context.memory.with(TOKEN, token.clone(), until))
         };
-        let status = answer.status;
+        let status = response.status;
         let (outcome, memory) = if status != 200 {
             // Only 200 confirms a message; other 2xx codes do not.
-            let outcome = match talk.judge(answer, &[status], "") {
+            let outcome = match context.judge(response, &[status], "") {
                 Outcome::Delivered => retry(format!("unexpected status code {status}")),
                 outcome => outcome,
             };
             (outcome, known())
-        } else if answer.is_see_other_without("errcode") {
+        } else if response.is_see_other_without("errcode") {
             (Outcome::Delivered, known())
         } else {
-            match serde_json::from_slice::<Json>(&answer.body) {
+            match serde_json::from_slice::<Json>(&response.body) {
                 Err(_) => (retry("the WeChat response is not valid JSON"), known()),
                 Ok(json) => {
                     let code = json["errcode"].as_i64().unwrap_or_default();
                     let text = json["errmsg"].as_str().unwrap_or_default();
-                    let text = shorten(talk.hide(text), ERROR_DETAIL_BYTES_MAX);
+                    let text = shorten(context.hide(text), ERROR_DETAIL_BYTES_MAX);
                     match code {
                         0 => {
-                            warn_of_invalid_recipients(talk, &json);
+                            warn_of_invalid_recipients(context, &json);
                             (Outcome::Delivered, known())
                         }
                         BUSY => (retry("WeChat is busy"), known()),
-                        _ if RATE_LIMITED.contains(&code) => (limited(talk, answer, code), known()),
-                        EXPIRED => (retry(text), Some(talk.memory.without(TOKEN))),
-                        UNKNOWN if !is_new => (retry(text), Some(talk.memory.without(TOKEN))),
+                        _ if RATE_LIMITED.contains(&code) => {
+                            (rate_limit_outcome(context, response, code), known())
+                        }
+                        EXPIRED => (retry(text), Some(context.memory.without(TOKEN))),
+                        UNKNOWN if !is_new => (retry(text), Some(context.memory.without(TOKEN))),
                         _ if text.is_empty() => (fail(format!("WeChat error {code}")), known()),
                         _ => (fail(text), known()),
                     }
@@ -207,17 +212,17 @@ impl WechatConfig {
 }
 
 /// Logs the recipients that did not get a message which others got.
-fn warn_of_invalid_recipients(talk: &Talk<'_>, json: &Json) {
+fn warn_of_invalid_recipients(context: &Talk<'_>, json: &Json) {
     for key in ["invaliduser", "invalidparty", "invalidtag", "unlicenseduser"] {
         if let Some(names) = json[key].as_str().filter(|names| !names.is_empty()) {
-            let names = shorten(talk.hide(names), ERROR_DETAIL_BYTES_MAX);
-            talk.remark(format!("WeChat did not notify some recipients: {key}: {names}"));
+            let names = shorten(context.hide(names), ERROR_DETAIL_BYTES_MAX);
+            context.remark(format!("WeChat did not notify some recipients: {key}: {names}"));
         }
     }
 }
 
-fn limited(talk: &Talk<'_>, answer: &Answer, code: i64) -> Outcome {
-    talk.rate_limited(answer, format!("WeChat's rate limit is exceeded (error {code})"))
+fn rate_limit_outcome(context: &Talk<'_>, response: &Answer, code: i64) -> Outcome {
+    context.rate_limited(response, format!("WeChat's rate limit is exceeded (error {code})"))
 }
 
 impl Service for WechatConfig {
@@ -247,15 +252,16 @@ impl Service for WechatConfig {
         [("api_secret_file", &*self.api_secret_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let (token, is_new, answers) = match (talk.memory.recall(TOKEN, talk.now), talk.answers) {
-            (Some(token), answers) => (token.clone(), false, answers),
-            (None, []) => return self.ask(talk),
-            (None, [first, answers @ ..]) => (self.token(talk, first)?, true, answers),
-        };
-        match answers {
-            [] => self.send(talk, &token, is_new),
-            [answer, ..] => Ok(Self::end(talk, &token, is_new, answer)),
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let (token, is_new, responses) =
+            match (context.memory.recall(TOKEN, context.now), context.answers) {
+                (Some(token), responses) => (token.clone(), false, responses),
+                (None, []) => return self.request_token(context),
+                (None, [first, responses @ ..]) => (self.token(context, first)?, true, responses),
+            };
+        match responses {
+            [] => self.send(context, &token, is_new),
+            [response, ..] => Ok(Self::end(context, &token, is_new, response)),
         }
     }
 }
@@ -287,8 +293,8 @@ mod tests {
         let mut attempt = attempt();
         assert!(matches!(attempt.step(&job, Fed::Start), Step::Send(_)));
         let body = br#"{"access_token":"tok"}"#.to_vec();
-        let answer = Answer { status: 200, headers: Vec::new(), body };
-        let Step::Send(exchange) = attempt.step(&job, Fed::Sent(Ok(answer))) else {
+        let response = Answer { status: 200, headers: Vec::new(), body };
+        let Step::Send(exchange) = attempt.step(&job, Fed::Sent(Ok(response))) else {
             panic!("the message follows the token")
         };
         assert!(exchange.url.expose().ends_with("access_token=tok"));

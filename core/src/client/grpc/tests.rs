@@ -17,7 +17,7 @@ fn settings(gzip: bool) -> Settings {
 }
 
 /// Returns the next bytes that the call writes.
-fn said(call: &mut Call) -> Vec<u8> {
+fn written(call: &mut Call) -> Vec<u8> {
     match call.next() {
         Want::Write(bytes) => bytes,
         other => panic!("{other:?}"),
@@ -26,7 +26,7 @@ fn said(call: &mut Call) -> Vec<u8> {
 
 fn frames(mut bytes: Vec<u8>) -> Vec<Frame> {
     let mut frames = Vec::new();
-    while let Some(frame) = Frame::take(&mut bytes).expect("sound frames") {
+    while let Some(frame) = Frame::take(&mut bytes).expect("valid frames") {
         frames.push(frame);
     }
     assert!(bytes.is_empty());
@@ -46,9 +46,9 @@ fn block(lines: &[(&str, &str)]) -> Vec<u8> {
 }
 
 /// Begins a call and returns the data that it sends at once.
-fn begun(message: Vec<u8>) -> (Call, Vec<u8>) {
+fn started(message: Vec<u8>) -> (Call, Vec<u8>) {
     let mut call = Call::new(settings(false), message);
-    let first = said(&mut call);
+    let first = written(&mut call);
     let rest = first.strip_prefix(http2::PREFACE).expect("the preface").to_vec();
     let data = frames(rest).into_iter().filter(|it| it.kind == kind::DATA);
     let data = data.flat_map(|it| it.payload).collect();
@@ -56,7 +56,7 @@ fn begun(message: Vec<u8>) -> (Call, Vec<u8>) {
     (call, data)
 }
 
-fn answer(call: &mut Call, trailers: &[(&str, &str)]) {
+fn respond(call: &mut Call, trailers: &[(&str, &str)]) {
     call.feed(&frame(kind::HEADERS, flag::END_HEADERS, 1, &block(&[(":status", "200")])));
     call.feed(&frame(kind::DATA, 0, 1, &[0; 5]));
     let flags = flag::END_HEADERS | flag::END_STREAM;
@@ -68,9 +68,9 @@ fn error(call: &Call) -> String {
 }
 
 #[test]
-fn a_call_is_made_and_answered() {
+fn a_unary_call_succeeds() {
     let mut call = Call::new(settings(false), b"hello".to_vec());
-    let first = said(&mut call);
+    let first = written(&mut call);
     let first = frames(first.strip_prefix(http2::PREFACE).expect("the preface").to_vec());
     let kinds: Vec<u8> = first.iter().map(|frame| frame.kind).collect();
     assert_eq!(kinds, [kind::SETTINGS, kind::HEADERS, kind::DATA]);
@@ -85,19 +85,19 @@ fn a_call_is_made_and_answered() {
     assert!(first[2].has(flag::END_STREAM));
     assert!(matches!(call.next(), Want::Read(_)));
     call.feed(&frame(kind::SETTINGS, 0, 0, &[]));
-    assert_eq!(said(&mut call), frame(kind::SETTINGS, flag::ACK, 0, &[]));
+    assert_eq!(written(&mut call), frame(kind::SETTINGS, flag::ACK, 0, &[]));
     call.feed(&frame(kind::PING, 0, 0, b"12345678"));
-    assert_eq!(said(&mut call), frame(kind::PING, flag::ACK, 0, b"12345678"));
-    answer(&mut call, &[("grpc-status", "0")]);
+    assert_eq!(written(&mut call), frame(kind::PING, flag::ACK, 0, b"12345678"));
+    respond(&mut call, &[("grpc-status", "0")]);
     assert!(matches!(call.next(), Want::Done(Ok(Answer { status: 200, .. }))));
 }
 
 #[test]
-fn a_message_is_packed_where_that_is_asked_for() {
+fn a_message_is_compressed_if_configured() {
     let mut call = Call::new(settings(true), b"hello".to_vec());
     assert!(matches!(call.next(), Want::Pack(bytes) if bytes == b"hello"));
     call.feed(b"p");
-    let first = said(&mut call);
+    let first = written(&mut call);
     let first = frames(first.strip_prefix(http2::PREFACE).expect("the preface").to_vec());
     assert_eq!(first[2].payload, b"\x01\0\0\0\x01p");
     let fields = hpack::Decoder::default().decode(&first[1].payload, 4096).expect("a block");
@@ -106,9 +106,9 @@ fn a_message_is_packed_where_that_is_asked_for() {
 
 #[test]
 fn a_long_message_waits_for_windows() {
-    let (mut call, mut data) = begun(vec![7; 200_000]);
+    let (mut call, mut data) = started(vec![7; 200_000]);
     assert_eq!(data.len(), 65_535);
-    said(&mut call);
+    written(&mut call);
     for (stream, more) in [(0, 200_000_u32), (1, 100_000), (1, 100_000)] {
         call.feed(&frame(kind::WINDOW_UPDATE, 0, stream, &more.to_be_bytes()));
         if let Want::Write(bytes) = call.next() {
@@ -120,45 +120,45 @@ fn a_long_message_waits_for_windows() {
     }
     assert_eq!(data.len(), 200_005);
     // A server may shrink the stream window, even below zero.
-    let (mut call, data) = begun(vec![7; 100_000]);
+    let (mut call, data) = started(vec![7; 100_000]);
     assert_eq!(data.len(), 65_535);
     call.feed(&frame(kind::SETTINGS, 0, 0, &[0, 4, 0, 0, 0, 0]));
-    said(&mut call);
+    written(&mut call);
     call.feed(&frame(kind::WINDOW_UPDATE, 0, 0, &1000_u32.to_be_bytes()));
     call.feed(&frame(kind::WINDOW_UPDATE, 0, 1, &1000_u32.to_be_bytes()));
-    assert!(matches!(call.next(), Want::Read(_)), "the stream still owes");
+    assert!(matches!(call.next(), Want::Read(_)), "the stream window is still negative");
     call.feed(&frame(kind::WINDOW_UPDATE, 0, 1, &65_535_u32.to_be_bytes()));
-    assert_eq!(frames(said(&mut call))[0].payload.len(), 1000);
+    assert_eq!(frames(written(&mut call))[0].payload.len(), 1000);
 }
 
 #[test]
-fn what_the_server_says_of_a_failure_is_told() {
-    let (mut call, _) = begun(Vec::new());
-    answer(&mut call, &[("grpc-status", "14"), ("grpc-message", "try%20later %C3%A9 100%")]);
+fn server_errors_are_reported() {
+    let (mut call, _) = started(Vec::new());
+    respond(&mut call, &[("grpc-status", "14"), ("grpc-message", "try%20later %C3%A9 100%")]);
     assert_eq!(error(&call), "rpc error: code = Unavailable desc = try later é 100%");
 
-    let (mut call, _) = begun(Vec::new());
+    let (mut call, _) = started(Vec::new());
     let flags = flag::END_HEADERS | flag::END_STREAM;
     let lines = block(&[(":status", "200"), ("grpc-status", "77")]);
     let (first, second) = lines.split_at(9);
     call.feed(&frame(kind::HEADERS, flag::END_STREAM, 1, first));
     call.feed(&frame(kind::CONTINUATION, flags & flag::END_HEADERS, 1, second));
-    assert_eq!(error(&call), "rpc error: code = 77 desc = ", "in one piece, in two frames");
+    assert_eq!(error(&call), "rpc error: code = 77 desc = ", "trailers only, in two frames");
 
-    let (mut call, _) = begun(Vec::new());
+    let (mut call, _) = started(Vec::new());
     let lines = block(&[(":status", "503")]);
     call.feed(&frame(kind::HEADERS, flags, 1, &lines));
     assert_eq!(error(&call), "unexpected status code 503");
 
-    let (mut call, _) = begun(Vec::new());
-    answer(&mut call, &[("x", "y")]);
+    let (mut call, _) = started(Vec::new());
+    respond(&mut call, &[("x", "y")]);
     assert_eq!(error(&call), "the response has no grpc-status");
 }
 
 #[test]
-fn broken_connections_and_broken_servers_end_it() {
+fn connection_and_protocol_errors_end_the_call() {
     let ends = |bytes: &[u8], text: &str| {
-        let (mut call, _) = begun(Vec::new());
+        let (mut call, _) = started(Vec::new());
         call.feed(bytes);
         assert_eq!(error(&call), text, "{bytes:?}");
         assert!(matches!(call.next(), Want::Done(Err(_))));
@@ -178,10 +178,10 @@ fn broken_connections_and_broken_servers_end_it() {
     ends(&cut, "http2: incomplete header block");
 
     let mut call = Call::new(settings(false), Vec::new());
-    said(&mut call);
+    written(&mut call);
     call.feed(b"HTTP/1.1 400 Bad Request\r\n\r\n");
     assert_eq!(error(&call), "the server does not support HTTP/2");
-    let (mut call, _) = begun(Vec::new());
+    let (mut call, _) = started(Vec::new());
     for _ in 0..1000 {
         call.feed(&frame(99, 0, 0, &[0; 10_000]));
     }
@@ -190,22 +190,22 @@ fn broken_connections_and_broken_servers_end_it() {
 
 proptest! {
     #[test]
-    fn no_bytes_make_it_panic(
-        pieces in proptest::collection::vec(any::<Vec<u8>>(), 0..8),
+    fn arbitrary_input_never_panics(
+        chunks in proptest::collection::vec(any::<Vec<u8>>(), 0..8),
         frames in proptest::collection::vec(
             (0_u8..11, any::<u8>(), 0_u32..3, proptest::collection::vec(any::<u8>(), 0..40)),
             0..20,
         ),
     ) {
-        let (mut call, _) = begun(vec![1; 70_000]);
+        let (mut call, _) = started(vec![1; 70_000]);
         for (kind, flags, stream, payload) in frames {
             call.feed(&frame(kind, flags, stream, &payload));
             call.next();
         }
-        let (mut other, _) = begun(Vec::new());
-        for piece in pieces {
-            call.feed(&piece);
-            other.feed(&piece);
+        let (mut other, _) = started(Vec::new());
+        for chunk in chunks {
+            call.feed(&chunk);
+            other.feed(&chunk);
             other.next();
         }
     }

@@ -53,7 +53,7 @@ fn header<'a>(exchange: &'a Exchange, name: &str) -> Option<&'a str> {
     exchange.headers.iter().find(|(it, _)| **it == *name).map(|(_, value)| value.expose())
 }
 
-fn answer(status: u16, body: &str) -> Fed {
+fn response(status: u16, body: &str) -> Fed {
     let headers = [("content-type".into(), "application/json".into())].into();
     Fed::Sent(Ok(Answer { status, headers, body: body.into() }))
 }
@@ -61,53 +61,53 @@ fn answer(status: u16, body: &str) -> Fed {
 const TOKEN: &str = r#"{"access_token":"t0ken","token_type":"bearer","expires_in":60}"#;
 
 #[test]
-fn a_token_comes_before_the_notification_and_is_used_again() {
+fn a_token_is_fetched_first_and_reused() {
     let job = of(config());
     let mut first = attempt(0, None);
-    let asked = sent(first.step(&job, Fed::Start));
-    assert_eq!((asked.method, asked.url.expose()), ("POST", "http://tokens/t"));
+    let token_request = sent(first.step(&job, Fed::Start));
+    assert_eq!((token_request.method, token_request.url.expose()), ("POST", "http://tokens/t"));
     // the+id:s%26cret
     let pair = STANDARD.encode("the+id:s%26cret");
-    assert_eq!(header(&asked, "Authorization"), Some(&*format!("Basic {pair}")));
-    assert_eq!(header(&asked, "Content-Type"), Some("application/x-www-form-urlencoded"));
-    assert_eq!(header(&asked, "User-Agent"), Some("Alertmanager/0.33.1"));
-    assert_eq!(body(&asked), "grant_type=client_credentials&scope=a+b+c&x=1%26");
+    assert_eq!(header(&token_request, "Authorization"), Some(&*format!("Basic {pair}")));
+    assert_eq!(header(&token_request, "Content-Type"), Some("application/x-www-form-urlencoded"));
+    assert_eq!(header(&token_request, "User-Agent"), Some("Alertmanager/0.33.1"));
+    assert_eq!(body(&token_request), "grant_type=client_credentials&scope=a+b+c&x=1%26");
 
-    let told = sent(first.step(&job, answer(200, TOKEN)));
-    assert_eq!(header(&told, "Authorization"), Some("Bearer t0ken"));
-    assert!(body(&told).contains("\"receiver\""));
-    let Step::Done(Outcome::Delivered) = first.step(&job, answer(200, "")) else { panic!() };
+    let delivery = sent(first.step(&job, response(200, TOKEN)));
+    assert_eq!(header(&delivery, "Authorization"), Some("Bearer t0ken"));
+    assert!(body(&delivery).contains("\"receiver\""));
+    let Step::Done(Outcome::Delivered) = first.step(&job, response(200, "")) else { panic!() };
 
     // The token is reused until ten seconds before it expires.
     let mut second = attempt(49, Some(&first));
-    let told = sent(second.step(&job, Fed::Start));
-    assert_eq!(header(&told, "Authorization"), Some("Bearer t0ken"));
+    let delivery = sent(second.step(&job, Fed::Start));
+    assert_eq!(header(&delivery, "Authorization"), Some("Bearer t0ken"));
     let mut late = attempt(50, Some(&first));
     assert_eq!(sent(late.step(&job, Fed::Start)).url.expose(), "http://tokens/t");
     // Another secret needs another token.
     let mut other = config();
     other.client_secret = None;
-    let asked = sent(attempt(1, Some(&first)).step(&of(other), Fed::Start));
-    assert_eq!(asked.url.expose(), "http://tokens/t");
+    let token_request = sent(attempt(1, Some(&first)).step(&of(other), Fed::Start));
+    assert_eq!(token_request.url.expose(), "http://tokens/t");
 }
 
 #[test]
-fn the_way_to_ask_is_found_out_once() {
+fn the_auth_style_is_probed_once() {
     let job = of(config());
     let mut first = attempt(0, None);
     first.step(&job, Fed::Start);
-    let again = sent(first.step(&job, answer(401, "{}")));
+    let again = sent(first.step(&job, response(401, "{}")));
     assert_eq!(header(&again, "Authorization"), None);
     assert_eq!(
         body(&again),
         "client_id=the+id&client_secret=s%26cret&grant_type=client_credentials&scope=a+b+c&x=1%26"
     );
-    sent(first.step(&job, answer(200, TOKEN)));
-    first.step(&job, answer(200, ""));
+    sent(first.step(&job, response(200, TOKEN)));
+    first.step(&job, response(200, ""));
     let mut second = attempt(100, Some(&first));
     assert!(body(&sent(second.step(&job, Fed::Start))).contains("client_secret="));
     // A style that has worked is not probed again.
-    let Step::Done(Outcome::Retry { error, .. }) = second.step(&job, answer(500, "s&cret? no"))
+    let Step::Done(Outcome::Retry { error, .. }) = second.step(&job, response(500, "s&cret? no"))
     else {
         panic!()
     };
@@ -118,21 +118,21 @@ fn the_way_to_ask_is_found_out_once() {
 }
 
 #[test]
-fn a_token_that_was_taken_back_is_replaced_once() {
+fn a_revoked_token_is_replaced_once() {
     let job = of(config());
     let mut first = attempt(0, None);
     first.step(&job, Fed::Start);
-    first.step(&job, answer(200, TOKEN));
-    first.step(&job, answer(200, ""));
+    first.step(&job, response(200, TOKEN));
+    first.step(&job, response(200, ""));
 
     let mut second = attempt(1, Some(&first));
     second.step(&job, Fed::Start);
-    let asked = sent(second.step(&job, answer(401, "no")));
-    assert_eq!(asked.url.expose(), "http://tokens/t");
-    let told = sent(second.step(&job, answer(200, &TOKEN.replace("t0ken", "n3wtok"))));
-    assert_eq!(header(&told, "Authorization"), Some("Bearer n3wtok"));
+    let token_request = sent(second.step(&job, response(401, "no")));
+    assert_eq!(token_request.url.expose(), "http://tokens/t");
+    let delivery = sent(second.step(&job, response(200, &TOKEN.replace("t0ken", "n3wtok"))));
+    assert_eq!(header(&delivery, "Authorization"), Some("Bearer n3wtok"));
     // Rejection of a fresh token is a permanent failure, and the token is discarded.
-    let Step::Done(Outcome::Fail { error, .. }) = second.step(&job, answer(401, "no n3wtok"))
+    let Step::Done(Outcome::Fail { error, .. }) = second.step(&job, response(401, "no n3wtok"))
     else {
         panic!()
     };
@@ -142,7 +142,7 @@ fn a_token_that_was_taken_back_is_replaced_once() {
 }
 
 #[test]
-fn refusals_say_why_and_hide_secrets() {
+fn token_errors_give_the_reason_without_secrets() {
     let job = of(OAuth2 { client_secret: None, ..config() });
     for (status, text, want) in [
         (400, r#"{"error":"invalid_client","error_description":"no"}"#, r#""invalid_client" "no""#),
@@ -154,8 +154,8 @@ fn refusals_say_why_and_hide_secrets() {
     ] {
         let mut attempt = attempt(0, None);
         attempt.step(&job, Fed::Start);
-        sent(attempt.step(&job, answer(status, text)));
-        let Step::Done(Outcome::Retry { error, .. }) = attempt.step(&job, answer(status, text))
+        sent(attempt.step(&job, response(status, text)));
+        let Step::Done(Outcome::Retry { error, .. }) = attempt.step(&job, response(status, text))
         else {
             panic!("{text}")
         };
@@ -171,7 +171,7 @@ fn refusals_say_why_and_hide_secrets() {
 }
 
 #[test]
-fn answers_of_many_servers_are_understood() {
+fn token_response_variants_are_parsed() {
     let read = |kind: &str, body: &str| {
         let headers = [("content-type".into(), kind.into())].into();
         parse(&Answer { status: 200, headers, body: body.into() })
@@ -195,7 +195,7 @@ fn answers_of_many_servers_are_understood() {
 }
 
 #[test]
-fn impossible_requests_end_at_once() {
+fn invalid_settings_fail_immediately() {
     for config in [
         OAuth2 { token_url: "s3cret".into(), ..config() },
         OAuth2 { endpoint_params: vec![("scope".into(), "s3cret".into())], ..config() },
@@ -213,12 +213,12 @@ fn impossible_requests_end_at_once() {
     }
     let mut other = config();
     other.endpoint_params = vec![("grant_type".into(), "password".into())];
-    let asked = sent(attempt(0, None).step(&of(other), Fed::Start));
-    assert!(body(&asked).starts_with("grant_type=password&"));
+    let token_request = sent(attempt(0, None).step(&of(other), Fed::Start));
+    assert!(body(&token_request).starts_with("grant_type=password&"));
 }
 
 #[test]
-fn assertions_are_signed_outside() {
+fn assertions_are_signed_by_the_runtime() {
     let map = |entries: &[(&str, Any)]| {
         Any::Map(entries.iter().map(|(name, value)| (Any::text(name), value.clone())).collect())
     };
@@ -230,10 +230,10 @@ fn assertions_are_signed_outside() {
         ..config()
     };
     let job = of(config);
-    let asked = sent(attempt(0, None).step(&job, Fed::Start));
-    assert!(!format!("{asked:?}").contains("PEM"));
-    assert_eq!(header(&asked, "Authorization"), None);
-    let signed = asked
+    let token_request = sent(attempt(0, None).step(&job, Fed::Start));
+    assert!(!format!("{token_request:?}").contains("PEM"));
+    assert_eq!(header(&token_request, "Authorization"), None);
+    let signed = token_request
         .signed(|signing| {
             assert_eq!((&*signing.algorithm, signing.key.expose()), ("RS256", "PEM"));
             Ok(b"\xff\xfe".to_vec())
@@ -262,7 +262,7 @@ fn assertions_are_signed_outside() {
     );
     assert_eq!(parts[2], "__4");
 
-    let asked = sent(attempt(0, None).step(&job, Fed::Start));
-    let error = asked.signed(|_| Err("no key".into())).expect_err("unsigned");
+    let token_request = sent(attempt(0, None).step(&job, Fed::Start));
+    let error = token_request.signed(|_| Err("no key".into())).expect_err("unsigned");
     assert_eq!(error.message, "oauth2: cannot sign the assertion: no key");
 }

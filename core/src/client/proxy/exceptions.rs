@@ -17,7 +17,7 @@ enum Exception {
         /// In lower case, with a leading dot.
         suffix: String,
         /// Whether the domain itself matches, in addition to its subdomains.
-        itself: bool,
+        includes_apex: bool,
         port: Option<u16>,
     },
 }
@@ -37,21 +37,21 @@ impl Exceptions {
     }
 
     /// Returns whether a target bypasses the proxy.
-    pub(super) fn hold(&self, host: &str, port: u16) -> bool {
+    pub(super) fn bypasses(&self, host: &str, port: u16) -> bool {
         if host == "localhost" {
             return true;
         }
-        let address = host.parse::<IpAddr>().ok().map(plain);
+        let address = host.parse::<IpAddr>().ok().map(canonical);
         if address.is_some_and(|address| address.is_loopback()) {
             return true;
         }
         let host = host.trim().to_lowercase();
-        self.0.iter().any(|exception| exception.holds(&host, address, port))
+        self.0.iter().any(|exception| exception.applies_to(&host, address, port))
     }
 }
 
 /// Converts an IPv4-mapped IPv6 address to IPv4.
-fn plain(address: IpAddr) -> IpAddr {
+fn canonical(address: IpAddr) -> IpAddr {
     address.to_canonical()
 }
 
@@ -75,25 +75,25 @@ impl Exception {
         };
         let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
         if let Ok(address) = host.parse() {
-            return Some(Self::Address(plain(address), port));
+            return Some(Self::Address(canonical(address), port));
         }
         let host = host.strip_prefix('*').filter(|rest| rest.starts_with('.')).unwrap_or(host);
         match host.strip_prefix('.') {
             _ if host.is_empty() => None,
-            Some(_) => Some(Self::Domain { suffix: host.into(), itself: false, port }),
-            None => Some(Self::Domain { suffix: format!(".{host}"), itself: true, port }),
+            Some(_) => Some(Self::Domain { suffix: host.into(), includes_apex: false, port }),
+            None => Some(Self::Domain { suffix: format!(".{host}"), includes_apex: true, port }),
         }
     }
 
-    fn holds(&self, host: &str, address: Option<IpAddr>, to: u16) -> bool {
+    fn applies_to(&self, host: &str, address: Option<IpAddr>, to: u16) -> bool {
         match self {
             Self::All => true,
             Self::Network(network, bits) => address.is_some_and(|it| is_in(it, *network, *bits)),
             Self::Address(known, port) => {
                 address == Some(*known) && port.is_none_or(|port| port == to)
             }
-            Self::Domain { suffix, itself, port } => {
-                let matches = host.ends_with(&**suffix) || (*itself && *host == suffix[1..]);
+            Self::Domain { suffix, includes_apex, port } => {
+                let matches = host.ends_with(&**suffix) || (*includes_apex && *host == suffix[1..]);
                 matches && port.is_none_or(|port| port == to)
             }
         }

@@ -30,12 +30,12 @@ fn exchange(url: &str, proxies: Proxies) -> Exchange {
 }
 
 /// Whether a URL is reached through the proxy.
-fn through(no_proxy: &str, url: &str) -> bool {
+fn is_proxied(no_proxy: &str, url: &str) -> bool {
     exchange(url, proxies("http://proxy:3128", no_proxy)).way().expect("usable").proxy.is_some()
 }
 
 #[test]
-fn without_exceptions_everything_goes_through() {
+fn without_no_proxy_everything_is_proxied() {
     let all = proxies("http://proxy", "");
     for url in ["http://127.0.0.1/", "https://localhost:1/", "http://h/"] {
         assert!(exchange(url, all.clone()).way().expect("usable").proxy.is_some(), "{url}");
@@ -46,11 +46,11 @@ fn without_exceptions_everything_goes_through() {
 }
 
 #[test]
-fn with_a_list_of_exceptions_this_host_is_one() {
+fn with_no_proxy_localhost_is_not_proxied() {
     for url in ["http://127.0.0.1/", "http://127.9.9.9/", "https://localhost:1/", "http://[::1]/"] {
-        assert!(!through("elsewhere", url), "{url}");
+        assert!(!is_proxied("elsewhere", url), "{url}");
     }
-    assert!(through("elsewhere", "http://localhost.x/") && through(" , ,", "http://h/"));
+    assert!(is_proxied("elsewhere", "http://localhost.x/") && is_proxied(" , ,", "http://h/"));
 }
 
 #[test]
@@ -86,7 +86,7 @@ fn exceptions_by_name_address_and_port() {
         (":80", "http://h/", false),
         ("a,b,h", "http://h/", true),
     ] {
-        assert_eq!(!through(list, url), direct, "{list} {url}");
+        assert_eq!(!is_proxied(list, url), direct, "{list} {url}");
     }
 }
 
@@ -118,7 +118,7 @@ fn the_environment_names_a_proxy_for_each_scheme() {
 }
 
 #[test]
-fn unusable_proxies_are_refused_in_silence_about_them() {
+fn invalid_proxy_urls_are_rejected_without_being_quoted() {
     for url in ["s3cret", "ftp://s3cret", "http://s3cret:x", "http://u:s3cret@", "http://"] {
         let error = Proxies::new(&config(url, ""), &Environment::new()).expect_err(url);
         assert!(!error.contains("s3cret"), "{error}");
@@ -130,7 +130,7 @@ fn unusable_proxies_are_refused_in_silence_about_them() {
 }
 
 #[test]
-fn ways_say_what_goes_where() {
+fn direct_forwarded_and_tunnelled_requests_are_planned() {
     let way = |url: &str, proxy: &str| exchange(url, proxies(proxy, "")).way().expect("usable");
     let direct = way("HTTPS://h:8443?q#f", "");
     assert_eq!((direct.dial(), &*direct.target(), direct.needs_tls()), (("h", 8443), "/?q", true));
@@ -162,16 +162,16 @@ fn tunnel(proxy: &ProxyConfig, url: &str) -> Tunnel {
 }
 
 /// Feeds each chunk to the tunnel and returns the resulting steps.
-fn talk(mut tunnel: Tunnel, heard: &[&[u8]]) -> Result<Vec<TunnelStep>, SendError> {
-    core::iter::once(&&b""[..]).chain(heard).map(|heard| tunnel.step(heard)).collect()
+fn run_handshake(mut tunnel: Tunnel, received: &[&[u8]]) -> Result<Vec<TunnelStep>, SendError> {
+    core::iter::once(&&b""[..]).chain(received).map(|received| tunnel.step(received)).collect()
 }
 
 #[test]
-fn connect_asks_as_go_does() {
+fn the_connect_request_matches_that_of_go() {
     let mut config = config("http://u:p@proxy", "");
     let line = |name: &str, value: &str| (Arc::from(name), vec![Secret::new(value)]);
     config.connect_header = vec![line("X-A", "1"), line("proxy-authorization", "replaced")];
-    let steps = talk(
+    let steps = run_handshake(
         tunnel(&config, "https://h/secret"),
         &[b"HTTP/1.0 200 Yes\r\n", b"Via: x\r\n\r", b"\n"],
     );
@@ -184,20 +184,20 @@ fn connect_asks_as_go_does() {
 #[test]
 fn connect_may_be_refused() {
     let config = config("http://proxy", "");
-    for (answer, want) in [
+    for (response, want) in [
         ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "Proxy Authentication Required"),
         ("HTTP/1.1 502\r\n\r\n", "unknown status code"),
         ("SSH-2.0-x\r\n\r\n", "proxyconnect tcp: malformed HTTP response"),
         (&*"x".repeat(20_000), "proxyconnect tcp: the proxy's response is too long"),
     ] {
-        let error = talk(tunnel(&config, "https://[::1]/"), &[answer.as_bytes()]);
+        let error = run_handshake(tunnel(&config, "https://[::1]/"), &[response.as_bytes()]);
         assert_eq!(error.expect_err("refused").message, want);
     }
 }
 
 #[test]
-fn socks_with_and_without_a_name() {
-    let steps = talk(
+fn socks_with_and_without_authentication() {
+    let steps = run_handshake(
         tunnel(&config("socks5://proxy", ""), "https://h/"),
         &[&[5], &[0], &[], &[5, 0], &[0, 3, 1, b'x', 0], &[0]],
     )
@@ -206,7 +206,7 @@ fn socks_with_and_without_a_name() {
     assert_eq!(steps[2], TunnelStep::Write(vec![5, 1, 0, 3, 1, b'h', 1, 187]));
     assert_eq!(steps[4..], [TunnelStep::Read, TunnelStep::Read, TunnelStep::Open]);
 
-    let steps = talk(
+    let steps = run_handshake(
         tunnel(&config("socks5://u:pw@proxy", ""), "http://1.2.3.4:5/"),
         &[&[5, 2], &[1, 0], &[5, 0, 0, 1, 0, 0, 0, 0, 0, 0]],
     )
@@ -216,31 +216,31 @@ fn socks_with_and_without_a_name() {
     assert_eq!(steps[2], TunnelStep::Write(vec![5, 1, 0, 1, 1, 2, 3, 4, 0, 5]));
     assert_eq!(steps[3], TunnelStep::Open);
 
-    for (heard, want) in [
+    for (received, want) in [
         (&[&[5, 255][..]][..], "no acceptable authentication methods"),
         (&[b"HT"], "unexpected protocol version"),
         (&[&[5, 2], &[1, 1]], "username/password authentication failed"),
         (&[&[5, 0], &[5, 5, 0, 1]], "unknown error connection refused"),
     ] {
-        let error = talk(tunnel(&config("socks5://u:p@proxy", ""), "http://h/"), heard);
+        let error = run_handshake(tunnel(&config("socks5://u:p@proxy", ""), "http://h/"), received);
         assert!(error.expect_err("refused").message.ends_with(want), "{want}");
     }
 }
 
 proptest::proptest! {
     #[test]
-    fn nothing_that_a_proxy_says_panics(
+    fn arbitrary_proxy_responses_never_panic(
         socks: bool,
-        heard in proptest::collection::vec(proptest::collection::vec(0u8..9, 0..6), 0..6),
+        received in proptest::collection::vec(proptest::collection::vec(0u8..9, 0..6), 0..6),
         list in ".{0,30}",
     ) {
         let url = if socks { "socks5://u:p@proxy" } else { "http://proxy" };
         let mut tunnel = tunnel(&config(url, ""), "https://h/");
-        for heard in core::iter::once(&Vec::new()).chain(&heard) {
-            if tunnel.step(heard).is_err() {
+        for received in core::iter::once(&Vec::new()).chain(&received) {
+            if tunnel.step(received).is_err() {
                 break;
             }
         }
-        through(&list, "http://h/");
+        is_proxied(&list, "http://h/");
     }
 }

@@ -41,7 +41,7 @@ fn line(name: &str, value: &str) -> (String, String) {
 }
 
 #[test]
-fn authorization_is_what_is_configured() {
+fn the_authorization_header_follows_the_settings() {
     let secret = |text: &str| Some(SecretSource::Inline(Secret::new(text)));
     let basic = |user: &str| Auth::Basic {
         username: Some(TextSource::Inline(user.into())),
@@ -89,7 +89,7 @@ fn configured_headers_are_added_in_order() {
 }
 
 #[test]
-fn urls_are_made_fit_for_clients() {
+fn urls_are_normalized_or_rejected() {
     for (url, want) in [
         ("http://h", "http://h"),
         ("HTTPS://h:1/a?b=c#d", "https://h:1/a?b=c"),
@@ -118,13 +118,13 @@ fn urls_are_made_fit_for_clients() {
     }
 }
 
-fn judged(status: u16, body: &str, headers: &[(&str, &str)]) -> Outcome {
+fn classified(status: u16, body: &str, headers: &[(&str, &str)]) -> Outcome {
     let headers = headers.iter().map(|(n, v)| (n.to_string(), v.to_string())).collect();
-    let answer = Answer { status, headers, body: body.into() };
-    let detail = String::from_utf8_lossy(&answer.body).into_owned();
+    let response = Answer { status, headers, body: body.into() };
+    let detail = String::from_utf8_lossy(&response.body).into_owned();
     judge(
         a_job(HttpConfig::default()).notification.tick,
-        &answer,
+        &response,
         &Hidden::default(),
         &[418],
         &detail,
@@ -132,9 +132,9 @@ fn judged(status: u16, body: &str, headers: &[(&str, &str)]) -> Outcome {
 }
 
 #[test]
-fn answers_are_classified() {
+fn responses_are_classified() {
     for status in [200, 201, 204, 299] {
-        assert_eq!(judged(status, "ignored", &[]), Outcome::Delivered);
+        assert_eq!(classified(status, "ignored", &[]), Outcome::Delivered);
     }
     for (status, again, cause) in [
         (101, false, Cause::Other),
@@ -155,15 +155,15 @@ fn answers_are_classified() {
         } else {
             Outcome::Fail { error, cause }
         };
-        assert_eq!(judged(status, "why", &[]), want);
+        assert_eq!(classified(status, "why", &[]), want);
     }
-    let Outcome::Retry { error, .. } = judged(503, "", &[]) else { panic!("retried") };
+    let Outcome::Retry { error, .. } = classified(503, "", &[]) else { panic!("retried") };
     assert_eq!(error, "unexpected status code 503");
 }
 
 #[test]
 fn retry_after_is_honoured_within_its_limit() {
-    let wait = |status, value| match judged(status, "", &[("retry-after", value)]) {
+    let wait = |status, value| match classified(status, "", &[("retry-after", value)]) {
         Outcome::Retry { retry_after, .. } => Some(retry_after.map(|wait| wait.as_secs())),
         _ => None,
     };
@@ -179,7 +179,7 @@ fn retry_after_is_honoured_within_its_limit() {
 }
 
 #[test]
-fn transport_errors_are_tried_again_unless_the_request_is_unusable() {
+fn transport_errors_are_retried_unless_the_request_is_invalid() {
     let job = a_job(HttpConfig::default());
     for (kind, again) in [
         (SendErrorKind::Connection, true),
@@ -206,8 +206,10 @@ fn transport_errors_are_tried_again_unless_the_request_is_unusable() {
 }
 
 #[test]
-fn long_answers_are_cut_in_error_texts() {
-    let Outcome::Fail { error, .. } = judged(400, &"é".repeat(5000), &[]) else { panic!("final") };
+fn long_responses_are_truncated_in_errors() {
+    let Outcome::Fail { error, .. } = classified(400, &"é".repeat(5000), &[]) else {
+        panic!("final")
+    };
     assert!(error.ends_with("é…"));
     assert!(error.len() <= "unexpected status code 400: ".len() + ERROR_DETAIL_BYTES_MAX);
 }
@@ -231,7 +233,7 @@ proptest! {
     }
 
     #[test]
-    fn whatever_the_url_the_request_is_sound(url in "(https?://)?\\PC{0,40}") {
+    fn url_normalization_is_idempotent_and_yields_ascii(url in "(https?://)?\\PC{0,40}") {
         if let Ok(made) = exchange(&url, HttpConfig::default()) {
             prop_assert!(made.url.expose().bytes().all(|b| b.is_ascii_graphic()));
             let again = exchange(made.url.expose(), HttpConfig::default()).expect("still usable");

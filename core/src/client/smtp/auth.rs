@@ -122,13 +122,13 @@ impl Login {
 
 /// An authentication exchange in progress.
 #[derive(Clone, Debug)]
-pub(super) struct Exchange {
+pub(super) struct AuthExchange {
     pub(super) mechanism: Mechanism,
     /// How many challenges were answered.
     answered: usize,
 }
 
-impl Exchange {
+impl AuthExchange {
     /// Starts the exchange, and returns it with the AUTH command.
     pub(super) fn begin(
         mechanism: Mechanism,
@@ -173,7 +173,7 @@ impl Exchange {
                 let code = hmac_md5(login.secret.expose().as_bytes(), &challenge);
                 let mut response = format!("{} ", login.username);
                 for byte in code {
-                    write!(response, "{byte:02x}").expect("a String takes every write");
+                    write!(response, "{byte:02x}").expect("writing to a String cannot fail");
                 }
                 Ok(STANDARD.encode(response))
             }

@@ -45,44 +45,44 @@ fn mail() -> Mail {
 
 /// Runs a session against scripted replies, in which `TLS` marks a handshake. Returns the client's
 /// commands and the result. When the script ends, the server closes the connection.
-fn play(mut session: Session, says: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
-    let mut says = says.iter();
-    let mut heard = Vec::new();
+fn run_session(mut session: Session, script: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
+    let mut script = script.iter();
+    let mut commands = Vec::new();
     loop {
         match session.next() {
-            Want::Done(result) => return (heard, result),
+            Want::Done(result) => return (commands, result),
             Want::Read(within) => {
                 assert!(within > Duration::ZERO);
-                let line = says.next().copied().unwrap_or_default();
-                assert_ne!(line, "TLS", "after {heard:?}");
+                let line = script.next().copied().unwrap_or_default();
+                assert_ne!(line, "TLS", "after {commands:?}");
                 session.feed(line.as_bytes());
             }
-            Want::Pack(_) => panic!("mails are not packed"),
+            Want::Pack(_) => panic!("emails are not compressed"),
             Want::StartTls => {
-                heard.push("TLS".to_string());
-                assert_eq!(says.next(), Some(&"TLS"), "after {heard:?}");
+                commands.push("TLS".to_string());
+                assert_eq!(script.next(), Some(&"TLS"), "after {commands:?}");
             }
             Want::Write(bytes) => {
-                heard.push(String::from_utf8(bytes).expect("text").trim_end().to_owned());
+                commands.push(String::from_utf8(bytes).expect("text").trim_end().to_owned());
             }
         }
     }
 }
 
-fn plain(says: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
-    play(Session::new(settings(Security::None, None), mail()), says)
+fn plain(script: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
+    run_session(Session::new(settings(Security::None, None), mail()), script)
 }
 
 /// Runs a session over TLS that authenticates. Returns the commands after EHLO, and the result.
-fn log_in(login: Login, offers: &str, says: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
+fn log_in(login: Login, offers: &str, script: &[&str]) -> (Vec<String>, Result<Answer, SendError>) {
     let ehlo = format!("250-x\r\n250 AUTH {offers}\r\n");
     let mut all = vec!["TLS", "220 x\r\n", &ehlo];
-    all.extend(says);
-    let (mut heard, result) =
-        play(Session::new(settings(Security::Implicit, Some(login)), mail()), &all);
-    assert_eq!(heard[..2], ["TLS", "EHLO am.example"]);
-    heard.drain(..2);
-    (heard, result)
+    all.extend(script);
+    let (mut commands, result) =
+        run_session(Session::new(settings(Security::Implicit, Some(login)), mail()), &all);
+    assert_eq!(commands[..2], ["TLS", "EHLO am.example"]);
+    commands.drain(..2);
+    (commands, result)
 }
 
 #[track_caller]
@@ -102,8 +102,8 @@ fn text(result: Result<Answer, SendError>) -> String {
 }
 
 #[test]
-fn a_mail_is_handed_in() {
-    let (heard, result) = plain(&[
+fn a_mail_is_submitted() {
+    let (commands, result) = plain(&[
         "220 mail.example ESMTP\r\n",
         "250-mail.example\r\n250-SIZE 1000\r\n250-8bitmime\r\n250 SMTPUTF8\r\n",
         "250 2.1.0 Ok\r\n",
@@ -114,7 +114,7 @@ fn a_mail_is_handed_in() {
         "221 Bye\r\n",
     ]);
     assert_eq!(
-        heard,
+        commands,
         [
             "EHLO am.example",
             "MAIL FROM:<a@b> BODY=8BITMIME SMTPUTF8",
@@ -125,12 +125,12 @@ fn a_mail_is_handed_in() {
             "QUIT",
         ]
     );
-    let answer = result.expect("it was accepted");
-    assert_eq!((answer.status, &*answer.body), (250, &b"2.0.0 Ok: queued as 1"[..]));
+    let response = result.expect("it was accepted");
+    assert_eq!((response.status, &*response.body), (250, &b"2.0.0 Ok: queued as 1"[..]));
 }
 
 #[test]
-fn bytes_may_come_in_any_pieces() {
+fn replies_may_arrive_in_any_chunks() {
     let replies = [
         "220-a\n220 b\r\n",
         "250 x\r\n",
@@ -140,27 +140,27 @@ fn bytes_may_come_in_any_pieces() {
         "354 x\r\n",
         "250 x\r\n",
     ];
-    let pieces: Vec<&str> =
+    let chunks: Vec<&str> =
         replies.iter().flat_map(|reply| (0..reply.len()).map(|at| &reply[at..=at])).collect();
-    let (heard, result) = plain(&pieces);
+    let (commands, result) = plain(&chunks);
     assert!(result.is_ok(), "{result:?}");
-    assert_eq!(heard.len(), 7, "{heard:?}");
+    assert_eq!(commands.len(), 7, "{commands:?}");
 }
 
 #[test]
-fn old_servers_are_greeted_in_the_old_way() {
-    let (heard, result) = plain(&["220 x\r\n", "502 what?\r\n", "250 x\r\n", "550 no\r\n"]);
-    assert_eq!(heard, ["EHLO am.example", "HELO am.example", "MAIL FROM:<a@b>", "QUIT"]);
+fn ehlo_falls_back_to_helo() {
+    let (commands, result) = plain(&["220 x\r\n", "502 what?\r\n", "250 x\r\n", "550 no\r\n"]);
+    assert_eq!(commands, ["EHLO am.example", "HELO am.example", "MAIL FROM:<a@b>", "QUIT"]);
     assert_eq!(text(result), "send MAIL command: 550 no");
-    let (heard, result) = plain(&["220 x\r\n", "421 later\r\n"]);
-    assert_eq!(heard, ["EHLO am.example"], "one that hangs up is not asked again");
+    let (commands, result) = plain(&["220 x\r\n", "421 later\r\n"]);
+    assert_eq!(commands, ["EHLO am.example"], "no command follows a 421");
     assert_eq!(text(result), "send EHLO command: 421 later");
 }
 
 #[test]
 fn every_refusal_is_reported() {
     let start = ["220 x\r\n", "250 x\r\n"];
-    let after = |says: &[&'static str]| text(plain(&[&start[..], says].concat()).1);
+    let after = |script: &[&'static str]| text(plain(&[&start[..], script].concat()).1);
     assert_eq!(text(plain(&["554 no\r\n"]).1), "create SMTP client: 554 no");
     assert_eq!(
         text(plain(&["220 x\r\n", "500 a\r\n", "500-b\r\n500 c\r\n"]).1),
@@ -170,11 +170,11 @@ fn every_refusal_is_reported() {
     assert_eq!(after(&["250 x\r\n", who, who]), "send RCPT command: 550 5.1.1 who?");
     let (_, result) = plain(&["220 x\r\n", "250 x\r\n", "250 x\r\n", who, "450 later\r\n"]);
     let deferred = |result: Result<Answer, SendError>| {
-        let answer = result.expect("the server works");
-        (answer.status, String::from_utf8(answer.body).expect("text"))
+        let response = result.expect("the server works");
+        (response.status, String::from_utf8(response.body).expect("text"))
     };
     let expected = "send RCPT command: 550 5.1.1 who?; 450 later";
-    assert_eq!(deferred(result), (450, expected.into()), "one of them may take it later");
+    assert_eq!(deferred(result), (450, expected.into()), "one recipient is only deferred");
     let two = ["250 x\r\n", "250 x\r\n", "250 x\r\n"];
     let (_, result) = plain(&[&start[..], &two, &["451 no\r\n"]].concat());
     assert_eq!(deferred(result), (451, "send DATA command: 451 no".into()));
@@ -183,40 +183,40 @@ fn every_refusal_is_reported() {
     assert_eq!(
         after(&data),
         "delivery failure: EOF: the server closed the connection",
-        "nobody knows whether it took the mail"
+        "the delivery is unconfirmed"
     );
     let long = format!("554 {}\r\n", "x".repeat(5000));
     assert!(text(plain(&[&long]).1).len() < 2000);
 }
 
 #[test]
-fn a_refused_recipient_leaves_the_mail_to_the_others() {
+fn a_refused_recipient_does_not_block_the_others() {
     let hello = ["220 x\r\n", "250 x\r\n"];
     let rest = ["354 x\r\n", "250 x\r\n", "221 x\r\n"];
-    let says = [&hello[..], &["250 x\r\n", "550 who?\r\n", "250 x\r\n"], &rest].concat();
-    let (heard, result) = plain(&says);
-    let answer = result.expect("one has the mail");
-    assert_eq!(answer.headers, [(REFUSED.to_string(), "c@d: 550 who?".to_string())]);
-    assert_eq!(heard[2..5], ["RCPT TO:<c@d>", "RCPT TO:<e@f>", "DATA"]);
+    let script = [&hello[..], &["250 x\r\n", "550 who?\r\n", "250 x\r\n"], &rest].concat();
+    let (commands, result) = plain(&script);
+    let response = result.expect("one has the mail");
+    assert_eq!(response.headers, [(REFUSED.to_string(), "c@d: 550 who?".to_string())]);
+    assert_eq!(commands[2..5], ["RCPT TO:<c@d>", "RCPT TO:<e@f>", "DATA"]);
     // A recipient over the server's limit gets the email in a second transaction.
     let (once, again) = (["250 x\r\n", "250 x\r\n", "452 too many\r\n"], ["250 x\r\n"; 2]);
-    let says = [&hello[..], &once, &rest[..2], &again, &rest].concat();
-    let (heard, result) = plain(&says);
+    let script = [&hello[..], &once, &rest[..2], &again, &rest].concat();
+    let (commands, result) = plain(&script);
     assert_eq!(result.expect("both have it").headers, []);
-    assert_eq!(heard[6..9], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
+    assert_eq!(commands[6..9], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
     // A failure of the second transaction does not undo the first.
-    let says = [&hello[..], &once, &rest[..2], &["451 no\r\n"]].concat();
-    let answer = plain(&says).1.expect("the first has it");
-    assert_eq!(answer.headers, [(TRY_LATER.to_string(), "e@f\n452 too many".to_string())]);
+    let script = [&hello[..], &once, &rest[..2], &["451 no\r\n"]].concat();
+    let response = plain(&script).1.expect("the first has it");
+    assert_eq!(response.headers, [(TRY_LATER.to_string(), "e@f\n452 too many".to_string())]);
 }
 
 #[test]
 fn an_accepted_mail_stays_accepted() {
     let taken = ["220 x\r\n", "250 x\r\n", "250 x\r\n", "250 x\r\n", "250 x\r\n", "354 x\r\n"];
     for rest in [&["250 x\r\n"][..], &["250 x\r\n", "garbage\r\n"], &["250 x\r\n421 bye\r\n"]] {
-        let (heard, result) = plain(&[&taken[..], rest].concat());
+        let (commands, result) = plain(&[&taken[..], rest].concat());
         assert!(result.is_ok(), "{rest:?}: {result:?}");
-        assert_eq!(heard.last().map(String::as_str), Some("QUIT"));
+        assert_eq!(commands.last().map(String::as_str), Some("QUIT"));
     }
     let mut session = Session::new(settings(Security::None, None), mail());
     for line in taken.iter().chain(&["250 x\r\n"]) {
@@ -232,22 +232,23 @@ fn an_accepted_mail_stays_accepted() {
 }
 
 #[test]
-fn tls_begins_when_it_has_to() {
+fn tls_starts_as_configured() {
     let offers = "250-x\r\n250 STARTTLS\r\n";
     let session = |security| Session::new(settings(security, None), mail());
-    let (heard, _) = play(
+    let (commands, _) = run_session(
         session(Security::Required),
         &["220 x\r\n", offers, "220 go\r\n", "TLS", "250-x\r\n250 8BITMIME\r\n", "550 no\r\n"],
     );
     let expected = ["EHLO am.example", "STARTTLS", "TLS", "EHLO am.example"];
-    assert_eq!(heard[..4], expected);
-    assert_eq!(heard[4..], ["MAIL FROM:<a@b> BODY=8BITMIME", "QUIT"]);
-    let (heard, _) = play(session(Security::Implicit), &["TLS", "220 x\r\n", offers, "550 no\r\n"]);
-    assert_eq!(heard, ["TLS", "EHLO am.example", "MAIL FROM:<a@b>", "QUIT"]);
-    let (heard, _) = play(session(Security::None), &["220 x\r\n", offers, "550 no\r\n"]);
-    assert_eq!(heard, ["EHLO am.example", "MAIL FROM:<a@b>", "QUIT"]);
-    let (heard, result) = play(session(Security::Required), &["220 x\r\n", "250 x\r\n"]);
-    assert_eq!(heard, ["EHLO am.example", "QUIT"]);
+    assert_eq!(commands[..4], expected);
+    assert_eq!(commands[4..], ["MAIL FROM:<a@b> BODY=8BITMIME", "QUIT"]);
+    let (commands, _) =
+        run_session(session(Security::Implicit), &["TLS", "220 x\r\n", offers, "550 no\r\n"]);
+    assert_eq!(commands, ["TLS", "EHLO am.example", "MAIL FROM:<a@b>", "QUIT"]);
+    let (commands, _) = run_session(session(Security::None), &["220 x\r\n", offers, "550 no\r\n"]);
+    assert_eq!(commands, ["EHLO am.example", "MAIL FROM:<a@b>", "QUIT"]);
+    let (commands, result) = run_session(session(Security::Required), &["220 x\r\n", "250 x\r\n"]);
+    assert_eq!(commands, ["EHLO am.example", "QUIT"]);
     assert_eq!(
         text(result),
         "'require_tls' is true (default) but \"mail.example:25\" does not advertise the STARTTLS \
@@ -257,17 +258,17 @@ fn tls_begins_when_it_has_to() {
 }
 
 #[test]
-fn nothing_said_before_tls_counts_after_it() {
+fn plaintext_injected_before_tls_is_rejected() {
     let session = Session::new(settings(Security::Required, None), mail());
-    let says = ["220 x\r\n", "250-x\r\n250 STARTTLS\r\n", "220 go\r\n250 injected\r\n"];
-    let (_, result) = play(session, &says);
+    let script = ["220 x\r\n", "250-x\r\n250 STARTTLS\r\n", "220 go\r\n250 injected\r\n"];
+    let (_, result) = run_session(session, &script);
     assert_eq!(text(result), "send STARTTLS command: the server sent an unexpected reply");
     let (_, result) = plain(&["220 x\r\n", "250 x\r\n250 x\r\n250 x\r\n"]);
     assert_eq!(text(result), "send EHLO command: the server sent an unexpected reply");
 }
 
 #[test]
-fn what_is_no_reply_ends_the_session() {
+fn a_malformed_reply_ends_the_session() {
     let long = format!("220-{}\r\n", "x".repeat(1000)).repeat(SMTP_REPLY_BYTES_MAX / 1000 + 1);
     for (greeting, part) in [
         ("hello\r\n", "does not begin with a code"),
@@ -278,8 +279,8 @@ fn what_is_no_reply_ends_the_session() {
         ("220-a\r\n250 b\r\n", "the code changes"),
         (&long, "too long"),
     ] {
-        let (heard, result) = plain(&[greeting]);
-        assert_eq!(heard, [""; 0]);
+        let (commands, result) = plain(&[greeting]);
+        assert_eq!(commands, [""; 0]);
         let text = text(result);
         assert!(text.starts_with("create SMTP client: malformed reply: "), "{text}");
         assert!(text.contains(part), "{text}");
@@ -289,34 +290,34 @@ fn what_is_no_reply_ends_the_session() {
 #[test]
 fn every_mechanism_logs_in() {
     let end = ["235 in\r\n", "550 no\r\n"];
-    let (heard, _) = log_in(login(PASSWORD, ""), "PLAIN", &end);
+    let (commands, _) = log_in(login(PASSWORD, ""), "PLAIN", &end);
     let blob = STANDARD.encode(format!("\0user\0{PASSWORD}"));
-    assert_eq!(heard[..2], [format!("AUTH PLAIN {blob}"), "MAIL FROM:<a@b>".into()]);
+    assert_eq!(commands[..2], [format!("AUTH PLAIN {blob}"), "MAIL FROM:<a@b>".into()]);
 
     let challenges = ["334 VXNlcm5hbWU6\r\n", "334 UGFzc3dvcmQ6\r\n"];
-    let (heard, _) = log_in(login(PASSWORD, ""), "LOGIN", &[&challenges[..], &end].concat());
+    let (commands, _) = log_in(login(PASSWORD, ""), "LOGIN", &[&challenges[..], &end].concat());
     let expected = ["AUTH LOGIN", "dXNlcg==", &STANDARD.encode(PASSWORD), "MAIL FROM:<a@b>"];
-    assert_eq!(heard[..4], expected);
+    assert_eq!(commands[..4], expected);
 
     let challenges = ["334 VXNlciBOYW1lAA==\r\n", "334 UGFzc3dvcmQA\r\n"];
-    let (heard, _) = log_in(login(PASSWORD, ""), "LOGIN", &[&challenges[..], &end].concat());
-    assert_eq!(heard[..4], expected);
+    let (commands, _) = log_in(login(PASSWORD, ""), "LOGIN", &[&challenges[..], &end].concat());
+    assert_eq!(commands[..4], expected);
 
     // The example of RFC 2195.
     let known = Login { username: "tim".into(), ..login("", "tanstaaftanstaaf") };
     let challenge = STANDARD.encode("<1896.697170952@postoffice.reston.mci.net>");
-    let says = [&*format!("334 {challenge}\r\n"), "235 in\r\n", "550 no\r\n"];
-    let (heard, _) = log_in(known, "CRAM-MD5", &says);
+    let script = [&*format!("334 {challenge}\r\n"), "235 in\r\n", "550 no\r\n"];
+    let (commands, _) = log_in(known, "CRAM-MD5", &script);
     let response = STANDARD.encode("tim b913a602c7eda7a495b4e6e7334d3890");
-    assert_eq!(heard[..3], ["AUTH CRAM-MD5", &*response, "MAIL FROM:<a@b>"]);
+    assert_eq!(commands[..3], ["AUTH CRAM-MD5", &*response, "MAIL FROM:<a@b>"]);
 
     let token = Login { only: Some(Mechanism::Xoauth2), ..login(PASSWORD, "") };
-    let (heard, _) = log_in(token.clone(), "PLAIN XOAUTH2", &end);
+    let (commands, _) = log_in(token.clone(), "PLAIN XOAUTH2", &end);
     let blob = STANDARD.encode(format!("user=user\x01auth=Bearer {PASSWORD}\x01\x01"));
-    assert_eq!(heard[..2], [format!("AUTH XOAUTH2 {blob}"), "MAIL FROM:<a@b>".into()]);
-    let says = ["334 eyJzdGF0dXMiOiI0MDAifQ==\r\n", "535 5.7.8 bad token\r\n"];
-    let (heard, result) = log_in(token, "XOAUTH2", &says);
-    assert_eq!(heard[1..], ["", "QUIT"]);
+    assert_eq!(commands[..2], [format!("AUTH XOAUTH2 {blob}"), "MAIL FROM:<a@b>".into()]);
+    let script = ["334 eyJzdGF0dXMiOiI0MDAifQ==\r\n", "535 5.7.8 bad token\r\n"];
+    let (commands, result) = log_in(token, "XOAUTH2", &script);
+    assert_eq!(commands[1..], ["", "QUIT"]);
     assert_eq!(text(result), "XOAUTH2 auth: 535 5.7.8 bad token");
 }
 
@@ -330,7 +331,7 @@ fn long_keys_are_hashed_first() {
 }
 
 #[test]
-fn the_servers_order_chooses_what_is_usable() {
+fn the_first_usable_mechanism_of_the_server_is_chosen() {
     let first = |login, offers| log_in(login, offers, &["235 in\r\n"]).0[0].clone();
     assert!(
         first(login(PASSWORD, SECRET), "XOAUTH2 login PLAIN CRAM-MD5").starts_with("AUTH LOGIN")
@@ -356,32 +357,32 @@ fn the_servers_order_chooses_what_is_usable() {
 }
 
 #[test]
-fn no_account_or_no_offer_needs_no_login() {
+fn login_is_skipped_without_credentials_or_auth_support() {
     let offers = "250-x\r\n250 AUTH PLAIN\r\n";
-    let (heard, _) = plain(&["220 x\r\n", offers, "550 no\r\n"]);
-    assert_eq!(heard[1], "MAIL FROM:<a@b>");
+    let (commands, _) = plain(&["220 x\r\n", offers, "550 no\r\n"]);
+    assert_eq!(commands[1], "MAIL FROM:<a@b>");
     let session = Session::new(settings(Security::None, Some(login(PASSWORD, ""))), mail());
-    let (heard, _) = play(session, &["220 x\r\n", "250 x\r\n", "550 no\r\n"]);
-    assert_eq!(heard[1], "MAIL FROM:<a@b>");
+    let (commands, _) = run_session(session, &["220 x\r\n", "250 x\r\n", "550 no\r\n"]);
+    assert_eq!(commands[1], "MAIL FROM:<a@b>");
 }
 
 #[test]
-fn passwords_are_not_sent_where_they_can_be_overheard() {
-    let says = ["220 x\r\n", "250-x\r\n250 AUTH PLAIN LOGIN\r\n", "235 in\r\n"];
+fn plain_auth_requires_tls_or_localhost() {
+    let script = ["220 x\r\n", "250-x\r\n250 AUTH PLAIN LOGIN\r\n", "235 in\r\n"];
     let open = |host: &str| {
         let settings =
             Settings { host: host.into(), ..settings(Security::None, Some(login(PASSWORD, ""))) };
-        play(Session::new(settings, mail()), &says)
+        run_session(Session::new(settings, mail()), &script)
     };
-    let (heard, result) = open("mail.example");
-    assert_eq!(heard, ["EHLO am.example", "QUIT"]);
+    let (commands, result) = open("mail.example");
+    assert_eq!(commands, ["EHLO am.example", "QUIT"]);
     assert_eq!(text(result), "PLAIN auth: unencrypted connection");
     assert!(open("127.0.0.1").0[1].starts_with("AUTH PLAIN "));
 }
 
 #[test]
-fn odd_challenges_and_refusals_end_the_session() {
-    for (offers, says, expected) in [
+fn unexpected_challenges_and_auth_failures_end_the_session() {
+    for (offers, script, expected) in [
         ("LOGIN", &["334 SGVsbG8=\r\n"][..], "LOGIN auth: unexpected server challenge"),
         ("LOGIN", &["334 ?\r\n"], "LOGIN auth: the server challenge is not valid base64"),
         ("PLAIN", &["334 \r\n"], "PLAIN auth: unexpected server challenge"),
@@ -393,32 +394,33 @@ fn odd_challenges_and_refusals_end_the_session() {
         ("PLAIN", &["535 5.7.8 no\r\n"], "PLAIN auth: 535 5.7.8 no"),
         ("PLAIN", &[], "PLAIN auth: EOF: the server closed the connection"),
     ] {
-        let (_, result) = log_in(login(PASSWORD, SECRET), offers, says);
+        let (_, result) = log_in(login(PASSWORD, SECRET), offers, script);
         assert_eq!(text(result), expected);
     }
 }
 
 #[test]
-fn servers_that_repeat_credentials_are_not_quoted() {
+fn echoed_credentials_are_redacted() {
     let blob = STANDARD.encode(format!("\0user\0{PASSWORD}"));
-    let says = format!("535 {PASSWORD} {} {blob}\r\n", STANDARD.encode(PASSWORD));
-    let (_, result) = log_in(login(PASSWORD, SECRET), "PLAIN", &[&says]);
+    let script = format!("535 {PASSWORD} {} {blob}\r\n", STANDARD.encode(PASSWORD));
+    let (_, result) = log_in(login(PASSWORD, SECRET), "PLAIN", &[&script]);
     assert_eq!(text(result), "PLAIN auth: 535 <redacted> <redacted> <redacted>");
 }
 
 #[test]
-fn odd_addresses_need_a_server_that_takes_them() {
+fn non_ascii_addresses_need_smtputf8() {
     let session = || {
         let mail = Mail { from: "jörg@b".into(), ..mail() };
         Session::new(settings(Security::None, None), mail)
     };
-    let (heard, result) = play(session(), &["220 x\r\n", "250 x\r\n"]);
-    assert_eq!(heard, ["EHLO am.example", "QUIT"]);
+    let (commands, result) = run_session(session(), &["220 x\r\n", "250 x\r\n"]);
+    assert_eq!(commands, ["EHLO am.example", "QUIT"]);
     let error = result.expect_err("it cannot be sent");
     assert!(error.message.contains("needs the extension SMTPUTF8"), "{error}");
     assert_eq!(error.kind, SendErrorKind::Invalid, "the server is not down");
-    let (heard, _) = play(session(), &["220 x\r\n", "250-x\r\n250 SMTPUTF8\r\n", "550 no\r\n"]);
-    assert_eq!(heard[1], "MAIL FROM:<jörg@b> SMTPUTF8");
+    let (commands, _) =
+        run_session(session(), &["220 x\r\n", "250-x\r\n250 SMTPUTF8\r\n", "550 no\r\n"]);
+    assert_eq!(commands[1], "MAIL FROM:<jörg@b> SMTPUTF8");
 }
 
 #[test]
@@ -426,14 +428,14 @@ fn a_recipient_that_needs_smtputf8_does_not_cost_the_others_their_mail() {
     let mail = Mail { to: ["jörg@d", "e@f"].map(String::from).into(), ..mail() };
     let session = Session::new(settings(Security::None, None), mail);
     let [ok, go] = ["250 x\r\n", "354 x\r\n"];
-    let (heard, result) = play(session, &["220 x\r\n", ok, ok, ok, go, ok, "221 x\r\n"]);
-    assert_eq!(heard[1..4], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
+    let (commands, result) = run_session(session, &["220 x\r\n", ok, ok, ok, go, ok, "221 x\r\n"]);
+    assert_eq!(commands[1..4], ["MAIL FROM:<a@b>", "RCPT TO:<e@f>", "DATA"]);
     let why = "jörg@d: the address needs SMTPUTF8, which the server does not advertise";
     assert_eq!(result.expect("accepted").headers, [(REFUSED.to_string(), why.to_string())]);
 }
 
 #[test]
-fn what_cannot_be_done_is_told_with_what_it_was() {
+fn io_errors_name_the_failed_operation() {
     let error =
         |message: &str| SendError { kind: SendErrorKind::Connection, message: message.into() };
     let mut session = Session::new(settings(Security::None, None), mail());
@@ -450,17 +452,17 @@ fn what_cannot_be_done_is_told_with_what_it_was() {
 }
 
 #[test]
-fn nothing_shown_holds_a_credential() {
+fn debug_output_contains_no_credentials() {
     let mut session =
         Session::new(settings(Security::Implicit, Some(login(PASSWORD, SECRET))), mail());
-    let mut says = ["220 x\r\n", "250-x\r\n250 AUTH PLAIN\r\n"].iter();
+    let mut script = ["220 x\r\n", "250-x\r\n250 AUTH PLAIN\r\n"].iter();
     loop {
         let want = session.next();
         for shown in [format!("{want:?}"), format!("{session:?}")] {
             assert!(!shown.contains(PASSWORD) && !shown.contains("AUTH"), "{shown}");
         }
         if let Want::Read(_) = want {
-            match says.next() {
+            match script.next() {
                 Some(line) => session.feed(line.as_bytes()),
                 None => break,
             }
@@ -470,13 +472,13 @@ fn nothing_shown_holds_a_credential() {
 
 #[test]
 fn mails_end_with_one_dot() {
-    assert_eq!(stuffed(b""), b"\r\n.\r\n");
-    assert_eq!(stuffed(b"a"), b"a\r\n.\r\n");
-    assert_eq!(stuffed(b".\r\n..\r\na.\r\n"), b"..\r\n...\r\na.\r\n.\r\n");
+    assert_eq!(dot_stuffed(b""), b"\r\n.\r\n");
+    assert_eq!(dot_stuffed(b"a"), b"a\r\n.\r\n");
+    assert_eq!(dot_stuffed(b".\r\n..\r\na.\r\n"), b"..\r\n...\r\na.\r\n.\r\n");
 }
 
 /// Generates server output: mostly valid replies, mixed with garbage.
-fn says() -> impl Strategy<Value = Vec<Vec<u8>>> {
+fn script() -> impl Strategy<Value = Vec<Vec<u8>>> {
     let word = prop_oneof![
         Just("220"),
         Just("250"),
@@ -512,8 +514,8 @@ fn says() -> impl Strategy<Value = Vec<Vec<u8>>> {
 
 proptest! {
     #[test]
-    fn no_server_makes_it_panic_or_leak(
-        says in says(),
+    fn arbitrary_replies_cause_no_panic_or_leak(
+        script in script(),
         security in prop_oneof![
             Just(Security::None), Just(Security::Required), Just(Security::Implicit)
         ],
@@ -524,7 +526,7 @@ proptest! {
             settings.host = "localhost".into();
         }
         let mut session = Session::new(settings, mail());
-        let mut says = says.into_iter();
+        let mut script = script.into_iter();
         let mut accepted = false;
         let is_accepted = |result: &Result<Answer, _>| matches!(result, Ok(it) if it.status == 250);
         for _ in 0..1000 {
@@ -533,7 +535,7 @@ proptest! {
                     prop_assert_eq!(is_accepted(&result), accepted);
                     let text = match result {
                         Ok(_) if accepted => String::new(),
-                        Ok(answer) => String::from_utf8_lossy(&answer.body).into_owned(),
+                        Ok(response) => String::from_utf8_lossy(&response.body).into_owned(),
                         Err(error) => error.message,
                     };
                     let coded = STANDARD.encode(PASSWORD);
@@ -542,8 +544,8 @@ proptest! {
                     }
                     return Ok(());
                 }
-                Want::Read(_) => session.feed(&says.next().unwrap_or_default()),
-                Want::Pack(_) => panic!("mails are not packed"),
+                Want::Read(_) => session.feed(&script.next().unwrap_or_default()),
+                Want::Pack(_) => panic!("emails are not compressed"),
                 Want::StartTls => {}
                 // The session succeeds if and only if the server accepted the email for a
                 // recipient.

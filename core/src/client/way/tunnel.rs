@@ -18,7 +18,7 @@ pub struct Tunnel {
     host: String,
     port: u16,
     state: State,
-    heard: Vec<u8>,
+    received: Vec<u8>,
 }
 
 /// The next operation of a proxy handshake.
@@ -37,40 +37,40 @@ enum State {
     Begin,
     Connecting,
     Greeting,
-    Proving,
-    Asking,
+    Authenticating,
+    Requesting,
 }
 
 impl Tunnel {
     pub(super) fn new(proxy: Arc<Proxy>, host: &str, port: u16) -> Self {
-        Self { proxy, host: host.into(), port, state: State::Begin, heard: Vec::new() }
+        Self { proxy, host: host.into(), port, state: State::Begin, received: Vec::new() }
     }
 
     /// Advances the handshake with the bytes received since the last call.
     ///
     /// # Errors
     /// The proxy refuses the connection, or uses a different protocol.
-    pub fn step(&mut self, heard: &[u8]) -> Result<TunnelStep, SendError> {
-        self.heard.extend_from_slice(heard);
+    pub fn step(&mut self, received: &[u8]) -> Result<TunnelStep, SendError> {
+        self.received.extend_from_slice(received);
         match self.state {
             State::Begin if self.proxy.kind == ProxyKind::Socks5 => {
                 let methods: &[u8] = if self.proxy.user.is_some() { &[0, 2] } else { &[0] };
                 let mut hello = vec![5, methods.len() as u8];
                 hello.extend_from_slice(methods);
-                Ok(self.say(State::Greeting, hello))
+                Ok(self.send(State::Greeting, hello))
             }
             State::Begin => {
                 let request = self.connect_request();
-                Ok(self.say(State::Connecting, request))
+                Ok(self.send(State::Connecting, request))
             }
             State::Connecting => self.connected(),
-            State::Greeting | State::Proving | State::Asking => self.socks(),
+            State::Greeting | State::Authenticating | State::Requesting => self.socks(),
         }
     }
 
-    fn say(&mut self, next: State, bytes: Vec<u8>) -> TunnelStep {
+    fn send(&mut self, next: State, bytes: Vec<u8>) -> TunnelStep {
         self.state = next;
-        self.heard.clear();
+        self.received.clear();
         TunnelStep::Write(bytes)
     }
 
@@ -94,11 +94,11 @@ impl Tunnel {
     }
 
     fn connected(&self) -> Result<TunnelStep, SendError> {
-        let ended = self.heard.windows(4).any(|window| window == b"\r\n\r\n");
-        if !ended && self.heard.len() < PROXY_HEAD_BYTES_MAX {
+        let ended = self.received.windows(4).any(|window| window == b"\r\n\r\n");
+        if !ended && self.received.len() < PROXY_HEAD_BYTES_MAX {
             return Ok(TunnelStep::Read);
         }
-        let head = String::from_utf8_lossy(&self.heard);
+        let head = String::from_utf8_lossy(&self.received);
         let mut words = head.lines().next().unwrap_or_default().splitn(3, ' ');
         match (words.next(), words.next(), words.next()) {
             _ if !ended => Err(refused("proxyconnect tcp: the proxy's response is too long")),
@@ -118,12 +118,12 @@ impl Tunnel {
     }
 
     fn socks(&mut self) -> Result<TunnelStep, SendError> {
-        const OTHER: &str = "socks connect tcp: unexpected protocol version";
-        let heard = &*self.heard;
-        match (self.state, heard) {
-            (State::Greeting, [5, 0, ..]) | (State::Proving, [_, 0, ..]) => {
+        const BAD_VERSION: &str = "socks connect tcp: unexpected protocol version";
+        let received = &*self.received;
+        match (self.state, received) {
+            (State::Greeting, [5, 0, ..]) | (State::Authenticating, [_, 0, ..]) => {
                 let request = self.socks_request()?;
-                Ok(self.say(State::Asking, request))
+                Ok(self.send(State::Requesting, request))
             }
             (State::Greeting, [5, 2, ..]) if let Some((user, password)) = &self.proxy.user => {
                 let user = user.expose().as_bytes();
@@ -133,16 +133,16 @@ impl Tunnel {
                 else {
                     return Err(refused("socks connect tcp: invalid username/password"));
                 };
-                let proof = [&[1, user_len], user, &[password_len], password].concat();
-                Ok(self.say(State::Proving, proof))
+                let credentials = [&[1, user_len], user, &[password_len], password].concat();
+                Ok(self.send(State::Authenticating, credentials))
             }
             (State::Greeting, [5, _, ..]) => {
                 Err(refused("socks connect tcp: no acceptable authentication methods"))
             }
-            (State::Proving, [_, _, ..]) => {
+            (State::Authenticating, [_, _, ..]) => {
                 Err(refused("socks connect tcp: username/password authentication failed"))
             }
-            (State::Asking, [5, 0, _, kind, rest @ ..]) => {
+            (State::Requesting, [5, 0, _, kind, rest @ ..]) => {
                 let address = match (kind, rest) {
                     (1, _) => 4,
                     (4, _) => 16,
@@ -153,11 +153,11 @@ impl Tunnel {
                 let is_whole = rest.len() >= address + 2;
                 Ok(if is_whole { TunnelStep::Open } else { TunnelStep::Read })
             }
-            (State::Asking, [5, code, ..]) if *code != 0 => {
-                Err(refused(&format!("socks connect tcp: unknown error {}", meaning(*code))))
+            (State::Requesting, [5, code, ..]) if *code != 0 => {
+                Err(refused(&format!("socks connect tcp: unknown error {}", describe_reply(*code))))
             }
-            (State::Proving, _) | (_, [] | [5, ..]) => Ok(TunnelStep::Read),
-            _ => Err(refused(OTHER)),
+            (State::Authenticating, _) | (_, [] | [5, ..]) => Ok(TunnelStep::Read),
+            _ => Err(refused(BAD_VERSION)),
         }
     }
 
@@ -185,7 +185,7 @@ impl Tunnel {
 }
 
 /// Returns the description of a SOCKS reply code.
-const fn meaning(code: u8) -> &'static str {
+const fn describe_reply(code: u8) -> &'static str {
     match code {
         1 => "general SOCKS server failure",
         2 => "connection not allowed by ruleset",

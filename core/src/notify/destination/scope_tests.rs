@@ -140,7 +140,7 @@ fn a_slack_channel_is_the_same_without_its_hash_sign() {
 }
 
 #[test]
-fn another_way_to_a_server_is_another_endpoint() {
+fn different_connection_settings_give_a_different_endpoint() {
     let of =
         |http| ids(&job_of("webhook", &format!("url: 'http://h/', http_config: {http}"), "", ""));
     let direct = of("{}");
@@ -161,10 +161,10 @@ fn rate_limit(name: &str, status: u16, header: bool, body: &str) -> Option<Optio
     if body.starts_with('{') {
         headers.push(("content-type".into(), "application/json".into()));
     }
-    let answer = Answer { status, headers, body: body.into() };
+    let response = Answer { status, headers, body: body.into() };
     let mut attempt = attempt();
     assert!(matches!(attempt.step(&job, Fed::Start), Step::Send(_)), "{name}");
-    match attempt.step(&job, Fed::Sent(Ok(answer))) {
+    match attempt.step(&job, Fed::Sent(Ok(response))) {
         Step::Done(Outcome::Retry { cause: Cause::RateLimited, retry_after, .. }) => {
             assert_eq!(attempt.kept().memory, None, "{name}");
             Some(retry_after)

@@ -81,9 +81,9 @@ impl Scan<'_> {
     /// Reads addresses until the end of the text, or of the group.
     fn list(&mut self, end: Option<char>) -> Result<(), String> {
         loop {
-            self.blanks()?;
+            self.skip_whitespace()?;
             while self.take(',') {
-                self.blanks()?;
+                self.skip_whitespace()?;
             }
             match end {
                 Some(end) if self.take(end) => return Ok(()),
@@ -92,7 +92,7 @@ impl Scan<'_> {
                 _ => {}
             }
             self.address(end.is_none())?;
-            self.blanks()?;
+            self.skip_whitespace()?;
             let is_end = self.rest.is_empty() || end.is_some_and(|end| self.rest.starts_with(end));
             if !is_end && !self.rest.starts_with(',') {
                 return Err(format!("expected a comma before {:?}", self.shown()));
@@ -103,7 +103,7 @@ impl Scan<'_> {
     fn address(&mut self, may_be_group: bool) -> Result<(), String> {
         let mut words: Vec<Word> = Vec::new();
         loop {
-            self.blanks()?;
+            self.skip_whitespace()?;
             match self.rest.chars().next() {
                 Some('<') => {
                     self.take('<');
@@ -130,14 +130,14 @@ impl Scan<'_> {
     }
 
     fn in_angles(&mut self, name: String) -> Result<(), String> {
-        self.blanks()?;
+        self.skip_whitespace()?;
         let local = match self.rest.chars().next() {
             Some('"') => Word { text: self.quoted()?, is_quoted: true },
             _ => Word { text: self.atom(), is_quoted: false },
         };
-        self.blanks()?;
+        self.skip_whitespace()?;
         self.domain(name, local)?;
-        self.blanks()?;
+        self.skip_whitespace()?;
         if self.take('>') { Ok(()) } else { Err("unclosed angle-addr".to_string()) }
     }
 
@@ -149,7 +149,7 @@ impl Scan<'_> {
         if !local.is_quoted {
             check_dots(&local.text, "the part before the @")?;
         }
-        self.blanks()?;
+        self.skip_whitespace()?;
         let domain = if self.rest.starts_with('[') {
             let end = self.rest.find(']').ok_or("unclosed domain-literal")?;
             let (literal, rest) = self.rest.split_at(end + 1);
@@ -203,7 +203,7 @@ impl Scan<'_> {
     }
 
     /// Skips whitespace, line folds and comments.
-    fn blanks(&mut self) -> Result<(), String> {
+    fn skip_whitespace(&mut self) -> Result<(), String> {
         let mut depth = 0_usize;
         let mut chars = self.rest.char_indices();
         while let Some((at, c)) = chars.next() {
@@ -273,7 +273,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_read_as_the_rfc_writes_them() {
+    fn rfc_5322_lists_are_parsed() {
         for (text, expected) in [
             ("a@b", &["a@b"][..]),
             (" a@b ,, c@d,", &["a@b", "c@d"]),
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_list_is_explained() {
+    fn malformed_lists_are_explained() {
         for (text, part) in [
             ("", "no address"),
             (" , ", "no address"),
@@ -329,7 +329,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_breaks_out_of_a_command(text in r#"[a-c@<>,:;."\\()\[\] \r\n\t\x00ü]{0,40}"#) {
+        fn no_address_can_inject_a_command(text in r#"[a-c@<>,:;."\\()\[\] \r\n\t\x00ü]{0,40}"#) {
             for address in parse_list(&text).unwrap_or_default() {
                 prop_assert!(!address.contains(['\r', '\n', '\0']), "{address:?}");
                 let read_again = parse_list(&address);

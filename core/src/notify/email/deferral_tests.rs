@@ -21,9 +21,9 @@ type Store = BTreeMap<String, Value>;
 struct Run {
     outcome: Outcome,
     store: Option<Store>,
-    remarks: Vec<String>,
+    warnings: Vec<String>,
     /// The recipients of the `RCPT` commands.
-    asked: String,
+    recipients: String,
     content: Vec<u8>,
     is_outage: bool,
 }
@@ -42,7 +42,7 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
     job.stored = stored.clone();
     let mut attempt = attempt();
     let Step::Mail(mut session) = attempt.step(&job, Fed::Start) else { panic!("a mail") };
-    let (mut code, mut asked) = (220, String::new());
+    let (mut code, mut recipients) = (220, String::new());
     let result = loop {
         match session.next() {
             Want::Done(result) => break result,
@@ -50,7 +50,7 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
             Want::Write(bytes) => {
                 let line = String::from_utf8(bytes).expect("ASCII");
                 let recipient = line.strip_prefix("RCPT TO:<").map(|rest| &rest[..1]);
-                asked.extend(recipient);
+                recipients.extend(recipient);
                 let is_content = line.ends_with("\r\n.\r\n");
                 let key = recipient.unwrap_or(if is_content { "content" } else { &line[..4] });
                 let scripted = codes.iter().find(|(known, _)| *known == key);
@@ -60,7 +60,7 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
         }
     };
     let is_outage = match &result {
-        Ok(answer) => matches!(answer.status, 502..=504),
+        Ok(response) => matches!(response.status, 502..=504),
         Err(error) => error.kind == SendErrorKind::Connection,
     };
     let Step::Done(outcome) = attempt.step(&job, Fed::Sent(result)) else { panic!("the end") };
@@ -68,8 +68,8 @@ fn run(stored: &Store, codes: &[(&str, u16)]) -> Run {
     Run {
         outcome,
         store: attempt.kept().store.clone(),
-        remarks: attempt.take_remarks().map_or_else(Vec::new, |remarks| remarks.texts),
-        asked,
+        warnings: attempt.take_remarks().map_or_else(Vec::new, |warnings| warnings.texts),
+        recipients,
         content: session.mail().content.clone(),
         is_outage,
     }
@@ -91,12 +91,12 @@ impl Run {
 #[test]
 fn deferred_recipients_alone_get_the_same_mail_later() {
     let first = run(&store(""), &[("b", 450), ("c", 451)]);
-    assert!(first.is_retry() && first.remarks.is_empty(), "{first:?}");
-    assert_eq!((&*first.asked, first.store), ("abc", Some(store("b@x\nc@x"))));
+    assert!(first.is_retry() && first.warnings.is_empty(), "{first:?}");
+    assert_eq!((&*first.recipients, first.store), ("abc", Some(store("b@x\nc@x"))));
 
     let again = run(&store("b@x\nc@x"), &[("b", 450), ("c", 451)]);
     assert!(again.is_retry(), "{again:?}");
-    assert_eq!((&*again.asked, again.store), ("bc", None));
+    assert_eq!((&*again.recipients, again.store), ("bc", None));
 
     let fewer = run(&store("b@x\nc@x"), &[("c", 451)]);
     assert!(fewer.is_retry(), "{fewer:?}");
@@ -104,30 +104,30 @@ fn deferred_recipients_alone_get_the_same_mail_later() {
 
     let last = run(&store("c@x"), &[]);
     assert_eq!((last.outcome, last.store), (Outcome::Delivered, Some(store(""))));
-    assert_eq!((&*last.asked, last.content), ("c", first.content));
+    assert_eq!((&*last.recipients, last.content), ("c", first.content));
 }
 
 #[test]
 fn a_full_mailbox_is_deferred_after_the_second_transaction() {
     let run = run(&store(""), &[("b", 452)]);
     assert!(run.is_retry(), "{run:?}");
-    assert_eq!((&*run.asked, run.store), ("abcb", Some(store("b@x"))));
+    assert_eq!((&*run.recipients, run.store), ("abcb", Some(store("b@x"))));
 }
 
 #[test]
 fn a_refused_recipient_is_not_retried() {
     let first = run(&store(""), &[("b", 550), ("c", 450)]);
     assert_eq!(first.store, Some(store("c@x")));
-    assert_eq!(first.remarks, ["the mail server rejected a recipient: b@x: 550 text"]);
+    assert_eq!(first.warnings, ["the mail server rejected a recipient: b@x: 550 text"]);
 
     let one = run(&store("b@x\nc@x"), &[("b", 550), ("c", 450)]);
     assert!(one.is_retry(), "{one:?}");
-    assert_eq!((one.store, one.remarks), (Some(store("c@x")), first.remarks));
+    assert_eq!((one.store, one.warnings), (Some(store("c@x")), first.warnings));
 
     for refused in ["c", "DATA", "content"] {
         let last = run(&store("c@x"), &[(refused, 554)]);
         assert_eq!((last.outcome, last.store), (Outcome::Delivered, Some(store(""))), "{refused}");
-        assert_eq!(last.remarks, ["the mail server rejected a recipient: c@x: 554 text"]);
+        assert_eq!(last.warnings, ["the mail server rejected a recipient: c@x: 554 text"]);
     }
 }
 

@@ -52,13 +52,13 @@ pub(super) fn message(
             "\r\n--{boundary}\r\nContent-Transfer-Encoding: quoted-printable\r\n\
              Content-Type: text/{kind}; charset=UTF-8\r\n\r\n"
         )
-        .expect("a String takes every write");
+        .expect("writing to a String cannot fail");
         quoted_printable(part, &mut out);
     }
     if text.is_empty() && html.is_empty() {
         out.push_str("\r\n");
     }
-    write!(out, "\r\n--{boundary}--\r\n").expect("a String takes every write");
+    write!(out, "\r\n--{boundary}--\r\n").expect("writing to a String cannot fail");
     out.into_bytes()
 }
 
@@ -195,7 +195,7 @@ fn escape_last_blank(column: usize, out: &mut String) {
 }
 
 fn escape(byte: u8, out: &mut String) {
-    write!(out, "={byte:02X}").expect("a String takes every write");
+    write!(out, "={byte:02X}").expect("writing to a String cannot fail");
 }
 
 /// Formats a time for the `Date` header, in UTC.
@@ -246,7 +246,7 @@ mod tests {
     }
 
     #[test]
-    fn no_line_is_longer_than_mail_servers_take() {
+    fn long_headers_are_folded() {
         let to: Vec<String> = (0..60).map(|n| format!("person-{n:02}@example.com")).collect();
         for text in [to.join(","), to.join(", ")] {
             let headers = [("To".to_string(), addresses(&text))];
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_are_broken_and_escaped() {
+    fn text_is_wrapped_and_escaped() {
         assert_eq!(encoded("a=b\tü\nc \r\nd\t\re"), "a=3Db\t=C3=BC\r\nc=20\r\nd=09\r\ne");
         assert_eq!(encoded(&"x".repeat(75)), "x".repeat(75));
         assert_eq!(encoded(&"x".repeat(76)), format!("{}=\r\nx", "x".repeat(75)));
@@ -273,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn dates_are_those_of_mails() {
+    fn dates_have_the_rfc_5322_format() {
         assert_eq!(date(Timestamp::from_parts(0, 0)), "Thu, 01 Jan 1970 00:00:00 +0000");
         assert_eq!(
             date(Timestamp::from_parts(1_709_251_201, 5)),

@@ -13,7 +13,7 @@ use crate::{
     label::Labels,
     notify::{
         Attempt, Job, Kind, Step, Told,
-        fixture::{attempt, firing, job, resolved, told},
+        fixture::{attempt, firing, job, make_alert, resolved},
     },
     time::Timestamp,
 };
@@ -93,7 +93,7 @@ fn recorded_job(case: &Value) -> Job {
         let starts = text("startsAt");
         let ends = text("endsAt");
         let annotations = labels(&alert["annotations"]);
-        told(labels(&alert["labels"]), annotations, starts, ends, text("generatorURL"))
+        make_alert(labels(&alert["labels"]), annotations, starts, ends, text("generatorURL"))
     });
     let config = EmailConfig {
         headers: [("X-A".to_string(), "1".to_string())].into(),
@@ -109,7 +109,7 @@ fn recorded_job(case: &Value) -> Job {
 }
 
 #[test]
-fn mails_are_those_of_alertmanager() {
+fn emails_match_those_of_alertmanager() {
     let mut count = 0;
     for line in RECORDED.lines() {
         let case: Value = serde_json::from_str(line).expect("JSON");
@@ -236,7 +236,7 @@ fn threads_are_by_group_and_day() {
 }
 
 #[test]
-fn nothing_is_sent_when_nobody_knows_to_whom() {
+fn nothing_is_sent_with_invalid_addresses() {
     let broken = "{{ template \"none\" . }}".to_string();
     let with = |change: &dyn Fn(&mut EmailConfig)| {
         let mut config = config();
@@ -268,7 +268,7 @@ fn nothing_is_sent_when_nobody_knows_to_whom() {
 }
 
 #[test]
-fn the_plain_facts_stand_for_texts_that_fail() {
+fn the_fallback_message_replaces_failed_templates() {
     let broken = "{{ template \"none\" . }}".to_string();
     let config = EmailConfig {
         headers: [("Subject", &broken), ("X-Team", &broken)]
@@ -280,7 +280,7 @@ fn the_plain_facts_stand_for_texts_that_fail() {
     };
     let annotations = Labels::from_pairs([("summary", "CPU > 90 % on <b>")]);
     let labels = Labels::from_pairs([("alertname", "Busy")]);
-    let alert = told(labels, annotations, "2024-01-01", "", "");
+    let alert = make_alert(labels, annotations, "2024-01-01", "", "");
     let (head, body) = mail(&of(config, [alert].into()));
     let link = "http://am.example:9093/#/alerts?receiver=x";
     let subject = format!(
@@ -303,13 +303,13 @@ fn the_plain_facts_stand_for_texts_that_fail() {
 }
 
 #[test]
-fn the_servers_word_decides() {
+fn the_session_result_decides_the_outcome() {
     let job = of(config(), [firing("A"), resolved("B")].into());
     let mut attempt = attempt();
     let begun = attempt.clone();
     session(attempt.step(&job, Fed::Start));
-    let answer = Answer { status: 250, ..Answer::default() };
-    let step = attempt.step(&job, Fed::Sent(Ok(answer)));
+    let response = Answer { status: 250, ..Answer::default() };
+    let step = attempt.step(&job, Fed::Sent(Ok(response)));
     assert!(matches!(step, Step::Done(Outcome::Delivered)), "{step:?}");
     for kind in [SendErrorKind::Connection, SendErrorKind::Timeout] {
         let mut attempt = begun.clone();
@@ -333,14 +333,14 @@ fn login_line(config: EmailConfig, files: &[&str], offers: &str) -> String {
         step = attempt.step(&job, Fed::File(Ok(content.as_bytes().to_vec())));
     }
     let mut session = session(step);
-    let mut says = vec![format!("250-x\r\n250 AUTH {offers}\r\n"), "220 x\r\n".into()];
+    let mut replies = vec![format!("250-x\r\n250 AUTH {offers}\r\n"), "220 x\r\n".into()];
     loop {
         match session.next() {
-            Want::Write(bytes) if says.is_empty() => {
+            Want::Write(bytes) if replies.is_empty() => {
                 return String::from_utf8(bytes).expect("text").trim_end().to_string();
             }
             Want::Write(_) => {}
-            Want::Read(_) => session.feed(says.pop().unwrap_or_default().as_bytes()),
+            Want::Read(_) => session.feed(replies.pop().unwrap_or_default().as_bytes()),
             want => panic!("{want:?}"),
         }
     }
@@ -366,7 +366,7 @@ fn credentials_come_from_settings_or_files() {
 }
 
 #[test]
-fn what_is_not_said_is_taken_from_the_global_section() {
+fn unset_settings_are_inherited_from_global() {
     let global = Global {
         smtp_from: "g@h".into(),
         smtp_hello: "am".into(),

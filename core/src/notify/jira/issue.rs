@@ -38,7 +38,7 @@ impl Issue {
             if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
                 path.push(char::from(byte));
             } else {
-                write!(path, "%{byte:02X}").expect("a String takes every write");
+                write!(path, "%{byte:02X}").expect("writing to a String cannot fail");
             }
         }
         path
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn json_is_compacted_as_it_is() {
+    fn compacting_json_keeps_order_and_values() {
         let text = " {\"b\": [1, 2.50,\n\"a < \\\" b\\\\\" , \"x y\"], \"a\":null}\n";
         let want = "{\"b\":[1,2.50,\"a \\u003c \\\" b\\\\\",\"x y\"],\"a\":null}";
         assert_eq!(compact(text).as_deref(), Some(want));
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_issue_is_the_one() {
+    fn the_first_search_result_is_used() {
         let read = |text: &str| Issue::read(text.as_bytes());
         assert_eq!(read("{}"), Ok(None));
         assert_eq!(read(r#"{"issues":[]}"#), Ok(None));

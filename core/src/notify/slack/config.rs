@@ -192,7 +192,7 @@ impl SlackConfig {
         let url = &self.api_url.0;
         let is_other = !url.is_empty() && url.expose() != POST_MESSAGE && !url.is_masked();
         // A URL in a file is not known until a message is sent.
-        match self.wants_bot() {
+        match self.bot_url_error() {
             Some(error) if is_other => Err(at.fail(error)),
             _ => Ok(()),
         }
@@ -200,7 +200,7 @@ impl SlackConfig {
 
     /// Returns the error for a URL other than the bot endpoint, if a setting requires that
     /// endpoint.
-    pub(super) fn wants_bot(&self) -> Option<String> {
+    pub(super) fn bot_url_error(&self) -> Option<String> {
         let key = if self.update_message {
             "update_message"
         } else if self.post_updates_to_thread {

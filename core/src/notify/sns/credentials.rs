@@ -10,7 +10,7 @@ use core::{net::IpAddr, time::Duration};
 
 use serde_json::Value as Json;
 
-use super::{Sigv4, answer, profile};
+use super::{Sigv4, profile, xml};
 use crate::{
     client::{Environment, Secret, url},
     time::{Timestamp, rfc3339::parse_rfc3339},
@@ -55,7 +55,7 @@ pub(super) enum Source {
         token: Secret,
     },
     /// The EC2 instance metadata service.
-    Machine {
+    Instance {
         endpoint: String,
         /// An error message that lists the sources already searched.
         searched: String,
@@ -68,8 +68,8 @@ const CONTAINER: &str = "http://169.254.170.2";
 /// and EKS.
 const CONTAINER_HOSTS: [&str; 3] = ["169.254.170.2", "169.254.170.23", "[fd00:ec2::23]"];
 /// The EC2 instance metadata endpoint.
-const MACHINE: &str = "http://169.254.169.254";
-const MACHINE_V6: &str = "http://[fd00:ec2::254]";
+const IMDS: &str = "http://169.254.169.254";
+const IMDS_V6: &str = "http://[fd00:ec2::254]";
 /// The maximum length of a `source_profile` chain.
 const PROFILES_MAX: usize = 5;
 
@@ -85,13 +85,13 @@ const DOMAINS: [(&str, &str); 7] = [
 ];
 
 /// The environment variables and the shared AWS files, if they exist.
-pub(super) struct Surroundings<'a> {
+pub(super) struct AwsEnvironment<'a> {
     pub(super) environment: &'a Environment,
     /// Returns a file's content; empty if it is missing.
     pub(super) file: &'a dyn Fn(&str) -> &'a str,
 }
 
-impl Surroundings<'_> {
+impl AwsEnvironment<'_> {
     /// Returns the first of some variables that is set.
     pub(super) fn variable(&self, names: &[&str]) -> &str {
         variable(self.environment, names)
@@ -230,7 +230,7 @@ impl Surroundings<'_> {
                             .to_string());
                     }
                 },
-                "Ec2InstanceMetadata" => self.machine(profile)?,
+                "Ec2InstanceMetadata" => self.instance(profile)?,
                 other => {
                     return Err(format!(
                         "the profile {profile} has an unsupported credential_source: {other}"
@@ -250,7 +250,7 @@ impl Surroundings<'_> {
         } else if let Some(container) = self.container()? {
             container
         } else {
-            self.machine(profile)?
+            self.instance(profile)?
         };
         match get("role_arn") {
             "" => Ok(source),
@@ -282,8 +282,8 @@ impl Surroundings<'_> {
         };
         let host = url::host(&url);
         let address = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
-        let is_here = host == "localhost" || address.is_ok_and(|address| address.is_loopback());
-        if !url.starts_with("https://") && !is_here && !CONTAINER_HOSTS.contains(&host) {
+        let is_local = host == "localhost" || address.is_ok_and(|address| address.is_loopback());
+        if !url.starts_with("https://") && !is_local && !CONTAINER_HOSTS.contains(&host) {
             return Err(format!(
                 "AWS_CONTAINER_CREDENTIALS_FULL_URI {url} must use https, a loopback address or a \
                  container credentials host"
@@ -297,7 +297,7 @@ impl Surroundings<'_> {
     }
 
     /// Returns the EC2 instance metadata service as a source.
-    fn machine(&self, profile: &str) -> Result<Source, String> {
+    fn instance(&self, profile: &str) -> Result<Source, String> {
         let searched =
             format!("no AWS credentials in sns.sigv4, the environment or the profile {profile}");
         if self.variable(&["AWS_EC2_METADATA_DISABLED"]).eq_ignore_ascii_case("true") {
@@ -305,11 +305,11 @@ impl Surroundings<'_> {
         }
         let mode = self.variable(&["AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"]);
         let endpoint = match self.variable(&["AWS_EC2_METADATA_SERVICE_ENDPOINT"]) {
-            "" if mode.eq_ignore_ascii_case("ipv6") => MACHINE_V6,
-            "" => MACHINE,
+            "" if mode.eq_ignore_ascii_case("ipv6") => IMDS_V6,
+            "" => IMDS,
             endpoint => endpoint.trim_end_matches('/'),
         };
-        Ok(Source::Machine { endpoint: endpoint.to_string(), searched })
+        Ok(Source::Instance { endpoint: endpoint.to_string(), searched })
     }
 }
 
@@ -345,17 +345,17 @@ pub(super) fn files(settings: &Sigv4, environment: &Environment) -> Vec<String> 
 }
 
 /// Parses temporary credentials and their expiry from an STS response.
-pub(super) fn lent(xml: &str) -> Option<(Keys, Timestamp)> {
-    borrowed("SessionToken", &|name| answer::element(xml, name))
+pub(super) fn from_sts(xml: &str) -> Option<(Keys, Timestamp)> {
+    temporary_keys("SessionToken", &|name| xml::element(xml, name))
 }
 
 /// Parses temporary credentials from the JSON of a container or instance metadata endpoint.
-pub(super) fn lent_here(json: &Json) -> Option<(Keys, Timestamp)> {
-    borrowed("Token", &|name| json[name].as_str().map(String::from))
+pub(super) fn from_metadata(json: &Json) -> Option<(Keys, Timestamp)> {
+    temporary_keys("Token", &|name| json[name].as_str().map(String::from))
 }
 
 /// Builds temporary credentials from named fields, with their expiry less `MARGIN`.
-fn borrowed(token: &str, part: &dyn Fn(&str) -> Option<String>) -> Option<(Keys, Timestamp)> {
+fn temporary_keys(token: &str, part: &dyn Fn(&str) -> Option<String>) -> Option<(Keys, Timestamp)> {
     let part = |name| part(name).filter(|text| !text.is_empty());
     let until = parse_rfc3339(&part("Expiration")?).ok()?.at;
     let keys = Keys {

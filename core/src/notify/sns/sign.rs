@@ -79,7 +79,7 @@ fn canonical(request: &Canonical<'_>) -> (String, String) {
             b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' | b'/' => {
                 path.push(char::from(byte));
             }
-            byte => write!(path, "%{byte:02X}").expect("a String takes every write"),
+            byte => write!(path, "%{byte:02X}").expect("writing to a String cannot fail"),
         }
     }
     let Canonical { method, query, body, .. } = request;

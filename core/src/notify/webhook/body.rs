@@ -16,8 +16,8 @@ use crate::{
 /// Writes the body: the fields in Alertmanager's order, a line feed at the end. `version` is that
 /// of the format.
 pub fn write(data: &Data<'_>, version: &str) -> String {
-    let size = |told: &&Told| {
-        let alert = &told.alert;
+    let size = |entry: &&Told| {
+        let alert = &entry.alert;
         let labels = alert.labels.as_bytes().len() + alert.annotations.as_bytes().len();
         256 + 2 * labels + alert.generator_url.len()
     };
@@ -27,11 +27,11 @@ pub fn write(data: &Data<'_>, version: &str) -> String {
     write_string(&mut out, &data.receiver);
     field(&mut out, ",\"status\":", data.status());
     out.push_str(",\"alerts\":[");
-    for (i, told) in data.alerts.iter().enumerate() {
+    for (i, entry) in data.alerts.iter().enumerate() {
         if i > 0 {
             out.push(',');
         }
-        alert(&mut out, told, &mut scratch);
+        alert(&mut out, entry, &mut scratch);
     }
     out.push(']');
     field(&mut out, ",\"notification_reason\":", data.reason.as_str());
@@ -42,19 +42,21 @@ pub fn write(data: &Data<'_>, version: &str) -> String {
     field(&mut out, ",\"externalURL\":", data.external_url);
     field(&mut out, ",\"version\":", version);
     field(&mut out, ",\"groupKey\":", data.group_key);
-    writeln!(out, ",\"truncatedAlerts\":{}}}", data.truncated).expect("a String takes every write");
+    writeln!(out, ",\"truncatedAlerts\":{}}}", data.truncated)
+        .expect("writing to a String cannot fail");
     out
 }
 
-fn alert(out: &mut String, told: &Told, scratch: &mut Vec<u8>) {
-    let alert = &told.alert;
-    field(out, "{\"status\":", status(told.resolved));
+fn alert(out: &mut String, entry: &Told, scratch: &mut Vec<u8>) {
+    let alert = &entry.alert;
+    field(out, "{\"status\":", status(entry.resolved));
     object(out, ",\"labels\":", &alert.labels, scratch);
     object(out, ",\"annotations\":", &alert.annotations, scratch);
     time(out, ",\"startsAt\":\"", alert.starts_at);
     time(out, "\",\"endsAt\":\"", alert.ends_at);
     field(out, "\",\"generatorURL\":", &alert.generator_url);
-    write!(out, ",\"fingerprint\":\"{}\"}}", told.fingerprint).expect("a String takes every write");
+    write!(out, ",\"fingerprint\":\"{}\"}}", entry.fingerprint)
+        .expect("writing to a String cannot fail");
 }
 
 fn field(out: &mut String, key: &str, value: &str) {

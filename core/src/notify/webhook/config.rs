@@ -52,12 +52,12 @@ impl Service for WebhookConfig {
         self.payload.is_none() && self.url_file.is_empty() && !self.url.0.expose().contains("{{")
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_body(answer, &[]).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge_body(response, &[]).into());
         }
-        let mut render = talk.render(self.max_alerts);
-        let url = talk.inline_or_file(&self.url.0, &self.url_file);
+        let mut render = context.render(self.max_alerts);
+        let url = context.inline_or_file(&self.url.0, &self.url_file);
         let url = if url.contains("{{") {
             // Braces from a label value are data, not a template.
             render.text(url).replace("{{", "%7B%7B")

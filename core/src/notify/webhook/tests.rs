@@ -21,7 +21,7 @@ use crate::{
     nflog::Reason,
     notify::{
         Attempt, Job, Kind, Notification, Step, Told,
-        fixture::{attempt, firing, job, notification, resolved, told, webhook},
+        fixture::{attempt, firing, job, make_alert, notification, resolved, webhook},
     },
     schema::GoSpan,
 };
@@ -57,7 +57,7 @@ fn labels(value: &Value) -> Labels {
 fn recorded_job(case: &Value) -> Job {
     let text = |value: &Value| value.as_str().unwrap_or_default().to_string();
     let alerts = case["alerts"].as_array().expect("a list").iter().rev().map(|alert| {
-        told(
+        make_alert(
             labels(&alert["labels"]),
             labels(&alert["annotations"]),
             &text(&alert["startsAt"]),
@@ -98,12 +98,12 @@ fn requests_equal_alertmanagers() {
         let body = body.replace(",\"externalURL\"", ",\"routeLabels\":{},\"externalURL\"");
         assert_eq!(from_utf8(&exchange.body).expect("UTF-8"), body);
 
-        let answer = Answer {
+        let response = Answer {
             status: case["answer"]["status"].as_u64().expect("a code") as u16,
             headers: Vec::new(),
             body: case["answer"]["body"].as_str().expect("a text").into(),
         };
-        let (error, retry) = match done(attempt.step(&job, Fed::Sent(Ok(answer)))) {
+        let (error, retry) = match done(attempt.step(&job, Fed::Sent(Ok(response)))) {
             Outcome::Delivered => (Value::Null, false),
             Outcome::Fail { error, .. } => (error.into(), false),
             Outcome::Retry { error, .. } => (error.into(), true),
@@ -222,12 +222,12 @@ fn secrets_never_show() {
     }
     let echo = "no route /p4th-of-hook for Basic bWU6cDp3w7ZyZA== (p:wörd), thr ee, two2; GET \
                 http://h.example/p4th-of-hook";
-    let answers = [
+    let responses = [
         Ok(Answer { status: 404, headers: Vec::new(), body: echo.into() }),
         Err(SendError { kind: SendErrorKind::Connection, message: echo.into() }),
     ];
-    for answer in answers {
-        let step = attempt.clone().step(&job, Fed::Sent(answer));
+    for response in responses {
+        let step = attempt.clone().step(&job, Fed::Sent(response));
         let text = format!("{step:?}");
         assert!(text.contains("no route <redacted> for Basic <redacted>"), "{text}");
         seen += &text;
