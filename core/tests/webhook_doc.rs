@@ -1,4 +1,4 @@
-//! The examples of `docs/WEBHOOK.md`: each configuration loads, and posts what stands below it.
+//! Checks that each example in `docs/WEBHOOK.md` loads and posts the body shown below it.
 #![allow(clippy::disallowed_methods, reason = "tests read documents")]
 #![allow(missing_docs, clippy::unwrap_used)]
 
@@ -14,7 +14,7 @@ use campana_core::{
     time::{Stamp, Timestamp},
 };
 
-/// What stands in fences of a language, in order.
+/// Returns the fenced code blocks of a language, in order.
 fn blocks<'a>(text: &'a str, language: &str) -> Vec<&'a str> {
     let fence = format!("```{language}\n");
     text.split(&*fence).skip(1).map(|rest| rest.split("```").next().unwrap()).collect()
@@ -26,7 +26,7 @@ fn read(text: &str) -> Config {
     load(text.as_bytes(), &origin, &rules).unwrap_or_else(|error| panic!("{error}\n{text}"))
 }
 
-fn told() -> Told {
+fn sample_alert() -> Told {
     let labels = [("alertname", "DiskFull"), ("instance", "db1"), ("severity", "critical")];
     let labels = Labels::from_pairs(labels);
     let now = Timestamp::from_parts(1_709_251_200, 0);
@@ -46,7 +46,7 @@ fn told() -> Told {
     }
 }
 
-/// The request of the only receiver; files hold their own name.
+/// Returns the request of the only receiver. Each file contains a URL that ends with its path.
 fn post(config: &Config) -> Exchange {
     let job = Job {
         notification: Arc::new(Notification {
@@ -54,7 +54,7 @@ fn post(config: &Config) -> Exchange {
             group_key: "{}:{alertname=\"DiskFull\"}".into(),
             group_labels: Labels::from_pairs([("alertname", "DiskFull")]),
             route_labels: Labels::empty(),
-            alerts: vec![told()].into(),
+            alerts: vec![sample_alert()].into(),
             external_url: "http://am.example:9093".into(),
             tick: Timestamp::from_parts(1_709_251_200, 0),
             flush: 1,
@@ -79,7 +79,7 @@ fn post(config: &Config) -> Exchange {
 }
 
 #[test]
-fn examples_post_what_the_document_says() {
+fn examples_post_the_documented_bodies() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/WEBHOOK.md");
     let text = fs::read_to_string(path).unwrap();
     let configs = blocks(&text, "yaml");

@@ -1,6 +1,6 @@
-//! Requests that leave one after the other, as one `http_config` says: the files that it names are
-//! read first, then each request gets its token, and its answer, or that there is none, is
-//! understood.
+//! A state machine for a sequence of HTTP requests that share one `http_config`. It reads the
+//! configured files, obtains an access token for each request that needs one, and interprets each
+//! response or transport error.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::fmt;
@@ -11,7 +11,7 @@ use super::{
     hidden::{Hidden, shorten},
     http::Auth,
     memory::{Exclusive, Memory},
-    oauth2::{Asking, Circumstances, Client, Told},
+    oauth2::{AuthStyle, Client, RequestContext, TokenResult},
     outcome::{fail, retry},
     request,
     secret::MASK,
@@ -22,24 +22,24 @@ use crate::{
     time::{Timestamp, duration::format_go_span},
 };
 
-/// What a conversation is fed.
+/// An input of a [`Conversation`].
 #[derive(Clone)]
 pub enum Fed {
     /// The file's content, or why it could not be read.
     File(Result<Vec<u8>, String>),
-    /// How the exchange went.
+    /// The result of the HTTP exchange.
     Sent(Result<Answer, SendError>),
-    /// It begins.
+    /// The initial input.
     Start,
 }
 
 impl Fed {
-    /// Tells whether it is read in no time.
+    /// Returns whether the input is cheap to process.
     pub(crate) fn is_light(&self) -> bool {
         match self {
             Self::Start | Self::Sent(Err(_)) => true,
-            Self::Sent(Ok(answer)) => answer.body.len() <= LIGHT_ANSWER_BYTES_MAX,
-            // What is in it may be a template.
+            Self::Sent(Ok(response)) => response.body.len() <= LIGHT_ANSWER_BYTES_MAX,
+            // The file may contain a template.
             Self::File(_) => false,
         }
     }
@@ -58,44 +58,45 @@ impl fmt::Debug for Fed {
     }
 }
 
-/// What a conversation needs next.
+/// The next action that a [`Conversation`] needs.
 #[derive(Debug)]
 pub enum Next {
-    /// The content of a file.
+    /// Read this file.
     Read(Arc<str>),
-    /// An HTTP exchange.
+    /// Perform this HTTP exchange.
     Send(Exchange),
-    /// The next request, or the end, now that the files are there or this answer has come.
+    /// The files have been read, or this response has arrived. The caller sends the next request or
+    /// finishes.
     Turn(Option<Answer>),
-    /// Nothing: it is over.
+    /// Finished, with this outcome.
     Done(Outcome),
 }
 
-/// A conversation with one server: plain data between two steps.
+/// The state of a sequence of requests to one server. It is plain data between steps.
 #[derive(Clone, Debug)]
 pub struct Conversation {
-    /// The wall clock when it began.
+    /// The wall-clock time at the start.
     pub(crate) now: Timestamp,
-    /// A number that no other conversation has.
+    /// A number unique to this conversation.
     pub(crate) nonce: u64,
-    /// What earlier conversations remember, and what this one has learned.
+    /// The cache left by earlier conversations, with the changes of this one.
     pub(crate) memory: Arc<Memory>,
     pub(crate) files: Files,
     pub(crate) hidden: Hidden,
-    /// The request whose answer is awaited.
+    /// The request that is awaiting a response.
     request: Option<Box<Request>>,
-    /// The request for a token whose answer is awaited instead.
-    asking: Option<Asking>,
-    /// The token for what is no request, such as a mail.
+    /// The token request in flight, which precedes `request`.
+    token_request: Option<AuthStyle>,
+    /// The access token for a protocol other than HTTP, such as SMTP.
     pub(crate) token: Option<Secret>,
-    /// Whether the token is one of this conversation.
+    /// Whether the token was fetched during this conversation.
     is_fresh: bool,
-    /// Whether the memory has changed.
-    has_learned: bool,
+    /// Whether `memory` has changed.
+    is_memory_changed: bool,
 }
 
 impl Conversation {
-    /// Begins a conversation that first reads files.
+    /// Creates a conversation that starts by reading `files`.
     pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>, files: Files) -> Self {
         Self {
             now,
@@ -104,25 +105,25 @@ impl Conversation {
             files,
             hidden: Hidden::default(),
             request: None,
-            asking: None,
+            token_request: None,
             token: None,
             is_fresh: false,
-            has_learned: false,
+            is_memory_changed: false,
         }
     }
 
-    /// Goes on after what has happened.
+    /// Handles an input and returns the next action.
     pub fn feed(&mut self, sender: &Sender<'_>, fed: Fed) -> Next {
         match fed {
             // An attempt starts over if it has waited for another one to fetch the token.
-            Fed::Start => self.asking = None,
+            Fed::Start => self.token_request = None,
             Fed::File(content) => {
                 if let Err(outcome) = self.files.put(content) {
                     return Next::Done(outcome);
                 }
             }
-            Fed::Sent(Ok(answer)) => return self.hear(sender, answer),
-            Fed::Sent(Err(error)) => return Next::Done(self.unsent(sender, &error)),
+            Fed::Sent(Ok(response)) => return self.on_response(sender, response),
+            Fed::Sent(Err(error)) => return Next::Done(self.on_transport_error(sender, &error)),
         }
         match self.files.missing() {
             Some(path) => Next::Read(path),
@@ -130,13 +131,13 @@ impl Conversation {
         }
     }
 
-    /// Sends a request, once there is a token if it needs one.
+    /// Sends a request, after fetching an access token if it needs one.
     pub fn send(&mut self, sender: &Sender<'_>, request: Box<Request>) -> Next {
         self.request = Some(request);
         self.send_with(sender, None)
     }
 
-    /// Gets a token for what is no request. The next turn finds it in `token`.
+    /// Obtains an access token for a protocol other than HTTP, and stores it in `token`.
     pub(crate) fn fetch_token(&mut self, sender: &Sender<'_>) -> Next {
         self.request = None;
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(None) };
@@ -145,8 +146,8 @@ impl Conversation {
             self.token = Some(token);
             return Next::Turn(None);
         }
-        let first = client.first(&self.memory, self.now);
-        self.ask(sender, first)
+        let first_style = client.first_style(&self.memory, self.now);
+        self.request_token(sender, first_style)
     }
 
     /// Discards the token of [`fetch_token`](Self::fetch_token), which was refused.
@@ -160,12 +161,12 @@ impl Conversation {
     /// Returns how the last request is serialized, if it is one for a token.
     pub(crate) fn exclusive(&self, sender: &Sender<'_>) -> Option<Exclusive> {
         let Auth::OAuth2(config) = &sender.http.auth else { return None };
-        self.asking.map(|_| Client::new(config, &self.files).exclusive())
+        self.token_request.map(|_| Client::new(config, &self.files).exclusive())
     }
 
-    /// Returns what the next conversation is to remember, if this one has learned anything.
+    /// Returns the cache for the next conversation, if this one has changed it.
     pub fn learned(&self) -> Option<&Memory> {
-        self.has_learned.then_some(&self.memory)
+        self.is_memory_changed.then_some(&self.memory)
     }
 
     fn send_with(&mut self, sender: &Sender<'_>, token: Option<Secret>) -> Next {
@@ -176,8 +177,8 @@ impl Conversation {
                 match client.recall(&self.memory, self.now) {
                     Some(token) => Some(token),
                     None => {
-                        let first = client.first(&self.memory, self.now);
-                        return self.ask(sender, first);
+                        let first_style = client.first_style(&self.memory, self.now);
+                        return self.request_token(sender, first_style);
                     }
                 }
             }
@@ -189,11 +190,11 @@ impl Conversation {
         }
     }
 
-    /// Asks for a token.
-    fn ask(&mut self, sender: &Sender<'_>, asking: Asking) -> Next {
+    /// Sends a token request.
+    fn request_token(&mut self, sender: &Sender<'_>, token_request: AuthStyle) -> Next {
         let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(None) };
         let request = self.request.as_deref();
-        let of = Circumstances {
+        let context = RequestContext {
             environment: sender.environment,
             user_agent: request.and_then(|it| it.user_agent).unwrap_or(sender.user_agent),
             timeout: request.and_then(|it| it.timeout),
@@ -201,22 +202,26 @@ impl Conversation {
             nonce: self.nonce,
             memory: &self.memory,
         };
-        match Client::new(config, &self.files).ask(asking, &of, &mut self.hidden) {
+        match Client::new(config, &self.files).request_token(
+            token_request,
+            &context,
+            &mut self.hidden,
+        ) {
             Ok(exchange) => {
-                self.asking = Some(asking);
+                self.token_request = Some(token_request);
                 Next::Send(exchange)
             }
-            Err(why) => Next::Done(fail(format!("{}{why}", self.place()))),
+            Err(why) => Next::Done(fail(format!("{}{why}", self.error_prefix()))),
         }
     }
 
-    /// Takes an answer: of the token's server, or of the other side.
-    fn hear(&mut self, sender: &Sender<'_>, answer: Answer) -> Next {
-        let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(Some(answer)) };
+    /// Handles a response from the token endpoint or from the target server.
+    fn on_response(&mut self, sender: &Sender<'_>, response: Answer) -> Next {
+        let Auth::OAuth2(config) = &sender.http.auth else { return Next::Turn(Some(response)) };
         let client = Client::new(config, &self.files);
-        if let Some(asking) = self.asking.take() {
-            return match client.read(asking, &answer, &self.memory, self.now) {
-                Told::Token(token, memory) => {
+        if let Some(token_request) = self.token_request.take() {
+            return match client.read(token_request, &response, &self.memory, self.now) {
+                TokenResult::Token(token, memory) => {
                     self.remember(memory);
                     self.is_fresh = true;
                     if self.request.is_none() {
@@ -225,38 +230,38 @@ impl Conversation {
                     }
                     self.send_with(sender, Some(token))
                 }
-                Told::Again(asking) => self.ask(sender, asking),
-                Told::Refused(why) => {
+                TokenResult::Retry(token_request) => self.request_token(sender, token_request),
+                TokenResult::Failed(why) => {
                     let message = shorten(self.hidden.hide(&why), ERROR_DETAIL_BYTES_MAX);
                     let kind = SendErrorKind::Connection;
-                    Next::Done(self.unsent(sender, &SendError { kind, message }))
+                    Next::Done(self.on_transport_error(sender, &SendError { kind, message }))
                 }
             };
         }
-        if answer.status == 401 {
+        if response.status == 401 {
             self.remember(client.forget(&self.memory));
             if !self.is_fresh {
-                // The token was taken back before its time; a new one may do.
+                // The token was revoked before it expired; a new one may work.
                 return self.send_with(sender, None);
             }
         }
-        Next::Turn(Some(answer))
+        Next::Turn(Some(response))
     }
 
     pub(crate) fn remember(&mut self, memory: Memory) {
         self.memory = Arc::new(memory);
-        self.has_learned = true;
+        self.is_memory_changed = true;
     }
 
-    /// What error texts about a request begin with.
-    fn place(&self) -> String {
+    /// Returns the prefix of error messages about the current request.
+    fn error_prefix(&self) -> String {
         let Some(request) = &self.request else { return String::new() };
         format!("{}{} \"<redacted>\": ", request.prefix, request::title(request.method))
     }
 
-    /// Says what an exchange without an answer means.
-    fn unsent(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
-        // A mail: its session said what it was doing, and hid what must not be seen.
+    /// Classifies a transport error.
+    fn on_transport_error(&self, sender: &Sender<'_>, error: &SendError) -> Outcome {
+        // An SMTP session's error already names the operation and has its secrets redacted.
         let Some(request) = &self.request else {
             // Refused logins are paused, which makes a retry safe.
             return match error.kind {
@@ -272,7 +277,7 @@ impl Conversation {
             let limit = format_go_span(timeout);
             message += &format!(": configured {name} timeout reached ({limit})");
         }
-        let text = self.place() + &message;
+        let text = self.error_prefix() + &message;
         match error.kind {
             SendErrorKind::Invalid => fail(text),
             _ if !request.retries_transport => fail(text),

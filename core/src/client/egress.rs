@@ -1,9 +1,9 @@
-//! Where notifications may not go: networks that the operator denies.
+//! The egress filter: networks that the operator forbids notifications to connect to.
 //!
-//! Whoever writes receivers, or answers with redirects, chooses what the server connects to, and
-//! the server may reach what they do not: the metadata service of a cloud hands out credentials to
-//! whoever asks. The guard looks at addresses, after names were resolved and right before a
-//! connection is made, so no name and no redirect gets around it.
+//! Anyone who can configure a receiver or respond with a redirect chooses what campana connects to,
+//! including hosts that they cannot reach themselves. A cloud's metadata service, for example,
+//! returns credentials to any caller. The filter checks addresses after name resolution and just
+//! before connecting, so neither a host name nor a redirect can bypass it.
 
 use alloc::{
     format,
@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{SendError, SendErrorKind, way::Way};
 
-/// Words that stand for ranges. The first is denied whenever the guard is on.
-const WORDS: [(&str, &[&str]); 3] = [
+/// Named sets of ranges. The first is denied whenever the filter is enabled.
+const NAMED_RANGES: [(&str, &[&str]); 3] = [
     (
         "metadata",
         &[
@@ -30,19 +30,19 @@ const WORDS: [(&str, &[&str]); 3] = [
             "192.0.0.192/32",
         ],
     ),
-    // To the unspecified address Linux connects as to itself.
+    // On Linux, connecting to the unspecified address reaches the local host.
     ("loopback", &["127.0.0.0/8", "::1/128", "0.0.0.0/8", "::/128"]),
     ("private", &["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"]),
 ];
 
-/// Which addresses notifications may not go to.
+/// The addresses that notifications may not connect to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Egress {
     denied: Vec<Range>,
     allowed: Vec<Range>,
 }
 
-/// Addresses that begin with the same bits.
+/// A CIDR range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Range {
     is_v4: bool,
@@ -51,7 +51,7 @@ struct Range {
 }
 
 impl Range {
-    /// Reads `10.0.0.0/8` or a single address; bits behind the prefix do not matter.
+    /// Parses `10.0.0.0/8` or a single address. Host bits are ignored.
     fn parse(text: &str) -> Option<Self> {
         let (address, prefix) = match text.split_once('/') {
             Some((address, prefix)) => (address, Some(prefix)),
@@ -75,7 +75,7 @@ impl Range {
     }
 }
 
-/// Returns the family, the bits and how many these are.
+/// Returns whether the address is IPv4, its bits, and its width in bits.
 fn split(ip: IpAddr) -> (bool, u128, u8) {
     match ip {
         IpAddr::V4(ip) => (true, u128::from(ip.to_bits()), 32),
@@ -83,9 +83,8 @@ fn split(ip: IpAddr) -> (bool, u128, u8) {
     }
 }
 
-/// Returns the IPv4 address that an IPv6 address stands for: mapped, compatible, and those of
-/// translators (NAT64) and tunnels (6to4).
-fn inner(ip: Ipv6Addr) -> Option<Ipv4Addr> {
+/// Returns the IPv4 address embedded in an IPv4-mapped, IPv4-compatible, NAT64 or 6to4 address.
+fn embedded_ipv4(ip: Ipv6Addr) -> Option<Ipv4Addr> {
     let v4 =
         |high: u16, low: u16| Some(Ipv4Addr::from_bits(u32::from(high) << 16 | u32::from(low)));
     match ip.segments() {
@@ -98,18 +97,18 @@ fn inner(ip: Ipv6Addr) -> Option<Ipv4Addr> {
 }
 
 impl Egress {
-    /// Reads lists of ranges, words for ranges, and addresses, separated by commas. With anything
-    /// to deny, `metadata` is denied too. What is allowed is an exception.
+    /// Parses comma-separated lists of CIDR ranges, named ranges and addresses. If anything is
+    /// denied, `metadata` is denied too. `allowed` lists exceptions.
     ///
     /// # Errors
-    /// The first part that is no range.
+    /// An entry is not a valid range, or there are exceptions without a deny list.
     pub fn parse(denied: &[String], allowed: &[String]) -> Result<Self, String> {
         let mut egress = Self { denied: ranges(denied)?, allowed: ranges(allowed)? };
         if egress.denied.is_empty() && !egress.allowed.is_empty() {
             return Err("exceptions need a deny list; set --notify.deny-egress".to_string());
         }
         if !egress.denied.is_empty() {
-            egress.denied.extend(word(WORDS[0].0).unwrap_or_default());
+            egress.denied.extend(named_ranges(NAMED_RANGES[0].0).unwrap_or_default());
         }
         Ok(egress)
     }
@@ -117,25 +116,25 @@ impl Egress {
     /// Checks an address that is about to be connected to.
     ///
     /// # Errors
-    /// That it is denied, as an error that trying again does not help against.
+    /// The address is denied. The error is not retryable.
     pub fn check(&self, ip: IpAddr) -> Result<(), SendError> {
         let within = |ranges: &[Range], ip| ranges.iter().any(|range| range.contains(ip));
         let denies = |ip| within(&self.denied, ip) && !within(&self.allowed, ip);
-        let stands_for = match ip {
+        let embedded = match ip {
             IpAddr::V4(_) => None,
-            IpAddr::V6(ip) => inner(ip).map(IpAddr::V4),
+            IpAddr::V6(ip) => embedded_ipv4(ip).map(IpAddr::V4),
         };
-        if !denies(ip) && !stands_for.is_some_and(denies) {
+        if !denies(ip) && !embedded.is_some_and(denies) {
             return Ok(());
         }
         let message = format!("connections to {ip} are denied by --notify.deny-egress");
         Err(SendError { kind: SendErrorKind::Invalid, message })
     }
 
-    /// Leaves out the addresses of a host that are denied.
+    /// Removes the denied addresses from those of a host.
     ///
     /// # Errors
-    /// As [`check`](Self::check), when no other is left.
+    /// As [`check`](Self::check), if all of the addresses are denied.
     pub fn pass(
         &self,
         addresses: impl IntoIterator<Item = SocketAddr>,
@@ -154,8 +153,8 @@ impl Egress {
         }
     }
 
-    /// Checks the target of a request that a proxy connects to: an address must not be denied. The
-    /// names that a proxy resolves are the proxy's to check.
+    /// Checks the target of a proxied request if it is an IP address. Host names are resolved by
+    /// the proxy, which is responsible for checking them.
     ///
     /// # Errors
     /// As [`check`](Self::check).
@@ -168,12 +167,12 @@ fn ranges(lists: &[String]) -> Result<Vec<Range>, String> {
     let parts = lists.iter().flat_map(|list| list.split(',')).map(str::trim);
     let mut ranges = Vec::new();
     for part in parts.filter(|part| !part.is_empty()) {
-        match word(part) {
+        match named_ranges(part) {
             Some(known) => ranges.extend(known),
             None => ranges.push(Range::parse(part).ok_or_else(|| {
-                let words = WORDS.map(|(name, _)| name).join(", ");
+                let names = NAMED_RANGES.map(|(name, _)| name).join(", ");
                 format!(
-                    "{part:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {words}"
+                    "{part:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {names}"
                 )
             })?),
         }
@@ -181,8 +180,8 @@ fn ranges(lists: &[String]) -> Result<Vec<Range>, String> {
     Ok(ranges)
 }
 
-fn word(name: &str) -> Option<Vec<Range>> {
-    let (_, list) = WORDS.iter().find(|(known, _)| *known == name)?;
+fn named_ranges(name: &str) -> Option<Vec<Range>> {
+    let (_, list) = NAMED_RANGES.iter().find(|(known, _)| *known == name)?;
     Some(list.iter().filter_map(|text| Range::parse(text)).collect())
 }
 
@@ -201,9 +200,9 @@ mod tests {
     }
 
     #[test]
-    fn every_word_is_made_of_ranges() {
-        for (name, list) in WORDS {
-            assert_eq!(word(name).expect("it is known").len(), list.len(), "{name}");
+    fn every_named_range_parses() {
+        for (name, list) in NAMED_RANGES {
+            assert_eq!(named_ranges(name).expect("it is known").len(), list.len(), "{name}");
         }
     }
 
@@ -215,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn once_on_it_denies_metadata_whatever_is_listed() {
+    fn an_enabled_filter_always_denies_metadata() {
         let on = egress("10.0.0.0/8,2001:db8::/32", "169.254.7.0/24");
         for ip in [
             "10.1.2.3",
@@ -243,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_reached_by_what_is_left() {
+    fn denied_addresses_of_a_host_are_removed() {
         let on = egress("10.0.0.0/8", "");
         let at = |text: &str| text.parse::<SocketAddr>().expect("an address");
         let both = [at("10.0.0.1:80"), at("192.0.2.1:80")];
@@ -259,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_range_is_told() {
+    fn invalid_ranges_are_reported() {
         for text in ["x", "10.0.0.0/33", "10.0.0.0/", "10.0.0.0/+8", "::/129", "10.0.0/8", "1/2/3"]
         {
             let error = Egress::parse(&[text.into()], &[]).expect_err(text);
@@ -270,7 +269,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_range_holds_what_shares_its_first_bits(
+        fn a_range_contains_the_addresses_with_its_prefix(
             base: u32, other: u32, prefix in 0_u8..=32, wide: u128, far: u128, long in 0_u8..=128,
         ) {
             let same = prefix == 0 || base >> (32 - prefix) == other >> (32 - prefix);
@@ -287,7 +286,7 @@ mod tests {
         }
 
         #[test]
-        fn an_exception_opens_what_it_names_and_no_more(ip: u32, prefix in 0_u8..=32) {
+        fn an_exception_allows_only_its_own_range(ip: u32, prefix in 0_u8..=32) {
             let ip = Ipv4Addr::from_bits(ip);
             let range = format!("{ip}/{prefix}");
             let on = egress("0.0.0.0/0,::/0", &range);

@@ -1,8 +1,7 @@
-//! One gRPC call, the client's side, as a machine without I/O: bytes of the server in, bytes for it
-//! out, over a connection of its own.
+//! A sans-IO client for one unary gRPC call on a dedicated connection.
 //!
-//! A [`Dialogue`] that the runtime carries out. The call ends with the server's word for
-//! how it went (`grpc-status`); what it answers besides does not matter and is passed over.
+//! The runtime drives it as a [`Dialogue`]. The server's `grpc-status` is the result of the call;
+//! the response message is discarded.
 
 #[cfg(test)]
 mod tests;
@@ -27,10 +26,10 @@ use crate::{
     wire::http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
 };
 
-/// The stream of the call.
+/// The HTTP/2 stream ID of the call.
 const STREAM: u32 = 1;
 
-/// What a call needs to know.
+/// The settings of a gRPC call.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The server's name or address, without brackets.
@@ -39,36 +38,36 @@ pub struct Settings {
     pub port: u16,
     /// Host and port as configured.
     pub authority: String,
-    /// How TLS is made; `None` speaks without.
+    /// The TLS settings; `None` for plaintext.
     pub tls: Option<TlsConfig>,
     /// The method: `/package.Service/Method`.
     pub path: &'static str,
     /// Whether the message is compressed.
     pub gzip: bool,
-    /// Header lines besides those of gRPC itself; names in lower case.
+    /// Custom headers, with names in lower case.
     pub headers: Vec<(Arc<str>, Secret)>,
 }
 
-/// A call on its way.
+/// A gRPC call in progress.
 pub struct Call {
     settings: Settings,
     state: State,
-    /// What the server said and nobody has read.
-    heard: Vec<u8>,
-    /// How much it said.
-    heard_bytes: usize,
-    /// What it is to be told.
+    /// Received bytes that have not been parsed yet.
+    received: Vec<u8>,
+    /// The total number of bytes received.
+    received_bytes: usize,
+    /// Bytes waiting to be written.
     out: Vec<u8>,
-    /// The message, and before it is begun, without its head.
+    /// The request message. `begin` prepends the gRPC message header.
     message: Vec<u8>,
     sent: usize,
-    /// What may be sent on the connection, and on the stream.
+    /// The send windows of the connection and of the stream.
     windows: [i64; 2],
-    /// The window of a new stream, by the server's settings.
+    /// The initial stream window from the server's SETTINGS.
     window: i64,
     payload_max: usize,
     decoder: hpack::Decoder,
-    /// A header block that goes on in the next frame, and whether it ends the stream.
+    /// A header block that continues in the next frame, and whether it ends the stream.
     block: Option<(Vec<u8>, bool)>,
     has_settings: bool,
     status: Option<u16>,
@@ -79,24 +78,24 @@ pub struct Call {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// The connection is not there yet.
-    Dialing,
-    /// TLS is being made.
-    Securing,
+    /// The connection is not established yet.
+    Connecting,
+    /// The TLS handshake is in progress.
+    Handshaking,
     /// The message is being compressed.
-    Packing,
-    Talking,
-    Over,
+    Compressing,
+    Open,
+    Finished,
 }
 
 impl Call {
-    /// Makes a call of which nothing has happened yet.
+    /// Creates a call that has not started.
     pub fn new(settings: Settings, message: Vec<u8>) -> Self {
         Self {
             settings,
-            state: State::Dialing,
-            heard: Vec::new(),
-            heard_bytes: 0,
+            state: State::Connecting,
+            received: Vec::new(),
+            received_bytes: 0,
             out: Vec::new(),
             message,
             sent: 0,
@@ -113,12 +112,12 @@ impl Call {
         }
     }
 
-    /// Returns the message, for whoever looks at what is sent.
+    /// Returns the request message, for inspection.
     pub fn message(&self) -> &[u8] {
         &self.message
     }
 
-    /// Returns what the call is made with.
+    /// Returns the settings of the call.
     pub const fn settings(&self) -> &Settings {
         &self.settings
     }
@@ -128,32 +127,33 @@ impl Call {
         self.broken(&SendError { kind: SendErrorKind::Connection, message });
     }
 
-    /// Says what comes before the message, and as much of that as may be said.
-    fn begin(&mut self, packed: u8) {
-        self.state = State::Talking;
+    /// Queues the preface, the SETTINGS and HEADERS frames, and as much of the message as flow
+    /// control allows.
+    fn begin(&mut self, compressed_flag: u8) {
+        self.state = State::Open;
         let length = (self.message.len() as u32).to_be_bytes();
-        self.message.splice(..0, [packed].into_iter().chain(length));
+        self.message.splice(..0, [compressed_flag].into_iter().chain(length));
         self.out.extend_from_slice(http2::PREFACE);
-        // Nothing is to be pushed, and header lists are to be short.
+        // Disable server push and limit the size of header lists.
         let mut settings = Vec::new();
         for (id, value) in [(2_u16, 0), (6, GRPC_HEADERS_MAX as u32)] {
             settings.extend_from_slice(&id.to_be_bytes());
             settings.extend_from_slice(&value.to_be_bytes());
         }
         http2::write(&mut self.out, kind::SETTINGS, 0, 0, &settings);
-        let block = self.head();
-        let mut pieces = block.chunks(PAYLOAD_MAX).peekable();
+        let block = self.header_block();
+        let mut fragments = block.chunks(PAYLOAD_MAX).peekable();
         let mut kind = kind::HEADERS;
-        while let Some(piece) = pieces.next() {
-            let flags = if pieces.peek().is_none() { flag::END_HEADERS } else { 0 };
-            http2::write(&mut self.out, kind, flags, STREAM, piece);
+        while let Some(chunk) = fragments.next() {
+            let flags = if fragments.peek().is_none() { flag::END_HEADERS } else { 0 };
+            http2::write(&mut self.out, kind, flags, STREAM, chunk);
             kind = kind::CONTINUATION;
         }
         self.send_message();
     }
 
-    /// Returns the block of header lines.
-    fn head(&self) -> Vec<u8> {
+    /// Returns the HPACK-encoded request headers.
+    fn header_block(&self) -> Vec<u8> {
         let settings = &self.settings;
         let mut block = Vec::new();
         let scheme = if settings.tls.is_some() { "https" } else { "http" };
@@ -177,26 +177,26 @@ impl Call {
         block
     }
 
-    /// Says as much of the message as the windows leave room for.
+    /// Queues as much of the message as the flow-control windows allow.
     fn send_message(&mut self) {
-        while self.state == State::Talking && self.sent < self.message.len() {
+        while self.state == State::Open && self.sent < self.message.len() {
             let [connection, stream] = self.windows;
             let room = usize::try_from(connection.min(stream)).unwrap_or(0);
             let count = (self.message.len() - self.sent).min(room).min(self.payload_max);
             if count == 0 {
                 return;
             }
-            let piece = &self.message[self.sent..self.sent + count];
+            let chunk = &self.message[self.sent..self.sent + count];
             self.sent += count;
             let is_last = self.sent == self.message.len();
             let flags = if is_last { flag::END_STREAM } else { 0 };
-            http2::write(&mut self.out, kind::DATA, flags, STREAM, piece);
+            http2::write(&mut self.out, kind::DATA, flags, STREAM, chunk);
             self.windows = self.windows.map(|window| window - count as i64);
         }
     }
 
-    /// Takes a frame.
-    fn hear(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    /// Handles a received frame.
+    fn on_frame(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if !self.has_settings && (frame.kind != kind::SETTINGS || frame.has(flag::ACK)) {
             return Err("the first frame is not SETTINGS");
         }
@@ -205,24 +205,24 @@ impl Call {
         }
         let is_ours = frame.stream == STREAM;
         match frame.kind {
-            kind::SETTINGS if frame.stream == 0 => self.hear_settings(frame),
+            kind::SETTINGS if frame.stream == 0 => self.on_settings(frame),
             kind::PING if frame.stream == 0 && frame.payload.len() == 8 => {
                 if !frame.has(flag::ACK) {
                     http2::write(&mut self.out, kind::PING, flag::ACK, 0, &frame.payload);
                 }
                 Ok(())
             }
-            kind::WINDOW_UPDATE if frame.stream == 0 || is_ours => self.hear_window(frame),
-            kind::DATA if is_ours => self.hear_data(frame),
+            kind::WINDOW_UPDATE if frame.stream == 0 || is_ours => self.on_window_update(frame),
+            kind::DATA if is_ours => self.on_data(frame),
             kind::HEADERS if is_ours => {
                 let content = frame.content().ok_or("too much padding")?;
-                self.hear_block(content.to_vec(), frame.has(flag::END_STREAM), frame)
+                self.on_header_block(content.to_vec(), frame.has(flag::END_STREAM), frame)
             }
             kind::CONTINUATION => {
                 let (mut block, is_last) =
                     self.block.take().ok_or("CONTINUATION frame without HEADERS")?;
                 block.extend_from_slice(&frame.payload);
-                self.hear_block(block, is_last, frame)
+                self.on_header_block(block, is_last, frame)
             }
             kind::RST_STREAM if is_ours => {
                 let code = frame.number().ok_or("a frame is too short")?;
@@ -248,7 +248,7 @@ impl Call {
         }
     }
 
-    fn hear_settings(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    fn on_settings(&mut self, frame: &Frame) -> Result<(), &'static str> {
         if frame.has(flag::ACK) {
             return if frame.payload.is_empty() {
                 Ok(())
@@ -274,7 +274,7 @@ impl Call {
                 5 if !(16_384..1 << 24).contains(&value) => {
                     return Err("invalid maximum frame size");
                 }
-                // Longer frames would gain nothing.
+                // Larger frames would gain nothing.
                 _ => {}
             }
         }
@@ -282,15 +282,15 @@ impl Call {
         Ok(())
     }
 
-    fn hear_window(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    fn on_window_update(&mut self, frame: &Frame) -> Result<(), &'static str> {
         let more = frame.number().ok_or("a frame is too short")? & 0x7fff_ffff;
         let window = &mut self.windows[usize::from(frame.stream == STREAM)];
         *window += i64::from(more);
         if more > 0 && *window <= WINDOW_MAX { Ok(()) } else { Err("invalid WINDOW_UPDATE") }
     }
 
-    /// Passes over data of the answer, and makes room for more.
-    fn hear_data(&mut self, frame: &Frame) -> Result<(), &'static str> {
+    /// Discards response data and replenishes the receive windows.
+    fn on_data(&mut self, frame: &Frame) -> Result<(), &'static str> {
         frame.content().ok_or("too much padding")?;
         if self.status.is_none() {
             return Err("DATA frame before HEADERS");
@@ -306,7 +306,7 @@ impl Call {
         Ok(())
     }
 
-    fn hear_block(
+    fn on_header_block(
         &mut self,
         block: Vec<u8>,
         is_last: bool,
@@ -333,7 +333,7 @@ impl Call {
         }
         match self.status {
             None => return Err("missing :status header"),
-            // The answer is still to come.
+            // An informational response; the final one follows.
             Some(100..200) => self.status = None,
             Some(_) => {}
         }
@@ -343,14 +343,14 @@ impl Call {
         Ok(())
     }
 
-    /// Ends the call with what the server said.
+    /// Finishes the call with the status from the server.
     fn end(&mut self) {
         let status = self.status.unwrap_or_default();
         let error = match self.grpc_status {
             _ if status != 200 => format!("unexpected status code {status}"),
             Some(0) => {
                 self.result = Some(Ok(Answer { status, ..Answer::default() }));
-                self.state = State::Over;
+                self.state = State::Finished;
                 return;
             }
             None => "the response has no grpc-status".to_owned(),
@@ -383,17 +383,17 @@ impl Dialogue for Call {
 
     fn next(&mut self) -> Want {
         match self.state {
-            State::Dialing if self.settings.tls.is_some() => {
-                self.state = State::Securing;
+            State::Connecting if self.settings.tls.is_some() => {
+                self.state = State::Handshaking;
                 return Want::StartTls;
             }
-            State::Dialing | State::Securing if self.settings.gzip => {
-                self.state = State::Packing;
+            State::Connecting | State::Handshaking if self.settings.gzip => {
+                self.state = State::Compressing;
                 return Want::Pack(mem::take(&mut self.message));
             }
-            State::Dialing | State::Securing => self.begin(0),
-            State::Packing | State::Talking => {}
-            State::Over => return Want::Done(self.result()),
+            State::Connecting | State::Handshaking => self.begin(0),
+            State::Compressing | State::Open => {}
+            State::Finished => return Want::Done(self.result()),
         }
         if self.out.is_empty() {
             Want::Read(GRPC_WAIT)
@@ -404,28 +404,28 @@ impl Dialogue for Call {
 
     fn feed(&mut self, bytes: &[u8]) {
         match self.state {
-            State::Packing => {
+            State::Compressing => {
                 self.message = bytes.to_vec();
                 return self.begin(1);
             }
-            State::Talking => {}
-            State::Dialing | State::Securing | State::Over => return,
+            State::Open => {}
+            State::Connecting | State::Handshaking | State::Finished => return,
         }
         if bytes.is_empty() {
             return self.fail("EOF: the server closed the connection".to_owned());
         }
-        self.heard_bytes += bytes.len();
-        if self.heard_bytes > GRPC_ANSWER_MAX {
+        self.received_bytes += bytes.len();
+        if self.received_bytes > GRPC_ANSWER_MAX {
             return self.fail("the response is too large".to_owned());
         }
-        self.heard.extend_from_slice(bytes);
-        while self.state == State::Talking {
-            let heard = match Frame::take(&mut self.heard) {
+        self.received.extend_from_slice(bytes);
+        while self.state == State::Open {
+            let received = match Frame::take(&mut self.received) {
                 Ok(None) => break,
-                Ok(Some(frame)) => self.hear(&frame),
+                Ok(Some(frame)) => self.on_frame(&frame),
                 Err(error) => Err(error),
             };
-            if let Err(error) = heard {
+            if let Err(error) = received {
                 self.fail(if self.has_settings {
                     format!("http2: {error}")
                 } else {
@@ -437,7 +437,7 @@ impl Dialogue for Call {
     }
 
     fn broken(&mut self, error: &SendError) {
-        self.state = State::Over;
+        self.state = State::Finished;
         self.result.get_or_insert_with(|| Err(error.clone()));
     }
 
@@ -449,7 +449,7 @@ impl Dialogue for Call {
     }
 }
 
-/// The words for `grpc-status`.
+/// The names of the `grpc-status` codes.
 const CODES: [&str; 17] = [
     "OK",
     "Canceled",
@@ -470,7 +470,7 @@ const CODES: [&str; 17] = [
     "Unauthenticated",
 ];
 
-/// Reads a text of which some bytes are written as `%` and two digits.
+/// Decodes `%XX` escapes.
 fn percent_decoded(bytes: &[u8]) -> String {
     let digit = |byte: &u8| char::from(*byte).to_digit(16);
     let mut out = Vec::new();

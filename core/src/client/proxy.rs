@@ -1,4 +1,4 @@
-//! Which proxy a request goes through: a pure decision, as Go's clients make it.
+//! Proxy selection, compatible with Go's HTTP client. Performs no I/O.
 
 mod exceptions;
 #[cfg(test)]
@@ -17,43 +17,43 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use self::exceptions::Exceptions;
 use super::{Environment, Secret, http::ProxyConfig, url::decode};
 
-/// What decides which proxy a request goes through.
+/// The rules that select the proxy for a request.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Proxies {
     http: Option<Arc<Proxy>>,
     https: Option<Arc<Proxy>>,
-    /// `None`: every request goes through it, even to this host itself.
+    /// `None` means that every request is proxied, even one to localhost.
     exceptions: Option<Exceptions>,
 }
 
 /// A proxy.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Proxy {
-    /// How it is spoken to.
+    /// The proxy protocol.
     pub kind: ProxyKind,
     /// Its host, an IPv6 address without its brackets.
     pub host: String,
     /// Its port.
     pub port: u16,
-    /// Who we are to it: user and password.
+    /// The user name and password for the proxy.
     pub(super) user: Option<(Secret, Secret)>,
-    /// Header lines of `CONNECT` requests, sorted.
+    /// The headers of `CONNECT` requests, sorted.
     pub(super) connect_header: Vec<(Arc<str>, Secret)>,
 }
 
-/// How a proxy is spoken to.
+/// A proxy protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProxyKind {
     /// HTTP.
     Http,
-    /// HTTP under TLS.
+    /// HTTP over TLS.
     Https,
     /// SOCKS version 5; the proxy resolves names.
     Socks5,
 }
 
 impl Proxies {
-    /// Takes the settings, and the environment where they refer to it.
+    /// Builds the rules from the settings, and from the environment if the settings refer to it.
     ///
     /// # Errors
     /// A proxy's URL cannot be used. The error never quotes it.
@@ -63,7 +63,8 @@ impl Proxies {
             let first = |names: [&str; 2]| {
                 names.iter().find_map(|name| environment.get(*name)).map(Secret::expose)
             };
-            let proxy = |names| first(names).map(|url| Proxy::guess(url, header)).transpose();
+            let proxy =
+                |names| first(names).map(|url| Proxy::parse_lenient(url, header)).transpose();
             let exceptions = first(["NO_PROXY", "no_proxy"]).unwrap_or_default();
             return Ok(Self {
                 http: proxy(["HTTP_PROXY", "http_proxy"])?,
@@ -78,19 +79,19 @@ impl Proxies {
             (Arc::new(Proxy::parse(url.expose(), header)?), None)
         } else {
             let exceptions = Exceptions::parse(&config.no_proxy);
-            (Proxy::guess(url.expose(), header)?, Some(exceptions))
+            (Proxy::parse_lenient(url.expose(), header)?, Some(exceptions))
         };
         Ok(Self { http: Some(proxy.clone()), https: Some(proxy), exceptions })
     }
 
-    /// Returns the proxy for requests to a host, `None` where they go directly.
+    /// Returns the proxy for requests to a host, or `None` for a direct connection.
     pub fn of(&self, https: bool, host: &str, port: u16) -> Option<&Arc<Proxy>> {
         let proxy = if https { self.https.as_ref() } else { self.http.as_ref() };
-        let direct = self.exceptions.as_ref().is_some_and(|but| but.hold(host, port));
+        let direct = self.exceptions.as_ref().is_some_and(|list| list.bypasses(host, port));
         proxy.filter(|_| !direct)
     }
 
-    /// Returns what error texts must not show.
+    /// Returns the secrets to redact from error messages.
     pub(super) fn secrets(&self) -> impl Iterator<Item = &str> {
         let proxies = self.http.iter().chain(&self.https);
         proxies.flat_map(|proxy| {
@@ -101,8 +102,8 @@ impl Proxies {
 }
 
 impl Proxy {
-    /// Takes a URL that may lack its scheme.
-    fn guess(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Arc<Self>, String> {
+    /// Parses a URL whose scheme defaults to `http`.
+    fn parse_lenient(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Arc<Self>, String> {
         let has_host = url.split_once("://").is_some_and(|(_, rest)| !rest.is_empty());
         let url = if has_host { url.to_owned() } else { format!("http://{url}") };
         Self::parse(&url, header).map(Arc::new)
@@ -135,14 +136,14 @@ impl Proxy {
             .collect();
         connect_header.sort_by(|(a, _), (b, _)| a.cmp(b));
         for (name, value) in &connect_header {
-            if !super::header::is_line(name, value.expose()) {
+            if !super::header::is_valid(name, value.expose()) {
                 return Err("proxy_connect_header contains an invalid header name or value".into());
             }
         }
         Ok(Self { kind, host: host.to_owned(), port, user, connect_header })
     }
 
-    /// Returns what `Proxy-Authorization` carries, if we have a name there.
+    /// Returns the value of `Proxy-Authorization`, if the proxy URL has credentials.
     pub(super) fn authorization(&self) -> Option<Secret> {
         let (user, password) = self.user.as_ref()?;
         let pair = format!("{}:{}", user.expose(), password.expose());

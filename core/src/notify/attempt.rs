@@ -1,12 +1,12 @@
-//! One attempt as a step machine: it reads the files it needs, then lets the integration talk with
-//! the other side until one of them ends it.
+//! The state machine of one delivery attempt. It reads the required files, then sends the
+//! integration's requests until there is an outcome.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 
 use super::{
     Integration, Job, Kind,
     email::LoginState,
-    render::{Broken, Notes, Role},
+    render::{Broken, Diagnostics, Role},
     service::{Keep, Talk, Turn},
 };
 pub use crate::client::Fed;
@@ -24,37 +24,37 @@ use crate::{
     time::Timestamp,
 };
 
-/// What a step asks for.
+/// The next action that an attempt needs.
 #[derive(Debug)]
 pub enum Step {
-    /// The attempt is over; what it leaves behind is in [`Attempt::kept`].
+    /// The attempt has finished. [`Attempt::kept`] has the state to save.
     Done(Outcome),
-    /// Nothing leaves the process: the runtime prints the notification to the log.
+    /// The runtime prints the notification to the log; nothing is sent.
     Print(crate::event::Event),
-    /// The content of a file.
+    /// Read this file.
     Read(Arc<str>),
-    /// A mail to hand in.
+    /// Submit an email in this SMTP session.
     Mail(Box<Session>),
-    /// An HTTP exchange.
+    /// Perform this HTTP exchange.
     Send(Exchange),
 }
 
-/// One attempt of one integration: plain data between two steps.
+/// One delivery attempt of one integration. It is plain data between steps.
 #[derive(Clone, Debug)]
 pub struct Attempt {
     conversation: Conversation,
-    answers: Vec<Answer>,
+    responses: Vec<Answer>,
     keep: Keep,
-    /// What somebody has to be told of; see [`Attempt::take_replaced`].
+    /// Template failures to report; see [`Attempt::take_replaced`].
     replaced: Option<Replaced>,
-    /// Whether that was said of this attempt.
-    has_told_replaced: bool,
-    /// What the operator should know; see [`Attempt::take_remarks`].
-    remarks: Option<Remarks>,
-    /// All that was said of this attempt so far.
-    said: Vec<String>,
+    /// Whether template failures have already been recorded in this attempt.
+    has_reported_fallback: bool,
+    /// Warnings to report; see [`Attempt::take_remarks`].
+    warnings: Option<Remarks>,
+    /// All warnings of this attempt so far, for deduplication.
+    seen_warnings: Vec<String>,
     /// The request that is sent instead of the integration's own; see [`Attempt::of`].
-    only: Option<Box<Request>>,
+    single_request: Option<Box<Request>>,
     /// The memory as it was when its changes were last taken.
     baseline: Arc<Memory>,
     /// Set if the last step asks for a request that is serialized per account.
@@ -65,36 +65,36 @@ pub struct Attempt {
     has_replaced_token: bool,
 }
 
-/// A message that leaves with something else for texts whose templates failed.
+/// Reports a message that is sent with fallback values because templates failed.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Replaced {
-    /// For whom it is.
+    /// The receiver's name.
     pub receiver: Arc<str>,
-    /// How it is sent.
+    /// The integration that sends the message.
     pub integration: Arc<Integration>,
-    /// The group it is about.
+    /// The group's key.
     pub group_key: Arc<str>,
-    /// The texts; never empty.
+    /// The fields whose templates failed; never empty.
     pub texts: Vec<Broken>,
 }
 
-/// What a service says of a notification that the operator should know: a setting it does not go
-/// by, or somebody it does not tell.
+/// Warnings for the operator about a notification, such as a setting that the service ignores or a
+/// recipient that it does not notify.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Remarks {
-    /// For whom it is.
+    /// The receiver's name.
     pub receiver: Arc<str>,
-    /// How it is sent.
+    /// The integration that sends the notification.
     pub integration: Arc<Integration>,
-    /// The group it is about.
+    /// The group's key.
     pub group_key: Arc<str>,
-    /// What there is to know; never empty.
+    /// The warnings; never empty.
     pub texts: Vec<String>,
 }
 
 impl Attempt {
-    /// Begins an attempt at a time of the wall clock, with a number that no other attempt has and
-    /// what earlier attempts of the integration remember.
+    /// Creates an attempt from the wall-clock time, a unique number, and the cache left by the
+    /// integration's earlier attempts.
     pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>) -> Self {
         Self {
             baseline: memory.clone(),
@@ -102,13 +102,13 @@ impl Attempt {
             is_mailing: false,
             has_replaced_token: false,
             conversation: Conversation::new(now, nonce, memory, Files::default()),
-            answers: Vec::new(),
+            responses: Vec::new(),
             keep: Keep::default(),
             replaced: None,
-            has_told_replaced: false,
-            remarks: None,
-            said: Vec::new(),
-            only: None,
+            has_reported_fallback: false,
+            warnings: None,
+            seen_warnings: Vec::new(),
+            single_request: None,
         }
     }
 
@@ -116,12 +116,12 @@ impl Attempt {
     /// The integration's other settings are ignored. Any status but 2xx is a permanent failure.
     #[deprecated(since = "0.2.0", note = "use `client::Conversation`")]
     pub fn of(now: Timestamp, nonce: u64, memory: Arc<Memory>, request: Request) -> Self {
-        Self { only: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
+        Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
     }
 
-    /// Goes on to the next thing the attempt needs. Pure; meant to run off the owner's thread.
+    /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
     pub fn step(&mut self, job: &Job, fed: Fed) -> Step {
-        if let Some(request) = self.only.clone() {
+        if let Some(request) = self.single_request.clone() {
             return self.step_single_request(job, fed, request);
         }
         if matches!(fed, Fed::Start) {
@@ -131,8 +131,10 @@ impl Attempt {
             self.conversation.files = Files::new(own, &integration.http).with_optional(optional);
         }
         if let Fed::Sent(Err(error)) = &fed {
-            let notes = Notes::default();
-            if let Some(memory) = job.integration.kind.learn(&self.talk(job, &notes), error) {
+            let diagnostics = Diagnostics::default();
+            if let Some(memory) =
+                job.integration.kind.learn(&self.context(job, &diagnostics), error)
+            {
                 self.conversation.remember(memory);
             }
         }
@@ -142,8 +144,8 @@ impl Attempt {
             self.conversation.feed(&job.sender(), fed)
         };
         let step = match next {
-            Next::Turn(answer) => {
-                self.answers.extend(answer);
+            Next::Turn(response) => {
+                self.responses.extend(response);
                 self.turn(job)
             }
             next => next.into(),
@@ -162,27 +164,27 @@ impl Attempt {
         step
     }
 
-    /// Returns what the attempt leaves behind.
+    /// Returns the state to save after the attempt.
     pub const fn kept(&self) -> &Keep {
         &self.keep
     }
 
-    /// Returns the status and the beginning of the last answer, without secrets.
+    /// Returns the status and the start of the last response, with secrets redacted.
     pub fn last_answer(&self) -> Option<String> {
-        let answer = self.answers.last()?;
-        let body = String::from_utf8_lossy(&answer.body);
+        let response = self.responses.last()?;
+        let body = String::from_utf8_lossy(&response.body);
         let body = shorten(self.conversation.hidden.hide(body.trim()), ERROR_DETAIL_BYTES_MAX);
-        Some(format!("{} {body}", answer.status).trim_end().into())
+        Some(format!("{} {body}", response.status).trim_end().into())
     }
 
-    /// Returns which texts of the message something else stands for, once in an attempt.
+    /// Returns the fields that were replaced by fallback values, once per attempt.
     pub fn take_replaced(&mut self) -> Option<Replaced> {
         self.replaced.take()
     }
 
-    /// Returns what the operator should know, each thing once in an attempt.
+    /// Returns new warnings for the operator. Each is returned once per attempt.
     pub fn take_remarks(&mut self) -> Option<Remarks> {
-        self.remarks.take()
+        self.warnings.take()
     }
 
     /// Returns the wall clock of the attempt.
@@ -253,9 +255,9 @@ impl Attempt {
         }
         let step = match self.conversation.feed(&job.sender(), fed) {
             Next::Turn(None) => self.conversation.send(&job.sender(), request).into(),
-            Next::Turn(Some(answer)) => {
-                let status = answer.status;
-                self.answers.push(answer);
+            Next::Turn(Some(response)) => {
+                let status = response.status;
+                self.responses.push(response);
                 Step::Done(match status {
                     200..300 => Outcome::Delivered,
                     _ => fail(format!("{} returned HTTP {status}", job.integration.name)),
@@ -269,17 +271,17 @@ impl Attempt {
         step
     }
 
-    /// Remembers what a turn says to the operator; those after it may say it again.
-    fn keep_remarks(&mut self, job: &Job, notes: &Notes) {
-        let mut texts = notes.remarks.take();
-        texts.retain(|text| !self.said.contains(text));
+    /// Records the warnings of a step, except those that an earlier step has already produced.
+    fn record_warnings(&mut self, job: &Job, diagnostics: &Diagnostics) {
+        let mut texts = diagnostics.warnings.take();
+        texts.retain(|text| !self.seen_warnings.contains(text));
         if texts.is_empty() {
             return;
         }
-        self.said.extend(texts.iter().cloned());
-        // One step can have two turns, when a token is cached.
-        texts.splice(..0, self.remarks.take().into_iter().flat_map(|earlier| earlier.texts));
-        self.remarks = Some(Remarks {
+        self.seen_warnings.extend(texts.iter().cloned());
+        // One step can call the integration twice, if a token is cached.
+        texts.splice(..0, self.warnings.take().into_iter().flat_map(|earlier| earlier.texts));
+        self.warnings = Some(Remarks {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),
             group_key: job.notification.group_key.clone(),
@@ -287,16 +289,16 @@ impl Attempt {
         });
     }
 
-    /// Remembers the texts of the first turn that had to replace any; those after it make the same
+    /// Records the template failures of the first step that has any. Later steps render the same
     /// message again.
-    fn keep_replaced(&mut self, job: &Job, notes: Notes) {
-        let failed = notes.failed.into_inner();
-        // Then there is no message.
-        let has_none = failed.iter().any(|failed| failed.role == Role::Needed);
-        if failed.is_empty() || has_none || self.has_told_replaced {
+    fn record_fallbacks(&mut self, job: &Job, diagnostics: Diagnostics) {
+        let failed = diagnostics.failed.into_inner();
+        // If a required template failed, no message is sent.
+        let is_unsendable = failed.iter().any(|failed| failed.role == Role::Needed);
+        if failed.is_empty() || is_unsendable || self.has_reported_fallback {
             return;
         }
-        self.has_told_replaced = true;
+        self.has_reported_fallback = true;
         self.replaced = Some(Replaced {
             receiver: job.notification.receiver.clone(),
             integration: job.integration.clone(),
@@ -305,25 +307,25 @@ impl Attempt {
         });
     }
 
-    fn talk<'a>(&'a self, job: &'a Job, notes: &'a Notes) -> Talk<'a> {
+    fn context<'a>(&'a self, job: &'a Job, diagnostics: &'a Diagnostics) -> Talk<'a> {
         Talk {
             job,
             now: self.conversation.now,
             nonce: self.conversation.nonce,
-            answers: &self.answers,
+            answers: &self.responses,
             memory: &self.conversation.memory,
             token: self.conversation.token.as_ref(),
             files: &self.conversation.files,
             hidden: &self.conversation.hidden,
-            notes,
+            diagnostics,
         }
     }
 
     fn turn(&mut self, job: &Job) -> Step {
-        let notes = Notes::default();
-        let turn = job.integration.kind.turn(&self.talk(job, &notes));
-        self.keep_remarks(job, &notes);
-        self.keep_replaced(job, notes);
+        let diagnostics = Diagnostics::default();
+        let turn = job.integration.kind.turn(&self.context(job, &diagnostics));
+        self.record_warnings(job, &diagnostics);
+        self.record_fallbacks(job, diagnostics);
         let request = match turn {
             Err(outcome) => return Step::Done(outcome),
             Ok(Turn::Done(outcome, keep)) => {
@@ -344,7 +346,7 @@ impl Attempt {
                 request
             }
         };
-        if self.answers.len() >= ATTEMPT_REQUESTS_MAX {
+        if self.responses.len() >= ATTEMPT_REQUESTS_MAX {
             let text = "internal error: the delivery attempt exceeded its step limit";
             return Step::Done(fail(text));
         }

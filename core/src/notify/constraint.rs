@@ -101,7 +101,7 @@ impl Constraint {
             Self::Ascii(max) if text.is_ascii() && text.trim().len() <= max => None,
             Self::Ascii(max) => {
                 let spaced = text.trim().replace(char::is_whitespace, " ");
-                changed(Markup::Ascii.write_cut(&spaced, max), "shortened to ASCII")
+                changed(Markup::Ascii.write_truncated(&spaced, max), "shortened to ASCII")
             }
             Self::OneOf(values) | Self::OneOfOr(values, _) | Self::Exactly(values)
                 if values.contains(&text) =>
@@ -150,7 +150,7 @@ impl Constraint {
         if map.iter().map(|(key, value)| count(key) + count(value)).sum::<usize>() <= max {
             return false;
         }
-        // Keys cannot be truncated. They get half of the room at most.
+        // Keys cannot be truncated. They get at most half of the limit.
         let mut keys = 0;
         map.retain(|key, _| {
             let fits = keys + count(key) <= max / 2;

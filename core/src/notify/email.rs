@@ -1,7 +1,7 @@
-//! Mail: hands a message in at an SMTP server.
+//! Email: submits a message to an SMTP server.
 //!
-//! The whole message is rendered before the server is called, so that a template that fails leaves
-//! no half of it there.
+//! The whole message is rendered before connecting, so that a failing template cannot leave a
+//! partial message on the server.
 
 mod address;
 #[cfg(test)]
@@ -43,39 +43,39 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// What mail servers are greeted with, and where they are, where nothing is configured.
+/// The default for both the EHLO name and the smarthost's host.
 const HELLO: &str = "localhost";
-/// The most bytes of a subject made of plain facts: mail programs show little more.
+/// The maximum size in bytes of a fallback subject. Mail clients show little more.
 const SUBJECT_MAX: usize = 250;
-/// The port on which TLS begins with the connection.
+/// The port that uses implicit TLS.
 const IMPLICIT_TLS_PORT: &str = "465";
 
 schema! {
     /// The settings in `email_configs`.
     pub struct EmailConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool; always,
         /// The recipients; a template.
         pub to: String,
         /// The sender; a template.
         pub from: String,
-        /// What the mail server is greeted with.
+        /// The host name to send in EHLO.
         pub hello: String,
-        /// Where mails are handed in.
+        /// The SMTP server.
         pub smarthost: Smarthost,
         /// The user at the mail server; empty for none.
         pub auth_username: String,
         /// The password for PLAIN and LOGIN, or the access token for XOAUTH2.
         pub auth_password: Secret,
-        /// The file with that password; it wins.
+        /// The file with that password; it takes precedence.
         pub auth_password_file: String,
         /// The shared secret for CRAM-MD5.
         pub auth_secret: Secret,
-        /// The file with that secret; it wins.
+        /// The file with that secret; it takes precedence.
         pub auth_secret_file: String,
         /// The identity for PLAIN.
         pub auth_identity: String,
-        /// Header lines; the values are templates. `Cc` and `Bcc` add recipients.
+        /// The headers; the values are templates. `Cc` and `Bcc` add recipients.
         pub headers: BTreeMap<String, String>,
         /// The HTML part; a template. Empty for none.
         pub html: String = r#"{{ template "email.default.html" . }}"#.to_string(),
@@ -83,16 +83,17 @@ schema! {
         pub text: String,
         /// Whether the mail server has to offer STARTTLS.
         pub require_tls: Option<bool>,
-        /// How TLS is made.
+        /// The TLS settings.
         pub tls_config: Option<TlsConfig>,
-        /// Whether TLS begins with the connection; unset lets the port decide.
+        /// Whether to use implicit TLS; if unset, the port decides.
         pub force_implicit_tls: Option<bool>,
-        /// How mail programs show what belongs together.
+        /// How mail clients group the emails into threads.
         pub threading: Threading,
-        /// The only way to log in: `PLAIN`, `LOGIN`, `CRAM-MD5` or `XOAUTH2`. Empty takes the
-        /// first usable one of the server's list, which XOAUTH2 never is. campana's own.
+        /// The only authentication mechanism to use: `PLAIN`, `LOGIN`, `CRAM-MD5` or `XOAUTH2`. If
+        /// empty, the first usable one in the server's list is chosen, but never XOAUTH2. A campana
+        /// extension.
         pub auth_mechanism: String,
-        /// Where access tokens for XOAUTH2 come from. campana's own.
+        /// The source of access tokens for XOAUTH2. A campana extension.
         pub auth_oauth2: Option<OAuth2>,
     }
 }
@@ -113,7 +114,7 @@ impl EmailConfig {
             return Err(at.fail("missing to address in email config"));
         }
         for (key, text) in [("to", &self.to), ("from", &self.from)] {
-            // What is a template is known when a mail leaves.
+            // A template can be checked only when the email is sent.
             if text.is_empty() || text.contains("{{") {
                 continue;
             }
@@ -181,11 +182,11 @@ impl EmailConfig {
         }
     }
 
-    fn settings(&self, talk: &Talk<'_>) -> Result<Settings, Outcome> {
+    fn settings(&self, context: &Talk<'_>) -> Result<Settings, Outcome> {
         let port = port_number(&self.smarthost.port)
             .ok_or_else(|| fail(format!("unknown port in smarthost {}", self.smarthost)))?;
         let file_or_inline = |file: &str, inline: &Secret| {
-            if file.is_empty() { inline.clone() } else { Secret::new(talk.file(file)) }
+            if file.is_empty() { inline.clone() } else { Secret::new(context.file(file)) }
         };
         let mut login = (!self.auth_username.is_empty()).then(|| Login {
             username: self.auth_username.clone(),
@@ -194,15 +195,15 @@ impl EmailConfig {
             secret: file_or_inline(&self.auth_secret_file, &self.auth_secret),
             only: Mechanism::parse(&self.auth_mechanism),
         });
-        if let (Some(login), Some(token)) = (&mut login, talk.token) {
+        if let (Some(login), Some(token)) = (&mut login, context.token) {
             let token = token.expose().rsplit(' ').next().unwrap_or_default();
             login.password = Secret::new(token);
             login.only = Some(Mechanism::Xoauth2);
         }
-        // Some relays refuse whoever calls himself localhost.
-        let hostname = &*talk.job.hostname;
+        // Some relays reject clients that identify as localhost.
+        let hostname = &*context.job.hostname;
         let hello = match &*self.hello {
-            "" | HELLO if is_full_name(hostname) => hostname,
+            "" | HELLO if is_fqdn(hostname) => hostname,
             "" => HELLO,
             hello => hello,
         };
@@ -217,11 +218,11 @@ impl EmailConfig {
         })
     }
 
-    fn mail(&self, talk: &Talk<'_>) -> Result<Mail, Outcome> {
-        let mut render = talk.render(0);
+    fn mail(&self, context: &Talk<'_>) -> Result<Mail, Outcome> {
+        let mut render = context.render(0);
         let from = render.text(&self.from);
         let mut lists = Vec::from([("to", render.text(&self.to))]);
-        let headers = self.headers(talk, &mut render, &mut lists);
+        let headers = self.headers(context, &mut render, &mut lists);
         let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
         let text = render.told("text", &self.text, &form);
         let form = Form::lines(Markup::HtmlPage, FACTS_BYTES_MAX);
@@ -233,15 +234,15 @@ impl EmailConfig {
             fail(format!("must be exactly one 'from' address (got: {})", from.len()))
         })?;
         let to = recipients(&render, &lists)?;
-        let content = mime::message(&headers, &boundary(talk), &text, &html);
+        let content = mime::message(&headers, &boundary(context), &text, &html);
         Ok(Mail { from, to, content })
     }
 
-    /// Returns the header lines above those that describe the parts. Adds the values of `Cc` and
-    /// `Bcc` to `lists`.
+    /// Returns the headers that precede the MIME headers. Adds the values of `Cc` and `Bcc` to
+    /// `lists`.
     fn headers(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         render: &mut Render<'_>,
         lists: &mut Vec<(&'static str, String)>,
     ) -> Vec<(String, String)> {
@@ -283,24 +284,24 @@ impl EmailConfig {
             headers.push((name.to_string(), value));
         }
         if !self.headers.contains_key("Message-Id") {
-            headers.push(("Message-Id".to_string(), message_id(talk)));
+            headers.push(("Message-Id".to_string(), message_id(context)));
         }
         if self.threading.enabled {
-            let root = self.thread_root(talk);
+            let root = self.thread_root(context);
             headers.push(("References".to_string(), root.clone()));
             headers.push(("In-Reply-To".to_string(), root));
         }
-        headers.push(("Date".to_string(), mime::date(talk.now)));
+        headers.push(("Date".to_string(), mime::date(context.now)));
         headers
     }
 
-    /// Returns the id of a mail that never was, to which all mails of a thread are answers.
-    fn thread_root(&self, talk: &Talk<'_>) -> String {
-        let hash = talk.key_hash();
+    /// Returns the message ID of a nonexistent email, to which all emails of a thread reply.
+    fn thread_root(&self, context: &Talk<'_>) -> String {
+        let hash = context.key_hash();
         let day = match &*self.threading.thread_by_date {
             "none" => String::new(),
             _ => {
-                let Civil { year, month, day, .. } = Civil::at(talk.now, 0);
+                let Civil { year, month, day, .. } = Civil::at(context.now, 0);
                 format!("{year:04}-{month:02}-{day:02}")
             }
         };
@@ -333,29 +334,29 @@ fn recipients(render: &Render<'_>, lists: &[(&str, String)]) -> Result<Vec<Strin
 }
 
 /// Returns the recipients that an earlier attempt left deferred while others got the mail.
-fn deferred_earlier<'a>(talk: &Talk<'a>) -> Vec<&'a str> {
-    match talk.stored(DEFERRED) {
+fn deferred_earlier<'a>(context: &Talk<'a>) -> Vec<&'a str> {
+    match context.stored(DEFERRED) {
         Some(Value::Str(addresses)) => addresses.lines().collect(),
         _ => Vec::new(),
     }
 }
 
 /// Ends an attempt with the result of its session, and stores who still needs the mail.
-fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
+fn conclude(context: &Talk<'_>, response: &Answer) -> Turn {
     let values = |header: &'static str| {
-        answer.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)
+        response.headers.iter().filter(move |(name, _)| name == header).map(|(_, value)| &**value)
     };
     let deferred: Vec<_> = values(smtp::TRY_LATER).filter_map(|it| it.split_once('\n')).collect();
-    let earlier = deferred_earlier(talk);
-    let is_temporary = answer.status / 100 == 4;
+    let earlier = deferred_earlier(context);
+    let is_temporary = response.status / 100 == 4;
     let has_shrunk = (1..earlier.len()).contains(&deferred.len());
     if is_temporary && !has_shrunk {
-        return retry(String::from_utf8_lossy(&answer.body)).into();
+        return retry(String::from_utf8_lossy(&response.body)).into();
     }
     for refused in values(smtp::REFUSED) {
-        talk.remark(format!("the mail server rejected a recipient: {refused}"));
+        context.remark(format!("the mail server rejected a recipient: {refused}"));
     }
-    let mut store = talk.job.stored.clone();
+    let mut store = context.job.stored.clone();
     let Some((address, reply)) = deferred.first() else {
         let store = store.remove(DEFERRED).map(|_| store);
         return Turn::Done(Outcome::Delivered, Keep { store, memory: None });
@@ -371,8 +372,8 @@ fn conclude(talk: &Talk<'_>, answer: &Answer) -> Turn {
     Turn::Done(outcome, Keep { store: Some(store), memory: None })
 }
 
-/// Tells whether a machine's name says where it is.
-fn is_full_name(hostname: &str) -> bool {
+/// Returns whether a host name is fully qualified.
+fn is_fqdn(hostname: &str) -> bool {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-');
     hostname.trim_matches('.').contains('.')
         && hostname.chars().all(is_plain)
@@ -380,7 +381,7 @@ fn is_full_name(hostname: &str) -> bool {
         && !hostname.ends_with(".localdomain")
 }
 
-/// Returns the number of a port, which may be the name of one of mail's services.
+/// Parses a port number or the name of a mail service.
 fn port_number(text: &str) -> Option<u16> {
     Some(match text {
         "smtp" => 25,
@@ -390,19 +391,19 @@ fn port_number(text: &str) -> Option<u16> {
     })
 }
 
-/// Makes an id that no other mail has, and that all attempts to hand in the same mail share.
-fn message_id(talk: &Talk<'_>) -> String {
-    let digest = talk.digest();
+/// Returns a unique `Message-Id` that all attempts to send the same email share.
+fn message_id(context: &Talk<'_>) -> String {
+    let digest = context.digest();
     let number = digest.iter().take(8).fold(0, |number: u64, byte| number << 8 | u64::from(*byte));
-    let tick = talk.job.notification.tick.as_nanos();
-    format!("<{tick}.{number}@{}>", talk.job.hostname)
+    let tick = context.job.notification.tick.as_nanos();
+    format!("<{tick}.{number}@{}>", context.job.hostname)
 }
 
-/// Makes the line between the parts, of a number that no alert can know.
-fn boundary(talk: &Talk<'_>) -> String {
+/// Returns the MIME boundary, derived from a nonce so that alert content cannot predict it.
+fn boundary(context: &Talk<'_>) -> String {
     let digest = Sha256::new()
-        .chain_update(talk.nonce.to_le_bytes())
-        .chain_update(talk.now.as_nanos().to_le_bytes())
+        .chain_update(context.nonce.to_le_bytes())
+        .chain_update(context.now.as_nanos().to_le_bytes())
         .finalize();
     crate::hash::hex(&digest[..30])
 }
@@ -467,25 +468,25 @@ impl Service for EmailConfig {
         .into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(conclude(talk, answer));
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(conclude(context, response));
         }
-        let mut mail = self.mail(talk)?;
-        let login = LoginState::of(self, talk.files);
-        if let Some(until) = login.and_then(|it| it.paused_until(talk.memory, talk.now)) {
-            let wait = until.since(talk.now).as_secs() + 1;
+        let mut mail = self.mail(context)?;
+        let login = LoginState::of(self, context.files);
+        if let Some(until) = login.and_then(|it| it.paused_until(context.memory, context.now)) {
+            let wait = until.since(context.now).as_secs() + 1;
             return Err(retry(format!(
                 "the mail server refused the login of {}; retrying in {wait} s, or as soon as the \
                  credentials change",
                 self.auth_username
             )));
         }
-        if self.auth_oauth2.is_some() && talk.token.is_none() {
+        if self.auth_oauth2.is_some() && context.token.is_none() {
             return Ok(Turn::Token);
         }
-        let settings = self.settings(talk)?;
-        let owed = deferred_earlier(talk);
+        let settings = self.settings(context)?;
+        let owed = deferred_earlier(context);
         if owed.is_empty() {
             return Ok(Turn::Mail(Box::new(Session::new(settings, mail))));
         }

@@ -1,5 +1,5 @@
-//! The plain facts of a notification. They stand in the place of a text that people read when its
-//! template fails, so that the page leaves all the same.
+//! The fallback message. It replaces a human-readable field whose template fails, so that the
+//! notification is still sent.
 
 use alloc::{
     borrow::Cow,
@@ -14,62 +14,62 @@ use crate::{
     template::{escape_query, truncate_bytes},
 };
 
-/// How a text that people read is written, and how much room it has.
+/// The format and size limit of a human-readable field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Form {
-    /// What some of its characters mean to whoever shows it.
+    /// The markup language in which the service interprets the field.
     pub markup: Markup,
-    /// Whether it is one line, such as a title.
+    /// Whether the field is a single line, such as a title.
     pub is_line: bool,
-    /// The most bytes it may have.
+    /// The maximum size in bytes.
     pub bytes_max: usize,
 }
 
-/// What characters mean to whoever shows a text, and so how they are written to be seen.
+/// The markup language of a field, which determines how characters are escaped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Markup {
-    /// Nothing: they are shown as they are.
+    /// Plain text, without escaping.
     Plain,
-    /// Nothing, and only ASCII is taken.
+    /// Plain text, restricted to ASCII.
     Ascii,
-    /// HTML in which a line's end is one.
+    /// HTML in which line breaks are preserved.
     Html,
-    /// HTML as browsers show it, where a line's end is a blank.
+    /// HTML for browsers, in which a line break needs `<br>`.
     HtmlPage,
-    /// Slack's, which wants `&`, `<` and `>` as HTML has them.
+    /// Slack's markup, which escapes `&`, `<` and `>` as in HTML.
     Slack,
-    /// Markdown, in which links are found by themselves.
+    /// Markdown, in which bare URLs become links.
     Markdown,
-    /// Telegram's first own Markdown.
+    /// Telegram's legacy Markdown.
     TelegramMarkdown,
-    /// Telegram's second, which refuses a message with any mark that is not escaped.
+    /// Telegram's `MarkdownV2`, which rejects a message with any unescaped special character.
     TelegramMarkdownV2,
 }
 
 impl Form {
-    /// A text of one line, such as a title.
+    /// A single-line field, such as a title.
     pub const fn line(markup: Markup, bytes_max: usize) -> Self {
         Self { markup, is_line: true, bytes_max }
     }
 
-    /// A text of several lines, such as a message.
+    /// A multi-line field, such as a message.
     pub const fn lines(markup: Markup, bytes_max: usize) -> Self {
         Self { markup, is_line: false, bytes_max }
     }
 
-    /// A short text beside the message, such as a footer or a column.
+    /// A short secondary field, such as a footer or a column.
     pub const fn aside(markup: Markup) -> Self {
         Self::line(markup, FACTS_ASIDE_BYTES_MAX)
     }
 
-    /// Tells whether the text is HTML, and so its template one of the HTML engine.
+    /// Returns whether the field is HTML, so that its template is rendered by the HTML engine.
     pub const fn is_html(&self) -> bool {
         matches!(self.markup, Markup::Html | Markup::HtmlPage)
     }
 }
 
 impl Markup {
-    /// Appends a character so that it is seen as it is.
+    /// Appends a character, escaped so that it is displayed literally.
     fn push(self, c: char, out: &mut String) {
         let entity = match c {
             '&' => "&amp;",
@@ -84,7 +84,7 @@ impl Markup {
             Self::HtmlPage if c == '\n' => out.push_str("<br>\n"),
             Self::Ascii if !c.is_ascii() => out.push('?'),
             _ => {
-                if self.marks().contains(c) {
+                if self.special_chars().contains(c) {
                     out.push('\\');
                 }
                 out.push(c);
@@ -92,8 +92,8 @@ impl Markup {
         }
     }
 
-    /// Returns the characters that a backslash has to stand before.
-    const fn marks(self) -> &'static str {
+    /// Returns the characters that must be escaped with a backslash.
+    const fn special_chars(self) -> &'static str {
         match self {
             Self::Markdown => r"\`*_~|<",
             Self::TelegramMarkdown => "_*`[",
@@ -108,14 +108,14 @@ impl Markup {
         out
     }
 
-    /// Writes a link so that whoever shows it finds where it ends.
+    /// Escapes a URL so that the service still recognizes all of it as a link.
     fn write_link(self, link: &str) -> String {
-        // Markdown's own marks mean nothing inside of a bare link, a backslash would belong to it.
+        // Markdown has no markup inside a bare URL, and a backslash would become part of the URL.
         if self == Self::Markdown { link.to_string() } else { self.write(link) }
     }
 
-    /// Writes as much of a text as has room, with dots for the rest.
-    pub(super) fn write_cut(self, text: &str, room: usize) -> String {
+    /// Escapes `text` and truncates it to `room` bytes, ending with `...` if it was truncated.
+    pub(super) fn write_truncated(self, text: &str, room: usize) -> String {
         let dots = self.write("...");
         let mut out = String::new();
         let mut end = 0;
@@ -136,30 +136,30 @@ impl Markup {
     }
 }
 
-/// Says what a notification is about without any template, and which field's template failed why:
-/// how many alerts fire and have ended, their names, what they say, and where to read on.
+/// Builds the fallback message without using a template: the numbers of firing and resolved alerts,
+/// their names and summaries, a link to the web UI, and which field's template failed and why.
 pub fn write(data: &Data<'_>, field: &str, error: &str, form: &Form) -> String {
     let markup = form.markup;
     let room = form.bytes_max.min(FACTS_BYTES_MAX);
     let between = if form.is_line { " " } else { "\n\n" };
-    let remark = format!("{between}(the template of {field} failed: {})", brief(error));
-    // What is known of the alerts comes first where there is little room.
-    let remark = markup.write_cut(&remark, room / 2);
+    let error_note = format!("{between}(the template of {field} failed: {})", short_error(error));
+    // If space is tight, the alerts take priority over the error.
+    let error_note = markup.write_truncated(&error_note, room / 2);
     let link = format!("{}/#/alerts?receiver={}", data.external_url, escape_query(&data.receiver));
     let link = markup.write(between) + &markup.write_link(&link);
     let facts = if form.is_line { line(data) } else { lines(data) };
-    let left = room.saturating_sub(remark.len());
+    let left = room.saturating_sub(error_note.len());
     let link = if link.len() <= left / 2 { &*link } else { "" };
-    markup.write_cut(&facts, left - link.len()) + link + &remark
+    markup.write_truncated(&facts, left - link.len()) + link + &error_note
 }
 
-/// Returns an error of a template without the place, which only the log has room for.
-fn brief(error: &str) -> Cow<'_, str> {
+/// Returns a template error without its source location, which only the log has space for.
+fn short_error(error: &str) -> Cow<'_, str> {
     let why = match error.rsplit_once(">: ") {
         Some((_, why)) => why,
         None => error.trim_start_matches("template: ").split_once(": ").map_or(error, |(_, w)| w),
     };
-    // Where the text only calls a template that fails, that one's name is what helps.
+    // If the error is inside a called template, that template's name is the useful part.
     let inside = error.split_once("executing \"").and_then(|(_, rest)| rest.split_once("\" at <"));
     match inside {
         Some((name, _)) if !name.is_empty() => format!("{why}, in {name}").into(),
@@ -169,29 +169,29 @@ fn brief(error: &str) -> Cow<'_, str> {
 
 /// Returns the numbers of alerts and their names: `[FIRING:2, RESOLVED:1] Down, Slow`.
 fn head(data: &Data<'_>) -> String {
-    let resolved = data.alerts.iter().filter(|told| told.resolved).count();
+    let resolved = data.alerts.iter().filter(|entry| entry.resolved).count();
     let firing = data.alerts.len() - resolved;
     let counts = match (firing, resolved) {
         (firing, 0) => format!("[FIRING:{firing}]"),
         (0, resolved) => format!("[RESOLVED:{resolved}]"),
         (firing, resolved) => format!("[FIRING:{firing}, RESOLVED:{resolved}]"),
     };
-    let names = data.alerts.iter().filter_map(|told| told.alert.labels.get("alertname"));
+    let names = data.alerts.iter().filter_map(|entry| entry.alert.labels.get("alertname"));
     let (names, left) = distinct(names.map(one_line));
     let more = if left { ", ..." } else { "" };
     format!("{counts} {}{more}", names.join(", "))
 }
 
 fn line(data: &Data<'_>) -> String {
-    let (sayings, _) = distinct(firing_first(data).map(saying));
-    format!("{}: {}", head(data), sayings.join("; "))
+    let (summaries, _) = distinct(firing_first(data).map(alert_summary));
+    format!("{}: {}", head(data), summaries.join("; "))
 }
 
 fn lines(data: &Data<'_>) -> String {
-    let items = firing_first(data).map(|told| {
-        let state = if told.resolved { "resolved" } else { "firing" };
-        let name = told.alert.labels.get("alertname").map(one_line).unwrap_or_default();
-        format!("{state}: {name}: {}", saying(told))
+    let items = firing_first(data).map(|entry| {
+        let state = if entry.resolved { "resolved" } else { "firing" };
+        let name = entry.alert.labels.get("alertname").map(one_line).unwrap_or_default();
+        format!("{state}: {name}: {}", alert_summary(entry))
     });
     let (items, left) = distinct(items);
     let mut out = head(data) + "\n";
@@ -206,14 +206,14 @@ fn lines(data: &Data<'_>) -> String {
 }
 
 fn firing_first<'a>(data: &Data<'a>) -> impl Iterator<Item = &'a Told> {
-    let firing = data.alerts.iter().filter(|told| !told.resolved);
-    let resolved = data.alerts.iter().filter(|told| told.resolved);
+    let firing = data.alerts.iter().filter(|entry| !entry.resolved);
+    let resolved = data.alerts.iter().filter(|entry| entry.resolved);
     firing.chain(resolved).copied().collect::<Vec<_>>().into_iter()
 }
 
-/// Returns what an alert says for itself: its summary, else its description, else its labels.
-fn saying(told: &Told) -> String {
-    let alert = &told.alert;
+/// Returns an alert's summary, else its description, else its labels.
+fn alert_summary(entry: &Told) -> String {
+    let alert = &entry.alert;
     let annotation = |name| alert.annotations.get(name).filter(|text| !text.trim().is_empty());
     match annotation("summary").or_else(|| annotation("description")) {
         Some(text) => one_line(text),
@@ -227,7 +227,7 @@ fn one_line(text: &str) -> String {
     truncate_bytes(&words.join(" "), FACTS_SAYING_BYTES_MAX).0.into_owned()
 }
 
-/// Returns the first texts, each once, and whether there are others.
+/// Returns the first `FACTS_ALERTS_MAX` distinct strings, and whether there are more.
 fn distinct(texts: impl Iterator<Item = String>) -> (Vec<String>, bool) {
     let mut found: Vec<String> = Vec::new();
     for text in texts {
@@ -254,7 +254,7 @@ mod tests {
         label::Labels,
         notify::{
             Kind,
-            fixture::{firing, job, resolved, told},
+            fixture::{firing, job, make_alert, resolved},
             webhook::WebhookConfig,
         },
     };
@@ -262,7 +262,7 @@ mod tests {
     const NOT_DEFINED: &str =
         "template: :1:12: executing \"\" at <{{template \"t\" .}}>: template \"t\" not defined";
 
-    fn about(alerts: Vec<Told>, error: &str, form: &Form) -> String {
+    fn fallback(alerts: Vec<Told>, error: &str, form: &Form) -> String {
         let kind = Kind::Webhook(WebhookConfig::default().into());
         let job = job(alerts, kind, HttpConfig::default());
         write(&Data::new(&job, 0), "title", error, form)
@@ -270,20 +270,20 @@ mod tests {
 
     fn down(summary: &str) -> Told {
         let annotations = Labels::from_pairs([("summary", summary), ("description", "long")]);
-        told(Labels::from_pairs([("alertname", "Down")]), annotations, "2024-01-01", "", "")
+        make_alert(Labels::from_pairs([("alertname", "Down")]), annotations, "2024-01-01", "", "")
     }
 
     #[test]
-    fn they_say_what_fires_and_has_ended() {
+    fn the_fallback_lists_firing_and_resolved_alerts() {
         let alerts = vec![resolved("Slow"), down("It is\n down."), down("It is down.")];
-        let text = about(alerts.clone(), NOT_DEFINED, &Form::lines(Markup::Plain, 1000));
+        let text = fallback(alerts.clone(), NOT_DEFINED, &Form::lines(Markup::Plain, 1000));
         assert_eq!(
             text,
             "[FIRING:2, RESOLVED:1] Down, Slow\n\n- firing: Down: It is down.\n- resolved: Slow: \
              {alertname=\"Slow\"}\n\nhttp://am.example:9093/#/alerts?receiver=x\n\n(the template of \
              title failed: template \"t\" not defined)"
         );
-        let text = about(alerts, NOT_DEFINED, &Form::line(Markup::Plain, 1000));
+        let text = fallback(alerts, NOT_DEFINED, &Form::line(Markup::Plain, 1000));
         assert_eq!(
             text,
             "[FIRING:2, RESOLVED:1] Down, Slow: It is down.; {alertname=\"Slow\"} \
@@ -295,7 +295,7 @@ mod tests {
     #[test]
     fn many_alerts_are_not_all_named() {
         let alerts = (0..FACTS_ALERTS_MAX + 1).map(|i| firing(&format!("A{i:02}"))).collect();
-        let text = about(alerts, NOT_DEFINED, &Form::lines(Markup::Plain, 4000));
+        let text = fallback(alerts, NOT_DEFINED, &Form::lines(Markup::Plain, 4000));
         assert!(text.starts_with("[FIRING:11] A00, ") && text.contains(", A09, ...\n"), "{text}");
         assert!(text.contains("\n- firing: A09: ") && text.contains("\n- ...\n\nhttp"), "{text}");
     }
@@ -312,12 +312,12 @@ mod tests {
             ),
             ("odd", "odd"),
         ] {
-            assert_eq!(brief(error), want);
+            assert_eq!(short_error(error), want);
         }
     }
 
     #[test]
-    fn marks_are_seen_as_they_are() {
+    fn special_characters_are_escaped() {
         for (markup, want) in [
             (Markup::Plain, "a_b *c* <d> & (e). ü"),
             (Markup::Ascii, "a_b *c* <d> & (e). ?"),
@@ -333,14 +333,14 @@ mod tests {
 
     proptest! {
         #[test]
-        fn they_have_room_and_no_mark_is_cut(
+        fn the_fallback_fits_and_splits_no_escape_sequence(
             summary in "[a_.<&ü\n]{0,400}",
             is_line: bool,
             bytes_max in 0_usize..1200,
         ) {
             for markup in [Markup::HtmlPage, Markup::TelegramMarkdownV2, Markup::Ascii] {
                 let form = Form { markup, is_line, bytes_max };
-                let text = about(vec![down(&summary)], NOT_DEFINED, &form);
+                let text = fallback(vec![down(&summary)], NOT_DEFINED, &form);
                 prop_assert!(text.len() <= bytes_max, "{}: {text}", text.len());
                 if markup == Markup::HtmlPage {
                     let entities = text.matches('&').count();
@@ -351,7 +351,7 @@ mod tests {
                     let mut chars = text.chars();
                     while let Some(c) = chars.next() {
                         let is_escaped = c == '\\' && chars.next().is_some();
-                        prop_assert!(is_escaped || !markup.marks().contains(c), "{text}");
+                        prop_assert!(is_escaped || !markup.special_chars().contains(c), "{text}");
                     }
                 }
                 if markup == Markup::Ascii {

@@ -1,8 +1,8 @@
 //! Jira: keeps one issue for each group of alerts.
 //!
-//! A conversation of up to four requests: look the issue up, make or change it, ask what it can
-//! become, and let it become that. Which comes next follows from the answers so far. If Jira
-//! refuses optional fields, the second request is repeated without them.
+//! An attempt makes up to four requests: search for the issue, create or update it, list its
+//! transitions, and apply one. The responses so far determine the next request. If Jira refuses
+//! optional fields, the second request is repeated without them.
 
 mod field;
 mod issue;
@@ -36,13 +36,13 @@ use crate::{
 schema! {
     /// The settings in `jira_configs`.
     pub struct JiraConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where the API is, version included.
+        /// The API URL, including the version.
         pub api_url: Url,
-        /// `cloud`, `datacenter`, or `auto` to tell by the host.
+        /// `cloud`, `datacenter`, or `auto` to detect the type from the host.
         pub api_type: String = "auto".to_string(),
         /// The project's key; a template.
         pub project: String,
@@ -57,15 +57,15 @@ schema! {
         pub priority: String = r#"{{ template "jira.default.priority" . }}"#.to_string(),
         /// The issue's type; a template.
         pub issue_type: String,
-        /// The transition that opens a done issue again.
+        /// The transition that reopens a done issue.
         pub reopen_transition: String,
-        /// The transition that ends an issue.
+        /// The transition that resolves an issue.
         pub resolve_transition: String,
-        /// The resolution of issues that are left alone.
+        /// The resolution of issues that are never reopened.
         pub wont_fix_resolution: String,
-        /// For how long a done issue is opened again; after that, a new one is made.
+        /// How long after its resolution an issue is reopened; after that, a new one is created.
         pub reopen_duration: Span,
-        /// Further fields of the issue; structures of templates. They win over those above.
+        /// Additional fields of the issue, as structures of templates. They override those above.
         pub fields: BTreeMap<String, Any>,
     }
 }
@@ -84,17 +84,17 @@ impl JiraConfig {
         }
     }
 
-    /// Tells whether this is Jira Cloud, which searches by another endpoint.
+    /// Returns whether this is Jira Cloud, which searches by another endpoint.
     fn is_cloud(&self) -> bool {
         let host = url::host(&self.api_url.0).to_ascii_lowercase();
         match &*self.api_type {
-            // Tokens for some scopes only work at the second.
+            // Some scoped tokens work only at `api.atlassian.com`.
             "auto" => host.ends_with("atlassian.net") || host == "api.atlassian.com",
             kind => kind == "cloud",
         }
     }
 
-    /// Returns the API's URL with a path behind its own.
+    /// Returns the API URL with `path` appended.
     fn url(&self, path: &str) -> String {
         let (own, query) = match self.api_url.0.split_once('?') {
             Some((own, query)) => (own, format!("?{query}")),
@@ -109,16 +109,16 @@ impl JiraConfig {
             None => Request::new(method, url),
         };
         request.user_agent = Some("Go-http-client/1.1");
-        // Whether Jira did what it was asked cannot be known then, and asking again makes copies.
+        // After a transport error the outcome is unknown, and a retry could create duplicates.
         request.retries_transport = false;
         request.header("Accept-Language", "en")
     }
 
-    /// The first request: which issue is there already?
-    fn search(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        // Its template errors are found before anything is sent; the issue is made again later.
-        let _ = self.issue(talk, &mut render, true, &[]);
+    /// The first request: searches for the group's issue.
+    fn search(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        // Render the issue now to find template errors before anything is sent.
+        let _ = self.issue(context, &mut render, true, &[]);
         let project = render.text(&self.project);
         render.finish()?;
         let mut jql = String::new();
@@ -127,14 +127,14 @@ impl JiraConfig {
             jql += &format!("(resolution is EMPTY or resolution != {resolution}) and ");
         }
         let minutes = self.reopen_duration.0.as_secs() / 60;
-        if talk.is_firing() && !self.reopen_transition.is_empty() && minutes > 0 {
+        if context.is_firing() && !self.reopen_transition.is_empty() && minutes > 0 {
             jql += "(resolutiondate is EMPTY OR resolutiondate >= -";
             jql += &format!("{minutes}m) and ");
         } else {
             jql += "statusCategory != Done and ";
         }
         let project = quote(&project);
-        let label = quote(&label(talk));
+        let label = quote(&label(context));
         jql += &format!("project={project} and labels={label} ");
         jql += "order by status ASC,resolutiondate DESC";
         let body = Object::new()
@@ -148,21 +148,21 @@ impl JiraConfig {
             self.url("search")
         };
         let mut request = self.request("POST", url, Some(body));
-        request.prefix = LOOK_UP.to_string();
+        request.prefix = SEARCH_PREFIX.to_string();
         Ok(request.into())
     }
 
-    /// The second request: make the issue, or change it.
+    /// The second request: creates or updates the issue.
     fn write(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         found: Option<&Issue>,
         refused: &[String],
     ) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        let body = self.issue(talk, &mut render, found.is_none(), refused);
+        let mut render = context.render(0);
+        let body = self.issue(context, &mut render, found.is_none(), refused);
         render.finish()?;
-        let (method, path) = written(found);
+        let (method, path) = write_target(found);
         let mut request = self.request(method, self.url(&path), Some(body));
         request.prefix = write_prefix(found);
         Ok(request.into())
@@ -170,9 +170,9 @@ impl JiraConfig {
 
     /// Returns the optional fields that a response refuses, and logs Jira's reasons. Which fields
     /// and values a project accepts depends on the site, so they cannot be checked in advance.
-    fn refused_fields(&self, talk: &Talk<'_>, answer: &Answer) -> Vec<String> {
-        let json = serde_json::from_slice::<Json>(&answer.body).unwrap_or_default();
-        let errors = json["errors"].as_object().filter(|_| answer.status == 400);
+    fn refused_fields(&self, context: &Talk<'_>, response: &Answer) -> Vec<String> {
+        let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
+        let errors = json["errors"].as_object().filter(|_| response.status == 400);
         let is_optional = |key: &str| match key {
             // Without its security level, the issue would be visible to more people.
             "project" | "issuetype" | "security" => false,
@@ -184,17 +184,18 @@ impl JiraConfig {
             return Vec::new();
         }
         let refused = errors.into_iter().flatten().map(|(key, why)| {
-            let why = shorten(talk.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
-            talk.remark(format!("Jira refused the field {key}: {why}; omitted"));
+            let why =
+                shorten(context.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
+            context.remark(format!("Jira refused the field {key}: {why}; omitted"));
             key.clone()
         });
         refused.collect()
     }
 
-    /// Writes the issue as it shall be, without the configured values of the `refused` fields.
+    /// Renders the issue as JSON, without the configured values of the `refused` fields.
     fn issue(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         render: &mut Render<'_>,
         is_new: bool,
         refused: &[String],
@@ -213,7 +214,7 @@ impl JiraConfig {
         let labels = self.labels.iter().map(|label| render.beside("labels", label, NO_LABEL));
         let mut labels: Vec<String> =
             labels.filter(|label| !label.is_empty() && is_wanted("labels")).collect();
-        labels.push(label(talk));
+        labels.push(label(context));
         labels.sort();
         fields.insert("labels", json::list(labels.iter().map(|label| json::text(label))));
         let priority = render.beside("priority", &self.priority, "");
@@ -226,7 +227,7 @@ impl JiraConfig {
         if !description.is_empty() && is_written {
             let path = self.api_url.0.split('?').next().unwrap_or_default();
             let json = if path.trim_end_matches('/').ends_with("/3") {
-                // Version 3 takes documents only, and would refuse the issue for a plain text.
+                // API version 3 accepts only documents, and would reject plain text.
                 issue::compact(&description).unwrap_or_else(|| issue::document(&description))
             } else {
                 json::text(&description)
@@ -245,14 +246,14 @@ impl JiraConfig {
         Object::new().raw("fields", &object.done()).done()
     }
 
-    /// The third request and the fourth: let the issue become what the alerts say.
-    fn become_right(
+    /// The third and fourth requests: reopens or resolves the issue to match the alerts.
+    fn apply_transition(
         &self,
-        talk: &Talk<'_>,
+        context: &Talk<'_>,
         issue: &Issue,
-        answers: &[Answer],
+        responses: &[Answer],
     ) -> Result<Turn, Outcome> {
-        let transition = match (talk.is_firing(), issue.is_done) {
+        let transition = match (context.is_firing(), issue.is_done) {
             (true, true) => &*self.reopen_transition,
             (false, false) => &*self.resolve_transition,
             _ => "",
@@ -261,12 +262,12 @@ impl JiraConfig {
             return Ok(Outcome::Delivered.into());
         }
         let url = self.url(&format!("{}/transitions", issue.path()));
-        let Some(known) = answers.first() else {
+        let Some(known) = responses.first() else {
             return Ok(self.request("GET", url, None).into());
         };
-        succeed(talk, known, "")?;
-        if let Some(made) = answers.get(1) {
-            succeed(talk, made, "")?;
+        require_success(context, known, "")?;
+        if let Some(made) = responses.get(1) {
+            require_success(context, made, "")?;
             return Ok(Outcome::Delivered.into());
         }
         let known: Json = serde_json::from_slice(&known.body)
@@ -277,7 +278,7 @@ impl JiraConfig {
             .find(|one| one["name"].as_str() == Some(transition))
             .and_then(|one| one["id"].as_str());
         let Some(id) = id else {
-            let key = talk.hide(&issue.key);
+            let key = context.hide(&issue.key);
             return Err(fail(format!("can't find transition {transition} for issue {key}")));
         };
         let body = Object::new().raw("transition", &Object::new().text("id", id).done()).done();
@@ -285,13 +286,13 @@ impl JiraConfig {
     }
 }
 
-/// The room for a fallback message in a summary and in a description.
+/// The size limits for a fallback message in the summary and in the description.
 const SUMMARY_MAX: usize = 255;
 const DESCRIPTION_MAX: usize = 32_767;
-/// The label of an issue that lacks one because its template failed.
+/// The label that replaces one whose template failed.
 const NO_LABEL: &str = "template-failed";
-/// What errors of the first request begin with.
-const LOOK_UP: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
+/// The prefix of errors from the search request.
+const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
 
 impl Service for JiraConfig {
     const NAME: &'static str = "jira";
@@ -300,48 +301,49 @@ impl Service for JiraConfig {
         self.api_url.or_global(&global.jira_api_url, "Jira Cloud")
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let Some((looked_up, answers)) = talk.answers.split_first() else {
-            return self.search(talk);
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let Some((search_response, responses)) = context.answers.split_first() else {
+            return self.search(context);
         };
-        succeed(talk, looked_up, LOOK_UP)?;
-        let found = Issue::read(&looked_up.body)
+        require_success(context, search_response, SEARCH_PREFIX)?;
+        let found = Issue::read(&search_response.body)
             .map_err(|error| fail(format!("failed to look up existing issues: {error}")))?;
-        if found.is_none() && !talk.is_firing() {
+        if found.is_none() && !context.is_firing() {
             return Ok(Outcome::Delivered.into());
         }
-        let refused = answers.first().map(|it| self.refused_fields(talk, it)).unwrap_or_default();
-        let answers = &answers[usize::from(!refused.is_empty())..];
-        let Some((wrote, answers)) = answers.split_first() else {
-            return self.write(talk, found.as_ref(), &refused);
+        let refused =
+            responses.first().map(|it| self.refused_fields(context, it)).unwrap_or_default();
+        let responses = &responses[usize::from(!refused.is_empty())..];
+        let Some((write_response, responses)) = responses.split_first() else {
+            return self.write(context, found.as_ref(), &refused);
         };
-        succeed(talk, wrote, &write_prefix(found.as_ref()))?;
+        require_success(context, write_response, &write_prefix(found.as_ref()))?;
         match found {
             None => Ok(Outcome::Delivered.into()),
-            Some(issue) => self.become_right(talk, &issue, answers),
+            Some(issue) => self.apply_transition(context, &issue, responses),
         }
     }
 }
 
-/// Returns how the second request asks, and the path it asks for.
-fn written(found: Option<&Issue>) -> (&'static str, String) {
+/// Returns the method and path of the second request.
+fn write_target(found: Option<&Issue>) -> (&'static str, String) {
     found.map_or(("POST", "issue".to_string()), |issue| ("PUT", issue.path()))
 }
 
 fn write_prefix(found: Option<&Issue>) -> String {
-    let (method, path) = written(found);
+    let (method, path) = write_target(found);
     format!("failed to {method} request to {path:?}: ")
 }
 
-/// Goes on after an answer of success.
-fn succeed(talk: &Talk<'_>, answer: &Answer, prefix: &str) -> Result<(), Outcome> {
-    match talk.judge_body(answer, &[429]) {
+/// Returns the attempt's outcome as an error unless the response is a success.
+fn require_success(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<(), Outcome> {
+    match context.judge_body(response, &[429]) {
         Outcome::Delivered => Ok(()),
         outcome => Err(outcome.with_prefix(prefix)),
     }
 }
 
 /// Returns the label by which the group's issue is found again.
-fn label(talk: &Talk<'_>) -> String {
-    format!("ALERT{{{}}}", talk.key_hash())
+fn label(context: &Talk<'_>) -> String {
+    format!("ALERT{{{}}}", context.key_hash())
 }

@@ -8,7 +8,7 @@ use alloc::{
 use super::{
     facts::{Form, Markup},
     json::Object,
-    msteamsv2::{MESSAGE_BYTES_MAX, judge},
+    msteamsv2::{MESSAGE_BYTES_MAX, classify},
     pair::exactly_one,
     service::{Service, Talk, Turn},
 };
@@ -19,7 +19,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The most bytes of a title made of plain facts.
+/// The maximum size in bytes of a fallback message in the title.
 const TITLE_MAX: usize = 500;
 /// The colours of the card: firing, resolved.
 const COLORS: [&str; 2] = ["8C1A1A", "2DC72D"];
@@ -27,9 +27,9 @@ const COLORS: [&str; 2] = ["8C1A1A", "2DC72D"];
 schema! {
     /// The settings in `msteams_configs`.
     pub struct MsTeamsConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
         /// The channel's webhook.
         pub webhook_url: SecretUrl,
@@ -37,7 +37,7 @@ schema! {
         pub webhook_url_file: String,
         /// The card's title; a template.
         pub title: String = r#"{{ template "msteams.default.title" . }}"#.to_string(),
-        /// What notifications of the message show; a template.
+        /// The summary that notifications in Teams show; a template.
         pub summary: String = r#"{{ template "msteams.default.summary" . }}"#.to_string(),
         /// The card's text; a template.
         pub text: String = r#"{{ template "msteams.default.text" . }}"#.to_string(),
@@ -59,11 +59,11 @@ impl Service for MsTeamsConfig {
         [("webhook_url_file", &*self.webhook_url_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(judge(talk, answer).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(classify(context, response).into());
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let form = Form::line(Markup::Plain, TITLE_MAX);
         let title = render.told("title", &self.title, &form);
         let summary = render.told("summary", &self.summary, &form);
@@ -75,14 +75,14 @@ impl Service for MsTeamsConfig {
                 .text("title", &title)
                 .text("summary", &summary)
                 .text("text", text)
-                .text("themeColor", COLORS[usize::from(!talk.is_firing())])
+                .text("themeColor", COLORS[usize::from(!context.is_firing())])
                 .done()
         };
         let fits = |text: &str| message(text).len() <= MESSAGE_BYTES_MAX;
         let text = render.told_within("text", &self.text, &form, &fits);
         render.finish()?;
         let body = message(&text);
-        let url = talk.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
         Ok(Request::post_json(url, body).into())
     }
 }

@@ -21,19 +21,19 @@ use super::{
 };
 use crate::client::{Cause, Outcome, Request, outcome::fail};
 
-/// The events API 1; `url` is for version 2 only.
+/// The URL of Events API v1; `url` applies to v2 only.
 const V1: &str = "https://events.pagerduty.com/generic/2010-04-15/create_event.json";
-/// The room for a fallback message.
+/// The size limit for a fallback message.
 const SUMMARY_MAX: usize = 1024;
 /// The maximum size of an event in bytes.
 const EVENT_MAX: usize = 512_000;
-/// The severity that wakes people up, where nobody knows which was meant.
+/// The severity if the intended one is unknown: the most urgent, so that someone is paged.
 const MOST_URGENT: &str = "critical";
 const TOO_LARGE: &str = "Custom details have been removed because the original event exceeds the \
                          maximum size of 512KB";
 
 impl PagerdutyConfig {
-    /// Tells whether the events API 1 is spoken: the kind of key decides.
+    /// Returns whether Events API v1 is used, which depends on the kind of key.
     fn is_v1(&self) -> bool {
         !self.service_key.is_empty() || !self.service_key_file.is_empty()
     }
@@ -66,7 +66,7 @@ impl PagerdutyConfig {
         if self.is_v1() {
             return texts;
         }
-        // There is no event without a source.
+        // PagerDuty requires a source.
         let server = render.data.external_url;
         texts.source = render.beside("source", &self.source, server);
         let severity = if self.severity.is_empty() { "error" } else { &self.severity };
@@ -95,7 +95,7 @@ impl PagerdutyConfig {
     }
 }
 
-/// The texts of an event.
+/// The rendered fields of an event.
 #[derive(Default)]
 struct Texts {
     key: String,
@@ -112,11 +112,11 @@ struct Texts {
 }
 
 impl Texts {
-    /// Writes an event of the API 1 around details that are written already.
-    fn event_v1(&self, talk: &Talk<'_>, details: &str) -> String {
-        let is_firing = talk.is_firing();
+    /// Writes an Events API v1 event. `details` is already serialized.
+    fn event_v1(&self, context: &Talk<'_>, details: &str) -> String {
+        let is_firing = context.is_firing();
         let mut event = Object::new();
-        event.text("service_key", &self.key).text("incident_key", &talk.key_hash());
+        event.text("service_key", &self.key).text("incident_key", &context.key_hash());
         event.text("event_type", if is_firing { "trigger" } else { "resolve" });
         event.some_text("description", &self.summary);
         event.text("event_action", "").raw("payload", "null");
@@ -126,16 +126,16 @@ impl Texts {
         event.raw("details", details).done()
     }
 
-    /// Writes an event of the API 2 around details that are written already.
-    fn event_v2(&self, talk: &Talk<'_>, details: &str) -> String {
+    /// Writes an Events API v2 event. `details` is already serialized.
+    fn event_v2(&self, context: &Talk<'_>, details: &str) -> String {
         let mut payload = Object::new();
         payload.text("summary", &self.summary).text("source", &self.source);
         payload.text("severity", &self.severity).some_text("class", &self.class);
         payload.some_text("component", &self.component).some_text("group", &self.group);
         payload.raw("custom_details", details);
         let mut event = Object::new();
-        event.text("routing_key", &self.key).text("dedup_key", &talk.key_hash());
-        event.text("event_action", if talk.is_firing() { "trigger" } else { "resolve" });
+        event.text("routing_key", &self.key).text("dedup_key", &context.key_hash());
+        event.text("event_action", if context.is_firing() { "trigger" } else { "resolve" });
         event.raw("payload", &payload.done());
         event.some_text("client", &self.client).some_text("client_url", &self.client_url);
         for (name, list) in [("images", &self.images), ("links", &self.links)] {
@@ -162,26 +162,27 @@ impl Service for PagerdutyConfig {
         .into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         let is_v1 = self.is_v1();
-        if let [answer, ..] = talk.answers {
-            let detail = if answer.status == 400 { detail(&answer.body) } else { String::new() };
-            let outcome = talk.judge(answer, &[if is_v1 { 403 } else { 429 }], &detail);
+        if let [response, ..] = context.answers {
+            let detail =
+                if response.status == 400 { detail(&response.body) } else { String::new() };
+            let outcome = context.judge(response, &[if is_v1 { 403 } else { 429 }], &detail);
             return Ok(match outcome {
-                // The old events say so where others say 429.
-                Outcome::Retry { error, retry_after, .. } if is_v1 && answer.status == 403 => {
+                // API v1 reports a rate limit with 403 instead of 429.
+                Outcome::Retry { error, retry_after, .. } if is_v1 && response.status == 403 => {
                     Outcome::Retry { error, cause: Cause::RateLimited, retry_after }.into()
                 }
                 outcome => outcome.into(),
             });
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let (what, inline, file) = if is_v1 {
             ("service", &self.service_key, &self.service_key_file)
         } else {
             ("routing", &self.routing_key, &self.routing_key_file)
         };
-        let key = render.text(talk.inline_or_file(inline, file));
+        let key = render.text(context.inline_or_file(inline, file));
         let mut details = String::new();
         json::write_value(&mut details, &self.details(&mut render));
         let texts = self.texts(&mut render, key);
@@ -190,11 +191,11 @@ impl Service for PagerdutyConfig {
             return Err(fail(format!("{what} key cannot be empty")));
         }
         let write = if is_v1 { Texts::event_v1 } else { Texts::event_v2 };
-        let mut event = write(&texts, talk, &details);
-        // The line feed behind it counts.
+        let mut event = write(&texts, context, &details);
+        // The trailing line feed counts toward the limit.
         if event.len() >= EVENT_MAX {
             render.warn(format!("the event must be under {EVENT_MAX} bytes; omitted the details"));
-            event = write(&texts, talk, &Object::new().text("error", TOO_LARGE).done());
+            event = write(&texts, context, &Object::new().text("error", TOO_LARGE).done());
         }
         let mut request = Request::post_json(self.events_url(), event).secret(texts.key);
         request.timeout = self.timeout.limit();
@@ -204,7 +205,8 @@ impl Service for PagerdutyConfig {
     }
 }
 
-/// Returns what PagerDuty says about a refusal: `message: e1,e2`; a body of another shape as it is.
+/// Extracts the error from a PagerDuty response: `message: e1,e2`. A body in any other format is
+/// returned unchanged.
 fn detail(body: &[u8]) -> String {
     let json = serde_json::from_slice::<BTreeMap<String, Json>>(body).unwrap_or_default();
     let text = |value: &Json| value.as_str().unwrap_or_default().to_string();

@@ -27,20 +27,20 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The room for a fallback message in a title.
+/// The size limit for a fallback message in the title.
 const TITLE_CHARS_MAX: usize = 1024;
 
-/// The colour unless configured.
+/// The default colour.
 const COLOR: &str = r#"{{ if eq .Status "firing" }}red{{ else }}green{{ end }}"#;
 
 schema! {
     /// The settings in `rocketchat_configs`.
     pub struct RocketchatConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where the server is.
+        /// The server's URL.
         pub api_url: Url,
         /// The id of the token's user.
         pub token_id: Secret,
@@ -52,30 +52,30 @@ schema! {
         pub token_file: String,
         /// The channel; a template.
         pub channel: String,
-        /// The text of the message itself, which notifications on phones and desktops show; a
-        /// template. Rocket.Chat folds the attachment up below it.
+        /// The text of the message itself, which mobile and desktop notifications show; a template.
+        /// Rocket.Chat collapses the attachment below it.
         pub message_text: String,
         /// The attachment's colour; a template.
         pub color: String = COLOR.to_string(),
         /// The attachment's title; a template.
         pub title: String = r#"{{ template "rocketchat.default.title" . }}"#.to_string(),
-        /// Where the title leads; a template.
+        /// The link of the title; a template.
         pub title_link: String = r#"{{ template "rocketchat.default.titlelink" . }}"#.to_string(),
         /// The attachment's text; a template.
         pub text: String = r#"{{ template "rocketchat.default.text" . }}"#.to_string(),
         /// The attachment's table.
         pub fields: Vec<RocketchatField>,
-        /// Whether fields are short that do not say it.
+        /// The default for `short` in fields.
         pub short_fields: bool; always,
-        /// The sender's picture by its name; a template.
+        /// The sender's icon as an emoji; a template.
         pub emoji: String = r#"{{ template "rocketchat.default.emoji" . }}"#.to_string(),
-        /// The sender's picture by its URL; a template.
+        /// The URL of the sender's icon; a template.
         pub icon_url: String = r#"{{ template "rocketchat.default.iconurl" . }}"#.to_string(),
-        /// The attachment's picture; a template.
+        /// The attachment's image URL; a template.
         pub image_url: String,
-        /// The attachment's small picture; a template.
+        /// The attachment's thumbnail URL; a template.
         pub thumb_url: String,
-        /// Without effect, as in Alertmanager.
+        /// Ignored, as in Alertmanager.
         pub link_names: bool; always,
         /// The attachment's buttons.
         pub actions: Vec<RocketchatAction>,
@@ -95,26 +95,26 @@ schema! {
 }
 
 schema! {
-    /// A button. The keys are spelled as Alertmanager accepts them; those that say `Without effect`
-    /// are never sent there either.
+    /// A button. The keys are spelled as Alertmanager accepts them. Alertmanager does not send the
+    /// ignored ones either.
     pub struct RocketchatAction {
-        /// Without effect: it is a button.
+        /// Ignored; the type is always `button`.
         pub kind: String as "type"; always,
         /// Its text; a template.
         pub text: String; always,
-        /// Where it leads; a template.
+        /// The link target; a template.
         pub url: String; always,
-        /// Without effect.
+        /// Ignored.
         pub image_url: String as "imageurl"; always,
-        /// Without effect.
+        /// Ignored.
         pub is_web_view: bool as "iswebview"; always,
-        /// Without effect.
+        /// Ignored.
         pub web_view_height_ratio: String as "webviewheightratio"; always,
-        /// What it posts; a template.
+        /// The message that the button posts; a template.
         pub msg: String; always,
-        /// Without effect.
+        /// Ignored.
         pub msg_in_chat_window: bool as "msginchatwindow"; always,
-        /// Without effect.
+        /// Ignored.
         pub msg_processing_type: String as "msgprocessingtype"; always,
     }
 }
@@ -201,11 +201,13 @@ impl Service for RocketchatConfig {
         [("token_id_file", &*self.token_id_file), ("token_file", &*self.token_file)].into()
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        let mut render = talk.render(0);
-        if let [answer, ..] = talk.answers {
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        if let [response, ..] = context.answers {
             let channel = render.text(&self.channel);
-            return Ok(judge(talk, answer).with_prefix(&format!("channel {channel:?}: ")).into());
+            return Ok(classify(context, response)
+                .with_prefix(&format!("channel {channel:?}: "))
+                .into());
         }
         let body = self.body(&mut render);
         render.finish()?;
@@ -216,47 +218,47 @@ impl Service for RocketchatConfig {
         let path = path.trim_end_matches('/');
         let url = format!("{path}/api/v1/chat.postMessage{query}");
         Ok(Request::post_json(url, body)
-            .header("X-Auth-Token", talk.inline_or_file(&self.token, &self.token_file))
-            .header("X-User-Id", talk.inline_or_file(&self.token_id, &self.token_id_file))
+            .header("X-Auth-Token", context.inline_or_file(&self.token, &self.token_file))
+            .header("X-User-Id", context.inline_or_file(&self.token_id, &self.token_id_file))
             .into())
     }
 }
 
-/// Returns how long Rocket.Chat wants to be left alone: it names the time, in milliseconds.
-fn reset_after(talk: &Talk<'_>, answer: &Answer) -> Option<Duration> {
-    let at: i64 = answer.header("x-ratelimit-reset")?.trim().parse().ok()?;
+/// Returns the wait until `X-RateLimit-Reset`, which is a Unix time in milliseconds.
+fn reset_after(context: &Talk<'_>, response: &Answer) -> Option<Duration> {
+    let at: i64 = response.header("x-ratelimit-reset")?.trim().parse().ok()?;
     let at = Timestamp::from_nanos(at.checked_mul(1_000_000)?);
-    Some(at.since(talk.now).min(RETRY_AFTER_MAX))
+    Some(at.since(context.now).min(RETRY_AFTER_MAX))
 }
 
 /// Rocket.Chat's `errorType` for a rate limit.
 const RATE_LIMITED: &str = "error-too-many-requests";
 
-/// Says what an answer means: with a status of success, its body has to say `success`.
-fn judge(talk: &Talk<'_>, answer: &Answer) -> Outcome {
-    let outcome = talk.judge_body(answer, &[]);
-    let json = serde_json::from_slice::<Json>(&answer.body);
-    if answer.status == 429 || json.as_ref().is_ok_and(|json| json["errorType"] == RATE_LIMITED) {
+/// Classifies a response. A 2xx counts as success only if `success` is true in the body.
+fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let outcome = context.judge_body(response, &[]);
+    let json = serde_json::from_slice::<Json>(&response.body);
+    if response.status == 429 || json.as_ref().is_ok_and(|json| json["errorType"] == RATE_LIMITED) {
         let error = match outcome {
             Outcome::Retry { error, .. } | Outcome::Fail { error, .. } => error,
             Outcome::Delivered => format!("error response from Rocketchat: {RATE_LIMITED}"),
         };
-        let retry_after = talk.retry_after(answer).or_else(|| reset_after(talk, answer));
+        let retry_after = context.retry_after(response).or_else(|| reset_after(context, response));
         return Outcome::Retry { error, cause: Cause::RateLimited, retry_after };
     }
-    if outcome != Outcome::Delivered || answer.is_see_other_without("success") {
+    if outcome != Outcome::Delivered || response.is_see_other_without("success") {
         return outcome;
     }
     let Ok(json) = json else {
         let body =
-            shorten(talk.hide(&String::from_utf8_lossy(&answer.body)), ERROR_DETAIL_BYTES_MAX);
+            shorten(context.hide(&String::from_utf8_lossy(&response.body)), ERROR_DETAIL_BYTES_MAX);
         return retry(format!("the response from Rocketchat is not valid JSON: {body}"));
     };
     if json["success"] == true {
         return Outcome::Delivered;
     }
     let why = json["error"].as_str().unwrap_or_default();
-    let why = shorten(talk.hide(why), ERROR_DETAIL_BYTES_MAX);
+    let why = shorten(context.hide(why), ERROR_DETAIL_BYTES_MAX);
     let error = format!("error response from Rocketchat: {why}");
     Outcome::Fail { error, cause: Cause::ClientError }
 }

@@ -1,4 +1,4 @@
-//! Trials: what an integration would do with made-up alerts, to find broken texts at load.
+//! Sample renders: runs an integration with sample alerts to find broken templates at load time.
 
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::cell::RefCell;
@@ -7,7 +7,7 @@ pub use super::render::{Broken, Role};
 use super::{
     Integration, Job, Notification, Told,
     data::Data,
-    render::{Failed, Notes, Rendered, template_data},
+    render::{Diagnostics, FailedTemplate, RenderedTemplate, template_data},
     service::Talk,
 };
 use crate::{
@@ -20,71 +20,74 @@ use crate::{
     yaml::Out,
 };
 
-/// 2024-01-01 00:00:00 UTC, when the made-up alerts begin.
-const BEGIN: i64 = 1_704_067_200;
+/// The start time of the sample alerts: 2024-01-01 00:00:00 UTC.
+const START: i64 = 1_704_067_200;
 
 /// A template of an integration that fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Flaw {
-    /// The template as it is written; empty where it is one of several in a structure.
+    /// The template as written; empty if it is one of several in a structure.
     pub template: String,
-    /// What the text is to its notification.
+    /// The role of the field in the notification.
     pub role: Role,
-    /// Where the text stands, as far as the integration knows, and why it fails.
+    /// The field, if known, and the error.
     pub broken: Broken,
-    /// Whether it fails in every notification that comes to it, or only for made-up alerts.
+    /// Whether it fails in every notification that reaches the faulty action, or is only known to
+    /// fail for the sample alerts.
     pub is_certain: bool,
 }
 
-/// Tries integrations with one set of templates.
+/// Runs sample renders of integrations with one set of templates.
 #[derive(Debug)]
 pub struct Trials<'a> {
     templates: &'a Set,
-    /// What is certain about a text, HTML or not: receivers share many.
+    /// The static errors by template and whether it is HTML. Cached, since receivers share many
+    /// templates.
     known: BTreeMap<(String, bool), Vec<String>>,
 }
 
-/// Lets an integration make its first request about made-up alerts, and returns the first template
-/// that fails.
+/// Builds an integration's first request for sample alerts, and returns the first template that
+/// fails.
 pub fn run(receiver: &Arc<str>, integration: &Arc<Integration>, templates: &Set) -> Option<Broken> {
     let flaws = Trials::new(templates).flaws(receiver, integration);
     flaws.into_iter().next().map(|flaw| flaw.broken)
 }
 
 impl<'a> Trials<'a> {
-    /// Begins without having tried anything.
+    /// Creates a checker with an empty cache.
     pub const fn new(templates: &'a Set) -> Self {
         Self { templates, known: BTreeMap::new() }
     }
 
-    /// Lets an integration make its first request about made-up alerts, first firing, then
-    /// resolved, and returns the templates that fail then, and those that will.
+    /// Builds an integration's first request for sample alerts, first firing and then resolved.
+    /// Returns the templates that fail for them, and those with static errors.
     pub fn flaws(&mut self, receiver: &Arc<str>, integration: &Arc<Integration>) -> Vec<Flaw> {
         let mut flaws: Vec<Flaw> = Vec::new();
         for resolved in [[false, false], [true, true]] {
             let job = job(receiver, integration, self.templates, resolved);
             if job.told().next().is_none() {
-                // Nobody is told of ends alone.
+                // Without `send_resolved`, resolved alerts alone cause no notification.
                 continue;
             }
-            let notes = Notes { rendered: Some(RefCell::default()), ..Notes::default() };
-            first_turn(&job, &notes);
-            for rendered in notes.rendered.into_iter().flat_map(RefCell::into_inner) {
-                let Rendered { role, template, is_html } = rendered;
+            let diagnostics =
+                Diagnostics { rendered: Some(RefCell::default()), ..Diagnostics::default() };
+            build_first_request(&job, &diagnostics);
+            for rendered in diagnostics.rendered.into_iter().flat_map(RefCell::into_inner) {
+                let RenderedTemplate { role, template, is_html } = rendered;
                 let mut known =
                     flaws.iter_mut().filter(|flaw| flaw.template == template).peekable();
                 if known.peek().is_some() {
-                    // Where texts share a template, the notification is as good as the worst.
+                    // If fields share a template, the most severe role applies.
                     known.filter(|_| role == Role::Needed).for_each(|flaw| flaw.role = role);
                     continue;
                 }
-                let errors = self.certain(receiver, integration, &template, is_html);
+                let errors = self.static_errors(receiver, integration, &template, is_html);
                 flaws.extend(errors.iter().map(|error| {
                     let broken = Broken { field: String::new(), error: error.clone() };
                     Flaw { template: template.clone(), role, broken, is_certain: true }
                 }));
             }
-            for Failed { role, template, broken } in notes.failed.into_inner() {
+            for FailedTemplate { role, template, broken } in diagnostics.failed.into_inner() {
                 let is_known = flaws
                     .iter()
                     .any(|flaw| flaw.template == template || flaw.broken.error == broken.error);
@@ -102,7 +105,7 @@ impl<'a> Trials<'a> {
         flaws
     }
 
-    fn certain(
+    fn static_errors(
         &mut self,
         receiver: &Arc<str>,
         integration: &Arc<Integration>,
@@ -119,37 +122,37 @@ impl<'a> Trials<'a> {
     }
 }
 
-/// Finds the setting that a template is the text of.
-fn field_of(out: &Out, place: &str, template: &str) -> Option<String> {
+/// Returns the path of the setting whose value is `template`.
+fn field_of(out: &Out, path: &str, template: &str) -> Option<String> {
     match out {
-        Out::Text(text) => (text == template && !text.is_empty()).then(|| place.into()),
+        Out::Text(text) => (text == template && !text.is_empty()).then(|| path.into()),
         Out::TextBeforeFlow(_) | Out::Bare(_) => None,
         Out::List(items) | Out::Flow(items) => items
             .iter()
             .enumerate()
-            .find_map(|(i, item)| field_of(item, &format!("{place}[{i}]"), template)),
-        Out::Map(entries) => entries.iter().find_map(|(key, value)| match place {
+            .find_map(|(i, item)| field_of(item, &format!("{path}[{i}]"), template)),
+        Out::Map(entries) => entries.iter().find_map(|(key, value)| match path {
             "" => field_of(value, key.as_str(), template),
-            place => field_of(value, &format!("{place}.{}", key.as_str()), template),
+            path => field_of(value, &format!("{path}.{}", key.as_str()), template),
         }),
     }
 }
 
-/// What becomes of the turn does not matter; its texts are noted.
-fn first_turn(job: &Job, notes: &Notes) {
+/// Builds the first request only to collect its templates in `diagnostics`, and discards it.
+fn build_first_request(job: &Job, diagnostics: &Diagnostics) {
     let integration = &job.integration;
-    let talk = Talk {
+    let context = Talk {
         job,
-        now: Timestamp::from_parts(BEGIN + 120, 0),
+        now: Timestamp::from_parts(START + 120, 0),
         nonce: 0,
         answers: &[],
         token: None,
         memory: &Memory::default(),
         files: &Files::made_up(integration.kind.files(), &integration.http),
         hidden: &Hidden::default(),
-        notes,
+        diagnostics,
     };
-    drop(integration.kind.turn(&talk));
+    drop(integration.kind.turn(&context));
 }
 
 fn job(
@@ -159,14 +162,14 @@ fn job(
     resolved: [bool; 2],
 ) -> Job {
     let group_labels = Labels::from_pairs([("alertname", "Trial")]);
-    let told = [("a", resolved[0]), ("b", resolved[1])].map(|(instance, resolved)| {
+    let entries = [("a", resolved[0]), ("b", resolved[1])].map(|(instance, resolved)| {
         let labels = Labels::from_pairs([
             ("alertname", "Trial"),
             ("instance", instance),
             ("job", "trial"),
             ("severity", "info"),
         ]);
-        let stamp = |secs| Stamp::utc(Timestamp::from_parts(BEGIN + secs, 0));
+        let stamp = |secs| Stamp::utc(Timestamp::from_parts(START + secs, 0));
         Told {
             fingerprint: labels.fingerprint(),
             hash: labels.nflog_hash(),
@@ -191,9 +194,9 @@ fn job(
             group_key: "{}:{alertname=\"Trial\"}".into(),
             group_labels,
             route_labels: Labels::empty(),
-            alerts: Vec::from(told).into(),
+            alerts: Vec::from(entries).into(),
             external_url: "http://localhost:9093".into(),
-            tick: Timestamp::from_parts(BEGIN + 120, 0),
+            tick: Timestamp::from_parts(START + 120, 0),
             flush: 1,
         }),
         integration: integration.clone(),
@@ -226,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_text_is_named() {
+    fn the_field_of_a_broken_template_is_named() {
         assert_eq!(trial(DiscordConfig::default()), None);
         let title = "{{ (index .Alerts 0).Labels.alertname }}".into();
         assert_eq!(
@@ -240,11 +243,11 @@ mod tests {
     }
 
     #[test]
-    fn certain_flaws_are_told_from_those_of_made_up_alerts() {
+    fn static_errors_are_distinguished_from_sample_render_errors() {
         let config = DiscordConfig {
             title: "{{ if .CommonLabels.x }}{{ template \"nowhere\" . }}{{ end }}".into(),
             message: "{{ slice .Receiver 5 9 }}".into(),
-            // As it is, without a template.
+            // This field is sent literally; it is not a template.
             username: "{{ .Nope }}".into(),
             ..DiscordConfig::default()
         };

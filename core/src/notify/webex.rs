@@ -18,11 +18,11 @@ use crate::{
 schema! {
     /// The settings in `webex_configs`.
     pub struct WebexConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP; holds the credentials.
+        /// The HTTP client settings, which contain the credentials.
         pub http_config: Option<HttpConfig>,
-        /// Where to post.
+        /// The API URL.
         pub api_url: Url,
         /// The message, in Markdown; a template.
         pub message: String = r#"{{ template "webex.default.message" . }}"#.to_string(),
@@ -50,11 +50,11 @@ impl Service for WebexConfig {
         self.api_url.or_global(&global.webex_api_url, "Webex")
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_body(answer, &[429]).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge_body(response, &[429]).into());
         }
-        let mut render = talk.render(0);
+        let mut render = context.render(0);
         let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
         let message = render.told("message", &self.message, &form);
         let room = render.text(&self.room_id);

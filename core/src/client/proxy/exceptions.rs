@@ -1,29 +1,29 @@
-//! `no_proxy`: what is reached without the proxy.
+//! `no_proxy`: the targets that bypass the proxy.
 
 use alloc::{format, string::String, vec::Vec};
 use core::net::IpAddr;
 
-/// The targets that are reached without a proxy: this host, and what the list names.
+/// The targets that bypass the proxy: localhost and the entries of the list.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Exceptions(Vec<Exception>);
 
 #[derive(Clone, Debug, PartialEq)]
 enum Exception {
     All,
-    /// Addresses that begin with the same bits.
+    /// A CIDR range.
     Network(IpAddr, u8),
     Address(IpAddr, Option<u16>),
     Domain {
-        /// With a dot in front, lower case.
+        /// In lower case, with a leading dot.
         suffix: String,
-        /// Whether the domain itself is meant too, and not only what is below it.
-        itself: bool,
+        /// Whether the domain itself matches, in addition to its subdomains.
+        includes_apex: bool,
         port: Option<u16>,
     },
 }
 
 impl Exceptions {
-    /// Reads a list separated by commas. What is no exception is passed over, as in Go.
+    /// Parses a comma-separated list. Invalid entries are skipped, as in Go.
     pub(super) fn parse(list: &str) -> Self {
         let mut read = Vec::new();
         for entry in list.split(',') {
@@ -36,22 +36,22 @@ impl Exceptions {
         Self(read)
     }
 
-    /// Tells whether a target is reached without the proxy.
-    pub(super) fn hold(&self, host: &str, port: u16) -> bool {
+    /// Returns whether a target bypasses the proxy.
+    pub(super) fn bypasses(&self, host: &str, port: u16) -> bool {
         if host == "localhost" {
             return true;
         }
-        let address = host.parse::<IpAddr>().ok().map(plain);
+        let address = host.parse::<IpAddr>().ok().map(canonical);
         if address.is_some_and(|address| address.is_loopback()) {
             return true;
         }
         let host = host.trim().to_lowercase();
-        self.0.iter().any(|exception| exception.holds(&host, address, port))
+        self.0.iter().any(|exception| exception.applies_to(&host, address, port))
     }
 }
 
-/// An IPv4 address is the same in its IPv6 clothes.
-fn plain(address: IpAddr) -> IpAddr {
+/// Converts an IPv4-mapped IPv6 address to IPv4.
+fn canonical(address: IpAddr) -> IpAddr {
     address.to_canonical()
 }
 
@@ -68,32 +68,32 @@ impl Exception {
             _ if entry.parse::<IpAddr>().is_ok() => (entry, None),
             Some((host, port)) if !port.contains(']') => match port.parse() {
                 Ok(port) => (host, Some(port)),
-                // A port that no target has.
+                // An invalid port matches no target.
                 Err(_) => return None,
             },
             _ => (entry, None),
         };
         let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
         if let Ok(address) = host.parse() {
-            return Some(Self::Address(plain(address), port));
+            return Some(Self::Address(canonical(address), port));
         }
         let host = host.strip_prefix('*').filter(|rest| rest.starts_with('.')).unwrap_or(host);
         match host.strip_prefix('.') {
             _ if host.is_empty() => None,
-            Some(_) => Some(Self::Domain { suffix: host.into(), itself: false, port }),
-            None => Some(Self::Domain { suffix: format!(".{host}"), itself: true, port }),
+            Some(_) => Some(Self::Domain { suffix: host.into(), includes_apex: false, port }),
+            None => Some(Self::Domain { suffix: format!(".{host}"), includes_apex: true, port }),
         }
     }
 
-    fn holds(&self, host: &str, address: Option<IpAddr>, to: u16) -> bool {
+    fn applies_to(&self, host: &str, address: Option<IpAddr>, to: u16) -> bool {
         match self {
             Self::All => true,
             Self::Network(network, bits) => address.is_some_and(|it| is_in(it, *network, *bits)),
             Self::Address(known, port) => {
                 address == Some(*known) && port.is_none_or(|port| port == to)
             }
-            Self::Domain { suffix, itself, port } => {
-                let matches = host.ends_with(&**suffix) || (*itself && *host == suffix[1..]);
+            Self::Domain { suffix, includes_apex, port } => {
+                let matches = host.ends_with(&**suffix) || (*includes_apex && *host == suffix[1..]);
                 matches && port.is_none_or(|port| port == to)
             }
         }

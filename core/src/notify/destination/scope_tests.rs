@@ -53,7 +53,7 @@ const SETTINGS: &[(&str, &str)] = &[
     ("wechat", "api_url: 'http://$A/', corp_id: c, api_secret: '$S', to_user: '$X'"),
 ];
 
-/// Makes a job for the group of a team. `group` tells groups of one team apart.
+/// Creates a job for the group of a team. `group` distinguishes groups of one team.
 fn job_of(name: &str, settings: &str, team: &str, group: &str) -> Job {
     let text = format!(
         "route: {{receiver: x}}\nreceivers:\n- name: x\n  {name}_configs: [{{{settings}}}]"
@@ -97,7 +97,7 @@ fn each_integration_has_the_documented_scope() {
         if settings.contains("$S") {
             let other = of("$S", "g");
             assert_ne!(other.1, base.1, "{name}: {settings}");
-            // A mail login is part of making the connection.
+            // An SMTP login is part of establishing the connection.
             assert_eq!(other.0 == base.0, *name != "email", "{name}: {settings}");
         }
     }
@@ -140,7 +140,7 @@ fn a_slack_channel_is_the_same_without_its_hash_sign() {
 }
 
 #[test]
-fn another_way_to_a_server_is_another_endpoint() {
+fn different_connection_settings_give_a_different_endpoint() {
     let of =
         |http| ids(&job_of("webhook", &format!("url: 'http://h/', http_config: {http}"), "", ""));
     let direct = of("{}");
@@ -161,10 +161,10 @@ fn rate_limit(name: &str, status: u16, header: bool, body: &str) -> Option<Optio
     if body.starts_with('{') {
         headers.push(("content-type".into(), "application/json".into()));
     }
-    let answer = Answer { status, headers, body: body.into() };
+    let response = Answer { status, headers, body: body.into() };
     let mut attempt = attempt();
     assert!(matches!(attempt.step(&job, Fed::Start), Step::Send(_)), "{name}");
-    match attempt.step(&job, Fed::Sent(Ok(answer))) {
+    match attempt.step(&job, Fed::Sent(Ok(response))) {
         Step::Done(Outcome::Retry { cause: Cause::RateLimited, retry_after, .. }) => {
             assert_eq!(attempt.kept().memory, None, "{name}");
             Some(retry_after)

@@ -1,4 +1,4 @@
-//! Mail addresses as RFC 5322 writes them, in lists, with names, comments and groups.
+//! Parses RFC 5322 address lists, including display names, comments and groups.
 
 use alloc::{
     format,
@@ -8,22 +8,22 @@ use alloc::{
 
 use crate::limits::{MAIL_ADDRESSES_MAX, MAIL_COMMENTS_MAX};
 
-/// An address and the name that stands before it.
+/// An address and its display name.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mailbox {
-    /// Empty without one.
+    /// Empty if there is no display name.
     pub(super) name: String,
-    /// As SMTP takes it.
+    /// The address as used in SMTP commands.
     pub(super) address: String,
 }
 
-/// Reads a list of addresses, and returns them as SMTP takes them: without names and comments.
+/// Parses a list of addresses, and returns them without display names and comments, for SMTP.
 ///
-/// Names may hold letters outside of ASCII as they are. Empty places of the list are skipped, and
-/// the members of a group stand for it.
+/// Display names may contain unencoded non-ASCII characters. Empty list entries are skipped, and
+/// groups are expanded to their members.
 ///
 /// # Errors
-/// What is wrong, if the list is no list or holds no address.
+/// The list is malformed or contains no address.
 pub(super) fn parse_list(text: &str) -> Result<Vec<String>, String> {
     Ok(mailboxes(text)?.into_iter().map(|it| it.address).collect())
 }
@@ -81,9 +81,9 @@ impl Scan<'_> {
     /// Reads addresses until the end of the text, or of the group.
     fn list(&mut self, end: Option<char>) -> Result<(), String> {
         loop {
-            self.blanks()?;
+            self.skip_whitespace()?;
             while self.take(',') {
-                self.blanks()?;
+                self.skip_whitespace()?;
             }
             match end {
                 Some(end) if self.take(end) => return Ok(()),
@@ -92,7 +92,7 @@ impl Scan<'_> {
                 _ => {}
             }
             self.address(end.is_none())?;
-            self.blanks()?;
+            self.skip_whitespace()?;
             let is_end = self.rest.is_empty() || end.is_some_and(|end| self.rest.starts_with(end));
             if !is_end && !self.rest.starts_with(',') {
                 return Err(format!("expected a comma before {:?}", self.shown()));
@@ -103,7 +103,7 @@ impl Scan<'_> {
     fn address(&mut self, may_be_group: bool) -> Result<(), String> {
         let mut words: Vec<Word> = Vec::new();
         loop {
-            self.blanks()?;
+            self.skip_whitespace()?;
             match self.rest.chars().next() {
                 Some('<') => {
                     self.take('<');
@@ -130,18 +130,18 @@ impl Scan<'_> {
     }
 
     fn in_angles(&mut self, name: String) -> Result<(), String> {
-        self.blanks()?;
+        self.skip_whitespace()?;
         let local = match self.rest.chars().next() {
             Some('"') => Word { text: self.quoted()?, is_quoted: true },
             _ => Word { text: self.atom(), is_quoted: false },
         };
-        self.blanks()?;
+        self.skip_whitespace()?;
         self.domain(name, local)?;
-        self.blanks()?;
+        self.skip_whitespace()?;
         if self.take('>') { Ok(()) } else { Err("unclosed angle-addr".to_string()) }
     }
 
-    /// Reads `@` and what follows, and notes the address with its name.
+    /// Reads `@` and the domain, and records the address with its name.
     fn domain(&mut self, name: String, local: Word) -> Result<(), String> {
         if !self.take('@') {
             return Err(format!("missing '@' before {:?}", self.shown()));
@@ -149,7 +149,7 @@ impl Scan<'_> {
         if !local.is_quoted {
             check_dots(&local.text, "the part before the @")?;
         }
-        self.blanks()?;
+        self.skip_whitespace()?;
         let domain = if self.rest.starts_with('[') {
             let end = self.rest.find(']').ok_or("unclosed domain-literal")?;
             let (literal, rest) = self.rest.split_at(end + 1);
@@ -174,7 +174,7 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// Reads a text in quotes, and returns it without them.
+    /// Reads a quoted string, and returns it without the quotes.
     fn quoted(&mut self) -> Result<String, String> {
         let mut text = String::new();
         let mut chars = self.rest.char_indices().skip(1);
@@ -202,8 +202,8 @@ impl Scan<'_> {
         atom.to_string()
     }
 
-    /// Skips blanks, folds and comments.
-    fn blanks(&mut self) -> Result<(), String> {
+    /// Skips whitespace, line folds and comments.
+    fn skip_whitespace(&mut self) -> Result<(), String> {
         let mut depth = 0_usize;
         let mut chars = self.rest.char_indices();
         while let Some((at, c)) = chars.next() {
@@ -230,13 +230,13 @@ impl Scan<'_> {
         rest.is_some()
     }
 
-    /// The beginning of what is left, for errors.
+    /// Returns the start of the remaining input, for error messages.
     fn shown(&self) -> &str {
         &self.rest[..self.rest.floor_char_boundary(20)]
     }
 }
 
-/// Tells whether a character stands in atoms. Those outside of ASCII do by RFC 6531.
+/// Returns whether a character is valid in an atom. RFC 6531 allows non-ASCII characters.
 fn is_atom(c: char) -> bool {
     c.is_ascii_alphanumeric()
         || "!#$%&'*+-/=?^_`{|}~".contains(c)
@@ -273,7 +273,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_read_as_the_rfc_writes_them() {
+    fn rfc_5322_lists_are_parsed() {
         for (text, expected) in [
             ("a@b", &["a@b"][..]),
             (" a@b ,, c@d,", &["a@b", "c@d"]),
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_list_is_explained() {
+    fn malformed_lists_are_explained() {
         for (text, part) in [
             ("", "no address"),
             (" , ", "no address"),
@@ -329,7 +329,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_breaks_out_of_a_command(text in r#"[a-c@<>,:;."\\()\[\] \r\n\t\x00ü]{0,40}"#) {
+        fn no_address_can_inject_a_command(text in r#"[a-c@<>,:;."\\()\[\] \r\n\t\x00ü]{0,40}"#) {
             for address in parse_list(&text).unwrap_or_default() {
                 prop_assert!(!address.contains(['\r', '\n', '\0']), "{address:?}");
                 let read_again = parse_list(&address);

@@ -17,19 +17,19 @@ use crate::{
 schema! {
     /// The settings in `webhook_configs`.
     pub struct WebhookConfig check Self::check {
-        /// Whether resolved alerts are told too.
+        /// Whether to notify about resolved alerts.
         pub send_resolved: bool = true; always,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// Where to post; a template.
+        /// The URL to post to; a template.
         pub url: TemplateUrl,
         /// The file with that URL.
         pub url_file: String; always,
-        /// The most alerts in one notification; 0 means all.
+        /// The maximum number of alerts in one notification; 0 means no limit.
         pub max_alerts: u64; always,
-        /// How long one attempt may take; 0 leaves it to the notification's deadline.
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
         pub timeout: GoSpan; always,
-        /// What is posted instead of the standard body; a structure of templates.
+        /// A custom payload that replaces the standard body; a structure of templates.
         pub payload: Option<Any>,
     }
 }
@@ -52,14 +52,14 @@ impl Service for WebhookConfig {
         self.payload.is_none() && self.url_file.is_empty() && !self.url.0.expose().contains("{{")
     }
 
-    fn turn(&self, talk: &Talk<'_>) -> Result<Turn, Outcome> {
-        if let [answer, ..] = talk.answers {
-            return Ok(talk.judge_body(answer, &[]).into());
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge_body(response, &[]).into());
         }
-        let mut render = talk.render(self.max_alerts);
-        let url = talk.inline_or_file(&self.url.0, &self.url_file);
+        let mut render = context.render(self.max_alerts);
+        let url = context.inline_or_file(&self.url.0, &self.url_file);
         let url = if url.contains("{{") {
-            // What a label brings along is no template any more.
+            // Braces from a label value are data, not a template.
             render.text(url).replace("{{", "%7B%7B")
         } else {
             url.into()
