@@ -1,18 +1,19 @@
-//! HTTP requests to calls, queries and responses: Alertmanager's API v2 and what is around it.
+//! The HTTP layer: Alertmanager's API v2 and the endpoints around it. Turns requests into calls,
+//! queries and responses.
 //!
-//! A runtime reads the head of a request and asks [`Site::admit`]; reads the body, if it may;
-//! hands both to [`Site::handle`]; and does what the [`Action`] says: send a response, put a call
-//! to the node and send [`Site::reply`], or answer a query over the node's view. Nothing here
-//! keeps state, so any thread may do it.
+//! A runtime reads the request head and passes it to [`Site::admit`]. If the request is admitted,
+//! the runtime reads the body, passes both to [`Site::handle`] and performs the resulting
+//! [`Action`]: it sends a response, makes a call to the node and sends [`Site::reply`], or runs a
+//! query on the node's view. None of these steps keeps state, so they can run on any thread.
 //!
-//! Statuses, bodies, headers and the order of checks are Alertmanager's, down to its framework's
-//! habits, because clients parse them. It departs in a few places, each to the better: bodies have
-//! a limit (413), a `null` where an alert or a matcher should be is a 400 and does not end the
-//! connection, and a silence with several matcher sets does not break the list of silences: its
-//! `matchers` are those of the first set, and `matcherSets` holds all of them.
+//! Status codes, bodies, headers and the order of checks match Alertmanager, including the quirks
+//! of its framework, because clients depend on them. There are a few deliberate differences. Bodies
+//! have a size limit (413). A `null` in place of an alert or a matcher yields a 400 instead of a
+//! closed connection. A silence with several matcher sets does not break the silence list:
+//! `matchers` holds its first set and `matcherSets` holds all of them.
 //!
-//! Tools look at `versionInfo.version` of the status and want a version of Alertmanager they know,
-//! so it shows the one whose behaviour this is; `branch` says `campana`, and `revision` holds
+//! Tools expect a known Alertmanager version in `versionInfo.version` of the status, so that field
+//! holds the version that campana is compatible with. `branch` is `campana`, and `revision` holds
 //! campana's own version.
 
 mod ahead;
@@ -84,7 +85,7 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// The HTTP side of one process: what does not change while it runs.
+/// The HTTP request handler of a process, with the settings that are fixed at startup.
 #[derive(Clone, Debug)]
 pub struct Site {
     mount: Mount,
@@ -92,77 +93,76 @@ pub struct Site {
     get_max: usize,
     timeout: Option<Duration>,
     build: Build,
-    /// What the status shows as the revision.
+    /// The revision that the status endpoint reports.
     revision: String,
     origins: Origins,
-    /// Where history is kept; empty if none is.
+    /// The directory of the history files; empty if history is disabled.
     storage: String,
 }
 
-/// What to do with a request whose head has arrived.
+/// The decision about a request, based on its head alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admit {
-    /// Send this and read no body.
+    /// Send this response without reading the body.
     Respond(Response),
-    /// Read the body and hand it to [`Site::handle`]; send [`Site::body_too_large`] when it is
-    /// longer than this.
+    /// Read the body and pass it to [`Site::handle`]. Send [`Site::body_too_large`] if it exceeds
+    /// the limit.
     Read {
-        /// Most bytes of the body.
+        /// The maximum body size in bytes.
         body_max: usize,
     },
 }
 
-/// What a request came to.
+/// The result of handling a request.
 #[derive(Clone, Debug)]
 pub struct Handled {
-    /// What to do.
+    /// The action for the runtime to perform.
     pub action: Action,
-    /// What to log.
+    /// The events to log.
     pub events: Vec<Event>,
 }
 
-/// What a request asks the runtime to do.
+/// The action that the runtime must perform for a request.
 #[derive(Clone, Debug)]
 pub enum Action {
-    /// Send this.
+    /// Send this response.
     Respond(Response),
-    /// Put this to the node, and send [`Site::reply`] for its answer.
+    /// Pass this call to the node, and send [`Site::reply`] for its reply.
     Call(Call),
-    /// Send [`Query::answer`], or [`Query::begin`] and what goes on.
+    /// Send [`Query::answer`], or stream the response with [`Query::begin`].
     Query(Query),
 }
 
-/// What an answer needs beside the node's state: what a scrape shows of the process, and how to
-/// give way.
+/// The inputs of a query other than the node's state: process metrics and runtime callbacks.
 #[derive(Clone, Copy, Debug)]
 pub struct Side<'a> {
-    /// The counts of the HTTP side.
+    /// The HTTP request metrics.
     pub traffic: &'a Traffic,
-    /// The figures of the process.
+    /// The process metrics.
     pub process: Process,
-    /// Packets of peers that the runtime dropped since the node had too much to do.
+    /// The number of gossip packets that the runtime dropped because the node was overloaded.
     pub packets_dropped: u64,
-    /// Called every few tenths of a millisecond while a long list is put together, so that what
-    /// waits for the same core gets its turn. Nothing is locked meanwhile.
+    /// Yields the CPU to other work on the same core. Called every few tenths of a millisecond
+    /// while a long list is built, with no lock held.
     pub give_way: fn(),
-    /// Says what comes next; it stands above this layer.
+    /// Computes forecasts. It is a callback because the simulation is in a higher layer.
     pub foresee: Foresee,
 }
 
-/// Says what comes next.
+/// A function that forecasts notifications by simulating the node.
 pub type Foresee = fn(&Arc<View>, Timestamp, Ahead<'_>) -> Forecast;
 
-/// What is to be foreseen.
+/// The subject of a forecast.
 #[derive(Clone, Copy, Debug)]
 pub enum Ahead<'a> {
-    /// What will be told about an alert.
+    /// The future notifications about an alert.
     Alert(AlertId),
-    /// What a silence will hold back.
+    /// The notifications that a silence would suppress.
     Silence(&'a Draft),
 }
 
 impl Site {
-    /// Makes the HTTP side of a process on a host with `cores` cores.
+    /// Creates the request handler for a host with `cores` cores.
     pub fn new(options: &Options, external: &ExternalUrl, cores: usize) -> Self {
         let features = &options.features;
         let mode = match (features.classic_mode, features.utf8_strict_mode) {
@@ -187,17 +187,17 @@ impl Site {
         }
     }
 
-    /// Returns how many GET requests may run at once.
+    /// Returns the maximum number of concurrent GET requests.
     pub const fn get_max(&self) -> usize {
         self.get_max
     }
 
-    /// Returns how long a request may take.
+    /// Returns the request timeout, if there is one.
     pub const fn timeout(&self) -> Option<Duration> {
         self.timeout
     }
 
-    /// Decides about a request by its head alone.
+    /// Admits or rejects a request based on its head alone.
     pub fn admit(&self, head: &Head<'_>) -> Admit {
         let target = match self.target(head) {
             Ok(target) => target,
@@ -208,7 +208,7 @@ impl Site {
             Endpoint::V2(Operation::PostSilence | Operation::Forecast) => SILENCE_BODY_MAX,
             Endpoint::V2(Operation::PostSilences) => SILENCES_BODY_MAX,
             Endpoint::V2(Operation::AskWhatIf) | Endpoint::AskWhatIf => ALERTS_BODY_MAX,
-            // Nobody looks at these bodies; they are read to keep the connection usable.
+            // These bodies are ignored; they are read to keep the connection usable.
             _ => OTHER_BODY_MAX,
         };
         let response = match target.endpoint {
@@ -227,7 +227,8 @@ impl Site {
         Admit::Respond(self.dress(response.handler(target.handler), head))
     }
 
-    /// Decodes and checks a request. Pure; its cost follows the length of the body.
+    /// Decodes and validates a request. Has no side effects; the cost is proportional to the body
+    /// size.
     pub fn handle(&self, head: &Head<'_>, body: &[u8]) -> Handled {
         let respond = |response| Handled { action: Action::Respond(response), events: Vec::new() };
         let target = match self.target(head) {
@@ -278,7 +279,7 @@ impl Site {
             Endpoint::V1 => v1(head, &target),
             Endpoint::V2(operation) => {
                 let mut events = Vec::new();
-                // The head of a request over HTTP/2 need not tell that a body follows.
+                // An HTTP/2 request head does not have to announce a body.
                 let done = if !body.is_empty() && !head.has_body() && !head.has_json() {
                     Err(not_json(head))
                 } else {
@@ -295,7 +296,7 @@ impl Site {
         }
     }
 
-    /// Makes the response that tells a client the node's answer to its call.
+    /// Converts the node's reply to a call into an HTTP response.
     pub fn reply(&self, head: &Head<'_>, reply: Reply) -> Response {
         let (response, is_v2) = match reply {
             Reply::AlertsPosted(errors) if errors.is_empty() => (Response::empty(200), true),
@@ -334,7 +335,7 @@ impl Site {
         if is_v2 { self.dress(response, head) } else { response }
     }
 
-    /// Makes the response for a GET request that finds too many others under way.
+    /// Returns the response for a GET request that exceeds the concurrency limit.
     pub fn gate_full(&self) -> Response {
         let max = self.get_max;
         let text =
@@ -342,7 +343,7 @@ impl Site {
         Response::text(503, text)
     }
 
-    /// Makes the response for a request that took longer than it may.
+    /// Returns the response for a request that timed out.
     pub fn timed_out(&self) -> Response {
         let timeout = format_go_span(self.timeout.unwrap_or_default());
         Response::empty(503)
@@ -350,12 +351,12 @@ impl Site {
             .body(format!("Exceeded configured timeout of {timeout}.\n"))
     }
 
-    /// Makes the response for a body that is longer than it may be.
+    /// Returns the response for a body that exceeds the size limit.
     pub fn body_too_large(&self) -> Response {
         too_large("the request body is too large")
     }
 
-    /// Finds where a request leads, or answers it, preflights included.
+    /// Routes a request, or returns an immediate response, such as that to a CORS preflight.
     fn target<'a>(&self, head: &Head<'a>) -> Result<Target<'a>, Response> {
         let found = route(&self.mount, head);
         let handler = match &found {
@@ -379,7 +380,7 @@ impl Site {
         }
     }
 
-    /// Adds what every answer of API v2 carries.
+    /// Adds the headers that every API v2 response carries.
     fn dress(&self, response: Response, head: &Head<'_>) -> Response {
         self.origins.dress(response, self.origins.allowed(head))
     }
@@ -449,8 +450,8 @@ impl Site {
     }
 }
 
-/// Tells what became of each of many silences: their ids in the order of the request, and what was
-/// wrong with those that have none.
+/// Returns the result of a silence import as JSON: the IDs in request order, and the errors of the
+/// rejected silences.
 fn imported(results: &[Result<Id, String>]) -> String {
     let mut json = Json::new(Escape::Separators);
     json.object(|json| {
@@ -469,7 +470,7 @@ fn imported(results: &[Result<Id, String>]) -> String {
     json.text
 }
 
-/// What is left of the body is not read, so the connection is of no more use.
+/// Returns a 413 response. It closes the connection, because the rest of the body is not read.
 fn too_large(text: &str) -> Response {
     Response::error(413, 413, text).header("Connection", "close")
 }
@@ -488,7 +489,7 @@ fn refuse(refusal: Refusal) -> Response {
     }
 }
 
-/// Checks that a text looks like a UUID: 8-4-4-4-12 hex digits, or 32 of them.
+/// Checks that `id` looks like a UUID: 8-4-4-4-12 hex digits, or 32 without dashes.
 fn silence_id(id: &str) -> Result<&str, Response> {
     let is_dash = |i: usize| matches!(i, 8 | 13 | 18 | 23);
     let is_hex = |b: u8| b.is_ascii_hexdigit();
@@ -522,7 +523,7 @@ fn refused(head: &Head<'_>, response: &Response) -> Event {
     }
 }
 
-/// Says that all is well, to those who ask only for that.
+/// Returns the response for a successful health or readiness check.
 fn fine(has_body: bool) -> Response {
     let body = if has_body { "OK" } else { "" };
     Response::empty(200).header("Content-Type", "text/plain; charset=utf-8").body(body.into())

@@ -1,8 +1,7 @@
-//! The server's command line: Alertmanager's flags, typed, with its parser's dialect.
+//! The server's command line: Alertmanager's flags and flag syntax, parsed into typed options.
 //!
-//! [`parse`] turns the arguments into [`Options`] or into a text to print. It never touches a file
-//! itself: `@file` arguments are read through the caller. Both runtimes call it with the same
-//! arguments and so accept the same flags.
+//! [`parse`] turns the arguments into [`Options`] or into text to print. It does no I/O: the caller
+//! reads the files of `@file` arguments. Both runtimes use it, so they accept the same flags.
 
 mod command;
 mod flags;
@@ -39,7 +38,7 @@ use crate::{
     persist::Sync,
 };
 
-/// The variables of the process's environment that core may know; runtimes pass no others.
+/// The environment variables that the core reads. Runtimes pass no others.
 pub const ENVIRONMENT: &[&str] = &[
     "AWS_ACCESS_KEY",
     "AWS_ACCESS_KEY_ID",
@@ -88,59 +87,59 @@ pub const fn server_flags() -> &'static [Flag] {
     flags::FLAGS
 }
 
-/// What a command line asks for.
+/// The action that a command line requests.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Invocation {
     /// Run the server with these options.
     Run(alloc::boxed::Box<Options>),
-    /// Print this text to standard output and end with status 0.
+    /// Print this text to standard output and exit with status 0.
     Print(String),
 }
 
-/// The server's options, each typed and checked.
+/// The server's options, typed and validated.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Options {
-    /// The name the program was called by: the file name of its first argument.
+    /// The name under which the binary was invoked: the file name of its first argument.
     pub program: String,
-    /// The configuration file. `None` means the embedded default configuration, which is what the
-    /// absence of the flag means unless the program is called `alertmanager`.
+    /// The configuration file. `None` selects the built-in configuration, which is the default
+    /// unless the binary is invoked as `alertmanager`.
     pub config_file: Option<String>,
     /// The data directory.
     pub storage_path: String,
-    /// When changes are forced to the disk.
+    /// When changes are flushed to disk with fsync.
     pub storage_sync: Sync,
     /// Whether changes are written to a journal between two checkpoints.
     pub storage_journal: bool,
-    /// Whether a damaged file is set aside instead of being refused.
+    /// Whether a damaged data file is moved aside instead of causing an error.
     pub storage_repair: bool,
-    /// Write the state to this directory in Alertmanager's format, and end.
+    /// Export the state to this directory in Alertmanager's format, then exit.
     pub storage_export: Option<String>,
     /// How long the notification log and expired silences are kept.
     pub data_retention: Duration,
-    /// Time between two rounds of garbage collection and checkpoint.
+    /// The interval of garbage collection and checkpoints.
     pub maintenance_interval: Duration,
-    /// How long history is kept. Zero keeps none.
+    /// How long history is retained. Zero disables history.
     pub history_retention: Duration,
-    /// The most bytes that history takes. Zero keeps none.
+    /// The maximum size of history in bytes. Zero disables history.
     pub history_size_max: u64,
-    /// Most silences held at once, expired ones included. 0 means no limit.
+    /// The maximum number of silences, including expired ones. 0 means no limit.
     pub silences_max: u64,
-    /// Most bytes of one silence in its binary form. 0 means no limit.
+    /// The maximum encoded size of one silence in bytes. 0 means no limit.
     pub silence_size_max: u64,
-    /// Whether changes of silences are logged.
+    /// Whether silence changes are logged.
     pub log_silences: bool,
-    /// Time between two purges of resolved alerts.
+    /// The interval at which resolved alerts are removed from memory.
     pub alerts_gc_interval: Duration,
-    /// Most alerts that may share one `alertname`. 0 means no limit.
+    /// The maximum number of alerts with the same `alertname`. 0 means no limit.
     pub alerts_per_alertname_limit: u64,
-    /// Time between two removals of empty groups.
+    /// Accepted without effect: empty groups are removed immediately.
     pub dispatch_maintenance_interval: Duration,
-    /// No group notifies before the start of the process plus this delay.
+    /// The minimum time from startup to the first notification.
     pub dispatch_start_delay: Duration,
-    /// How long after the start alerts that are older than the process wait at most for what else
-    /// there is, such as a source that inhibits them.
+    /// The maximum time after startup that an alert older than the process waits for other alerts
+    /// to arrive, such as one that inhibits it.
     pub dispatch_warm_up: Duration,
-    /// Whether the end of a silence hastens the groups it muted.
+    /// Whether the groups that a silence muted are flushed as soon as it expires.
     pub dispatch_flush_on_unmute: bool,
     /// Whether listeners come from the service manager's socket activation.
     pub web_systemd_socket: bool,
@@ -148,77 +147,78 @@ pub struct Options {
     pub web_listen_addresses: Vec<String>,
     /// The file with TLS and authentication settings of the listeners.
     pub web_config_file: Option<String>,
-    /// The URL users reach this server by, as written. See [`resolve_external_url`].
+    /// The external URL of this server, as given. See [`resolve_external_url`].
     pub web_external_url: Option<String>,
-    /// The prefix of every route, as written. See [`resolve_external_url`].
+    /// The prefix of every route, as given. See [`resolve_external_url`].
     pub web_route_prefix: Option<String>,
-    /// The origins whose pages may use the API besides the server's own: an expression that must
-    /// match the whole origin. `None`: nobody's.
+    /// A regular expression for the other origins that may use the API (CORS). It must match the
+    /// whole origin. `None` allows no other origin.
     #[serde(default)]
     pub web_cors_origin: Option<String>,
-    /// GET requests served at once. `None`: chosen by [`Options::get_concurrency`].
+    /// The maximum number of concurrent GET requests. If `None`, [`Options::get_concurrency`]
+    /// chooses it.
     pub web_get_concurrency: Option<u32>,
-    /// The longest a request may take. `None` means no limit.
+    /// The HTTP request timeout. `None` means no limit.
     pub web_timeout: Option<Duration>,
-    /// Where notifications may not go.
+    /// The addresses that notifications must not be sent to.
     pub egress: Egress,
-    /// The share of memory for `auto-gomemlimit`. Without effect.
+    /// The fraction of memory for `auto-gomemlimit`. Has no effect.
     pub auto_gomemlimit_ratio: f64,
-    /// Gossip with other instances.
+    /// The clustering options.
     pub cluster: Cluster,
-    /// Features switched on by name.
+    /// The features enabled with `--enable-feature`.
     pub features: Features,
-    /// The least level that is logged.
+    /// The minimum level to log.
     pub log_level: Level,
     /// The format of log lines.
     pub log_format: Format,
-    /// What the process's environment says, by the names in [`ENVIRONMENT`]. The command line
-    /// leaves it empty and the runtime fills it in. It may hold credentials, so it is not
-    /// serialized.
+    /// The values of the variables in [`ENVIRONMENT`]. Flag parsing leaves this empty and the
+    /// runtime fills it in. It may hold credentials, so it is not serialized.
     #[serde(skip)]
     pub environment: BTreeMap<String, Secret>,
 }
 
-/// The options of gossip with other instances.
+/// The clustering options.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cluster {
     /// The address to gossip on. `None` means no clustering.
     pub listen_address: Option<String>,
-    /// The address told to peers. `None` means: find it.
+    /// The address advertised to peers. `None` means that it is detected automatically.
     pub advertise_address: Option<String>,
     /// This instance's name among its peers. `None` means a random one.
     pub peer_name: Option<String>,
-    /// Peers to join at start, `host:port` each.
+    /// The peers to join at startup, each as `host:port`.
     pub peers: Vec<String>,
-    /// How long each position waits for the one before it to notify.
+    /// The notification delay per position in the cluster.
     pub peer_timeout: Duration,
-    /// The budget of one round of name look-ups.
+    /// The timeout for resolving the peers' DNS names.
     pub peers_resolve_timeout: Duration,
-    /// Time between two gossip messages.
+    /// The interval between gossip messages.
     pub gossip_interval: Duration,
-    /// Time between two full exchanges of state.
+    /// The interval between full state synchronizations.
     pub pushpull_interval: Duration,
-    /// The deadline of stream connections.
+    /// The timeout of TCP connections to peers.
     pub tcp_timeout: Duration,
-    /// The deadline of one probe.
+    /// The timeout of one probe.
     pub probe_timeout: Duration,
-    /// Time between two probes.
+    /// The interval between probes.
     pub probe_interval: Duration,
-    /// The longest wait for gossip to settle at start. Zero means: do not wait.
+    /// The maximum wait for gossip to settle at startup, extended while the state of peers is still
+    /// arriving. Zero disables the wait.
     pub settle_timeout: Duration,
-    /// Time between two attempts to reach a lost peer.
+    /// The interval between attempts to reconnect to a lost peer.
     pub reconnect_interval: Duration,
-    /// How long a lost peer is kept in mind.
+    /// How long to try to reconnect to a lost peer.
     pub reconnect_timeout: Duration,
     /// The file with TLS settings of gossip.
     pub tls_config: Option<String>,
     /// Whether a public address may be advertised when no private one exists.
     pub allow_insecure_public_advertise_address_discovery: bool,
-    /// The label that packets and streams carry. `None` means none.
+    /// The label that gossip packets and streams must carry, if any.
     pub label: Option<String>,
 }
 
-/// The features that `--enable-feature` switches on.
+/// The features that `--enable-feature` enables.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Features {
     /// `alert-names-in-metrics`: the counter of limited alerts gets the label `alertname`.
@@ -233,12 +233,12 @@ pub struct Features {
     pub utf8_strict_mode: bool,
     /// `auto-gomemlimit`: accepted, without effect.
     pub auto_gomemlimit: bool,
-    /// `event-recorder`: events go where the section `event_recorder` says.
+    /// `event-recorder`: events are sent to the outputs in the `event_recorder` section.
     pub event_recorder: bool,
 }
 
 impl Features {
-    /// Returns the names of the features that are on, in the order of the documentation.
+    /// Returns the names of the enabled features, in the order of the documentation.
     pub fn names(&self) -> Vec<&'static str> {
         [
             (self.alert_names_in_metrics, "alert-names-in-metrics"),
@@ -256,7 +256,7 @@ impl Features {
 }
 
 impl Options {
-    /// Returns how many GET requests are served at once on a host with this many cores.
+    /// Returns the maximum number of concurrent GET requests on a host with `cores` cores.
     pub fn get_concurrency(&self, cores: usize) -> u32 {
         self.web_get_concurrency.unwrap_or_else(|| u32::try_from(cores).unwrap_or(u32::MAX).max(8))
     }
@@ -272,7 +272,7 @@ impl Options {
         }
     }
 
-    /// Returns what the log tells at start: the build, features, and settings without effect.
+    /// Returns the events to log at startup: the build, the features and any ignored settings.
     pub fn start_events(&self) -> Vec<Event> {
         let build = Build::this();
         let mut events = Vec::from([

@@ -1,8 +1,8 @@
-//! The pages: what people look at in a browser.
+//! The web UI.
 //!
-//! Every page is whole HTML made from a view, readable without a script. One script makes them
-//! livelier: it brings old `/#/` links here, keeps pages fresh, and writes through API v2. Nothing
-//! is loaded from elsewhere, which the content security policy enforces.
+//! Every page is complete HTML rendered from a view, and is readable without JavaScript. A single
+//! script adds to that: it redirects old `/#/` links, refreshes pages and makes changes through API
+//! v2. Nothing is loaded from other origins, which the content security policy enforces.
 
 mod alert;
 mod alerts;
@@ -46,79 +46,79 @@ use crate::{
     view::{View, ahead::Forecast},
 };
 
-/// The policy every page is served with.
+/// The `Content-Security-Policy` of every page.
 pub const CONTENT_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
      img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; \
      frame-ancestors 'none'";
 
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
-/// A page that was asked for.
+/// A requested page.
 #[derive(Clone, Debug)]
 pub enum Page {
-    /// The alerts, one row a problem.
+    /// The alert list, with one row per problem (a set of related alerts).
     Alerts(AlertsChoice),
     /// The silences.
     Silences(SilencesChoice),
     /// One silence.
     Silence(String),
-    /// The form for a new silence, or for changing one.
+    /// The form that creates or edits a silence.
     Form(Prefill),
-    /// The alerts that matchers select, as a piece of a page.
+    /// An HTML fragment with the alerts that the form's matchers select.
     Preview(Prefill),
-    /// What a text that is being typed could become, as JSON.
+    /// Autocompletion for an input field, as JSON.
     Complete {
-        /// What the text is to be.
+        /// The kind of input, such as `search` or `matchers`.
         of: String,
-        /// What there is of it.
+        /// The text typed so far.
         text: String,
     },
-    /// The sign for the browser's tab, with a number on it.
+    /// The favicon, with a count on it.
     Icon(String),
-    /// The status; with a label set to try on the routing tree.
+    /// The status page, optionally with a label set to test against the routing tree.
     Status(Option<String>),
-    /// The reader's own settings.
+    /// The user's settings.
     Settings,
     /// One alert, by its fingerprint.
     Why(String),
-    /// One alert with so many days of its past.
+    /// One alert, with the given number of days of history.
     Days(String, u32),
-    /// What happened.
+    /// The history page.
     Past(PastChoice),
-    /// What another configuration would have made of it.
+    /// The what-if page, which replays history with another configuration.
     WhatIf(WhatIfChoice),
 }
 
-/// A file that pages use.
+/// A static asset of the web UI.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Asset {
-    /// Its type.
+    /// The media type.
     pub content_type: &'static str,
-    /// Its content.
+    /// The content.
     pub body: &'static str,
 }
 
-/// What pages show of the program.
+/// The server's settings and build information that pages need.
 #[derive(Clone, Copy, Debug)]
 pub struct About<'a> {
-    /// Where all paths begin: empty, or a path without a slash at its end.
+    /// The prefix of all links: empty, or a path without a trailing slash.
     pub prefix: &'a str,
-    /// How matchers are read.
+    /// The matcher syntax.
     pub mode: Mode,
-    /// The build.
+    /// The build information.
     pub build: &'a Build,
 }
 
-/// What a page is made from beside the view.
+/// The inputs for rendering a page, other than the view.
 #[derive(Default)]
 pub struct Beside<'a> {
-    /// Minutes by which the reader's clock is ahead of UTC.
+    /// The user's UTC offset in minutes.
     pub offset: i16,
-    /// Whether history is kept.
+    /// Whether history is enabled.
     pub remembers: bool,
-    /// The files of history that the page [wants](Page::wants_history).
+    /// The history files that the page [needs](Page::wants_history).
     pub files: Vec<(String, Vec<u8>)>,
-    /// Says what comes next about an alert.
+    /// Computes the forecast for an alert.
     pub foresee: Option<&'a dyn Fn(AlertId) -> Forecast>,
 }
 
@@ -128,7 +128,7 @@ impl fmt::Debug for Beside<'_> {
     }
 }
 
-/// What every part of a page knows.
+/// The rendering context that all parts of a page share.
 #[derive(Clone, Copy)]
 struct Context<'a> {
     about: About<'a>,
@@ -140,18 +140,18 @@ struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Returns a path with a query made of pairs, encoded.
+    /// Returns a link to `path` with `pairs` as its encoded query.
     fn link(self, path: &str, pairs: &[(&str, &str)]) -> String {
         link(self.about, path, pairs)
     }
 }
 
-/// What a page comes to.
+/// A rendered page.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rendered {
     /// The HTTP status.
     pub status: u16,
-    /// The type of the body.
+    /// The media type of the body.
     pub content_type: &'static str,
     /// The body.
     pub body: String,
@@ -163,11 +163,11 @@ impl Rendered {
     }
 }
 
-/// Returns a file that pages use, by its name.
+/// Returns the static asset with the given name.
 pub fn asset(name: &str) -> Option<Asset> {
     let (content_type, body) = match name {
         "style.css" => ("text/css; charset=utf-8", include_str!("ui/style.css")),
-        // One file, since each is a request of its own.
+        // The scripts are concatenated to save requests.
         "app.js" => (
             SCRIPT,
             concat!(
@@ -190,7 +190,7 @@ pub fn asset(name: &str) -> Option<Asset> {
 }
 
 impl Page {
-    /// Finds the page of a path below the prefix, with the decoded parameters of the query.
+    /// Returns the page for a path below the prefix and its decoded query parameters.
     pub fn find(path: &str, pairs: &[(String, String)]) -> Option<Self> {
         let last = |name: &str| {
             pairs.iter().rev().find(|(key, _)| key == name).map(|(_, value)| value.clone())
@@ -231,7 +231,7 @@ impl Page {
         })
     }
 
-    /// Returns since when the page needs files of history; `None` if it needs none.
+    /// Returns the earliest time for which the page needs history; `None` if it needs none.
     pub fn wants_history(&self, now: Timestamp, offset: i16) -> Option<Timestamp> {
         let days = |days: u32| now - Duration::from_secs(u64::from(days) * 86_400);
         match self {
@@ -242,12 +242,12 @@ impl Page {
         }
     }
 
-    /// Makes the page from a view alone, at the wall clock's `now`.
+    /// Renders the page from a view alone, at wall-clock time `now`.
     pub fn render(&self, about: About<'_>, view: &View, now: Timestamp) -> Rendered {
         self.render_with(about, view, now, Beside::default())
     }
 
-    /// Makes the page, at the wall clock's `now`.
+    /// Renders the page at wall-clock time `now`.
     pub fn render_with(
         &self,
         about: About<'_>,
@@ -294,14 +294,14 @@ pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String>
     crate::view::explain::explain(view, now, fingerprint, None, |_, _| {})
 }
 
-/// Reads what happened to one alert.
+/// Reads the history of one alert.
 fn past_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<Past> {
     let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
     let asked = Asked { fingerprint, ..Asked::default() };
     (!files.is_empty() && fingerprint.is_some()).then(|| Past::read_about(files, &asked))
 }
 
-/// Returns a path with a query made of pairs, encoded.
+/// Returns a link to `path` with `pairs` as its encoded query.
 fn link(about: About<'_>, path: &str, pairs: &[(&str, &str)]) -> String {
     let mut out = about.prefix.to_string();
     out.push_str(path);
@@ -327,7 +327,7 @@ fn encode(out: &mut String, text: &str) {
     }
 }
 
-/// Returns the filters of texts; see [`Filters`].
+/// Parses filter strings into [`Filters`].
 fn filters(about: About<'_>, texts: &[String]) -> Filters {
     Filters::parse(about.mode, texts)
 }

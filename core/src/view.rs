@@ -1,4 +1,5 @@
-//! The immutable read side: what queries see, evaluated off the owner's thread.
+//! Immutable snapshots of the node's state, and the queries that run on them outside the event
+//! loop.
 
 pub mod ahead;
 pub mod compared;
@@ -35,16 +36,16 @@ use crate::{
     trail::Trail,
 };
 
-/// The state of a node at one moment. Cheap to make: parts are shared with the node until it
-/// changes them.
+/// A snapshot of a node's state. It is cheap to create, because its parts are shared with the node
+/// until the node changes them.
 #[derive(Clone, Debug)]
 pub struct View {
-    /// The configuration in force.
+    /// The active configuration.
     pub config: Arc<Config>,
     /// All alerts; indexes are [`AlertId`]s.
     pub alerts: Snapshot<Entry>,
-    /// The first alert that a reload has not come to yet: from it on, [`View::routes`] looks up
-    /// what the alerts themselves do not know. [`u32::MAX`] nearly always.
+    /// The index of the first alert that a reload has not yet rerouted. For this and later alerts,
+    /// [`View::routes`] computes the routes. Nearly always [`u32::MAX`].
     pub routed: u32,
     /// All groups.
     pub groups: Snapshot<Group>,
@@ -52,21 +53,21 @@ pub struct View {
     pub silences: Arc<silence::Table>,
     /// Which alerts inhibit others.
     pub inhibitor: Arc<inhibit::Index>,
-    /// Counters of the node; those of the HTTP side are the runtime's.
+    /// The node's metrics. The runtime keeps the HTTP metrics.
     pub metrics: Metrics,
-    /// The cluster as this node sees it; `None` when it is alone by choice.
+    /// The cluster as this node sees it; `None` if clustering is disabled.
     pub cluster: Option<Arc<ClusterView>>,
-    /// What each integration was told last about each group.
+    /// The notification log: the last notification per group and integration.
     pub nflog: nflog::Log,
-    /// How the receivers are.
+    /// The health of each integration.
     pub health: health::Table,
-    /// The decisions of late.
+    /// The decision log.
     pub trail: Trail,
-    /// The question about another configuration that was asked last.
+    /// The most recent what-if job.
     pub what_if: Option<compared::Question>,
-    /// What is on disk.
+    /// The storage status.
     pub disk: disk::Disk,
-    /// The node's clocks when the view was made: groups know their ticks by the monotonic one.
+    /// The node's clocks when the view was created. Groups schedule flushes by the monotonic one.
     pub at: Now,
     /// When the node started, by the wall clock.
     pub started_at: Timestamp,
@@ -83,7 +84,7 @@ impl View {
         Cow::Owned(Arc::from(routes))
     }
 
-    /// Returns what the wall clock will show at an instant, if nobody sets it.
+    /// Converts a monotonic instant to wall-clock time, assuming that the wall clock does not jump.
     pub fn wall_at(&self, instant: Instant) -> Timestamp {
         self.at.wall + instant.since(self.at.instant)
     }
@@ -94,30 +95,30 @@ impl View {
 pub struct ClusterView {
     /// This node's name.
     pub name: Arc<str>,
-    /// Whether the members agree.
+    /// Whether gossip has settled.
     pub status: cluster::Status,
-    /// The members by name, this node included.
+    /// The members sorted by name, including this node.
     pub peers: Vec<cluster::Peer>,
-    /// This node's place among them, from 0.
+    /// This node's position among the members, starting at 0.
     pub position: usize,
-    /// Peers that failed and are still tried.
+    /// The number of failed peers that are still being retried.
     pub failed_peers: usize,
-    /// Where they were.
+    /// The addresses of the failed peers.
     pub failed: Vec<SocketAddr>,
     /// The local health score, 0 (healthy) to 7.
     pub health_score: u32,
-    /// Whether this node waits for state of the others, or has yet to ask them for it.
+    /// Whether this node is waiting for the state of its peers, or has yet to request it.
     pub awaits_state: bool,
-    /// Members that have, or had when they left, state that this node has not got yet.
+    /// The number of current or former members whose state this node has not yet received.
     pub states_missing: usize,
-    /// Records that wait to be gossiped.
+    /// The number of records queued for gossip.
     pub queued: usize,
-    /// Counters.
+    /// The gossip counters.
     pub stats: cluster::Stats,
 }
 
 impl ClusterView {
-    /// Takes a picture of a cluster.
+    /// Takes a snapshot of a cluster.
     pub fn new(cluster: &cluster::Cluster) -> Self {
         Self {
             name: cluster.name().clone(),
@@ -145,7 +146,7 @@ pub struct Muting {
 }
 
 impl Muting {
-    /// Tells whether anything mutes the alert.
+    /// Returns whether the alert is silenced or inhibited.
     pub fn is_muted(&self) -> bool {
         self.inhibited_by.is_some() || !self.silenced_by.is_empty()
     }

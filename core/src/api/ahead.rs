@@ -11,7 +11,7 @@ use crate::{
     wire::json::Json,
 };
 
-/// Writes the notifications that will have an alert.
+/// Writes the forecast notifications that contain an alert.
 pub(super) fn of_alert(json: &mut Json, view: &View, now: Timestamp, forecast: &Forecast) {
     json.object(|json| {
         json.text("until", &utc_millis(forecast.until));
@@ -21,7 +21,7 @@ pub(super) fn of_alert(json: &mut Json, view: &View, now: Timestamp, forecast: &
     });
 }
 
-/// Writes the notifications that a silence will hold back, and those that follow its end.
+/// Writes the notifications that a silence would suppress, and those sent when it expires.
 pub(super) fn of_silence(json: &mut Json, view: &View, draft: &Draft, forecast: &Forecast) {
     json.object(|json| {
         json.number("alerts", forecast.alerts);

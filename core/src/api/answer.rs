@@ -1,8 +1,8 @@
-//! Answers to queries: JSON written straight from the view.
+//! Responses to queries: JSON written directly from the view.
 //!
-//! Keys come in Alertmanager's order: alphabetical, but of composed types the own ones first.
-//! Texts of alerts and silences, which [`rest`](super::rest) writes, have `<`, `>` and `&` escaped,
-//! the others do not, as there.
+//! Keys are in Alertmanager's order: alphabetical, except that a composed type lists its own fields
+//! first. As in Alertmanager, `<`, `>` and `&` are escaped only in the strings of alerts and
+//! silences, which [`stream`](super::stream) writes.
 
 use alloc::{
     string::{String, ToString as _},
@@ -24,7 +24,8 @@ use crate::{
 };
 
 impl Query {
-    /// Answers from a view, at the wall clock's `now`. Pure, and too long for the owner's thread.
+    /// Builds the complete response from a view at wall-clock time `now`. Has no side effects, and
+    /// is too slow for the event loop thread.
     pub fn answer(
         &self,
         site: &Site,
@@ -35,8 +36,8 @@ impl Query {
         self.begin(site, view, now, side, usize::MAX).0
     }
 
-    /// Answers, of a long list only the beginning: when the body has `piece` bytes, the list goes
-    /// on in what is returned beside it. The length of the body is not known then.
+    /// Builds the response, or only the first chunk of a long list. Once the body reaches `piece`
+    /// bytes, the remainder is returned as a [`Rest`], and the total length is unknown.
     pub fn begin(
         &self,
         site: &Site,
@@ -102,7 +103,7 @@ impl Query {
         (self.dressed(site, response), None)
     }
 
-    /// Begins a list.
+    /// Writes the first chunk of a list.
     fn list(&self, site: &Site, mut rest: Rest, piece: usize) -> (Response, Option<Rest>) {
         let mut body = Vec::with_capacity(rest.likely_len().min(piece.saturating_add(ITEM_BYTES)));
         let is_long = rest.write(&mut body, piece);
@@ -114,9 +115,9 @@ impl Query {
     }
 }
 
-/// Tells whether this instance has what the other members know. Who replaces them one by one waits
-/// for it: the last one that has the silences must not end before. As long as the members are only
-/// being counted it is ready, as Alertmanager always is.
+/// Responds to a readiness check. The instance is not ready while it waits for the state of its
+/// peers, so that a rolling restart does not stop the last member that has the silences. While
+/// gossip is merely settling it is ready, as Alertmanager always is.
 fn ready(view: &View, has_body: bool) -> Response {
     if !view.cluster.as_ref().is_some_and(|cluster| cluster.awaits_state) {
         return super::fine(has_body);
@@ -168,7 +169,7 @@ fn status(site: &Site, view: &View) -> String {
     json.text
 }
 
-/// The cluster as its members see it; the name is left out where there is none.
+/// Writes the cluster status. The name is omitted if clustering is disabled.
 fn cluster(json: &mut Json, cluster: Option<&ClusterView>) {
     let Some(cluster) = cluster else {
         json.texts("peers", []);

@@ -1,4 +1,4 @@
-//! What a request asks the node to change, and what the node answers.
+//! Calls from the HTTP layer that change the node's state, and the node's replies.
 
 use alloc::{boxed::Box, string::String, vec::Vec};
 
@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{alert::AlertBatch, silence, view::compared::Question};
 
-/// A change that one request asks for, decoded and checked as far as that goes without state.
+/// A requested state change, decoded and validated as far as possible without the node's state.
 #[derive(Clone, Debug)]
 pub enum Call {
     /// `POST /api/v2/receivers/test`
@@ -19,42 +19,42 @@ pub enum Call {
     PostAlerts(AlertBatch),
     /// `POST /api/v2/silences`
     PutSilence(Box<silence::Draft>),
-    /// `POST /api/v2/silences/import`: silences in their order, or why one cannot be read.
+    /// `POST /api/v2/silences/import`: each silence or its decoding error, in request order.
     PutSilences(Vec<Result<silence::Draft, String>>),
     /// `POST /-/reload`
     Reload {
-        /// Whether to say what would change, and change nothing.
+        /// Whether to only report the changes without applying them.
         dry_run: bool,
     },
     /// `/api/v2/what-if`
     WhatIf(WhatIfAsk),
 }
 
-/// The node's answer to a [`Call`].
+/// The node's reply to a [`Call`].
 #[derive(Clone, Debug)]
 pub enum Reply {
-    /// The alerts without an error are stored; one text for each that is not, in their order.
+    /// The valid alerts were stored. Holds one error message per rejected alert, in request order.
     AlertsPosted(Vec<String>),
-    /// How a test of a receiver went, or why there is none.
+    /// The results of a receiver test, or the reason why it did not run.
     Drilled(Result<Vec<Drilled>, NoDrill>),
-    /// What a reload would change, as JSON, or why there can be none.
+    /// The result of a reload dry run: the changes as JSON, or the error.
     Rehearsed(Result<String, String>),
-    /// The change holds, but could not be written to disk; the text says so.
+    /// The change was applied but could not be written to disk. Holds the error message.
     NotStored(String),
-    /// The new configuration is in force, or the old one still is.
+    /// The result of a reload. After an error, the old configuration stays active.
     Reloaded(Result<(), String>),
-    /// The new configuration is in force, and this in it means that somebody will not be told; a
-    /// line for each.
+    /// The new configuration is active, but has problems that would prevent notifications. Holds
+    /// one warning per line.
     ReloadedWithWarnings(String),
-    /// The silence has ended, or there is none of this id.
+    /// The silence was expired, or its ID is unknown.
     SilenceExpired(Result<(), silence::NotFound>),
-    /// The id the silence has now, or why it was refused.
+    /// The ID of the created or updated silence, or the reason why it was rejected.
     SilencePut(Result<silence::Id, silence::SetError>),
-    /// The same for each of many silences, in their order.
+    /// The ID or the error of each imported silence, in request order.
     SilencesPut(Vec<Result<silence::Id, String>>),
-    /// The node is shutting down and takes no more changes.
+    /// The node is shutting down and accepts no more changes.
     Stopping,
-    /// How far a question about another configuration is, `None` if there is none of this number;
-    /// or why it is refused.
+    /// The status of a what-if job (`None` if its ID is unknown), or the reason why the request was
+    /// rejected.
     WhatIf(Result<Option<Question>, String>),
 }

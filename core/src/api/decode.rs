@@ -1,8 +1,8 @@
-//! What the bodies of requests say: posted alerts and posted silences.
+//! Decoding of request bodies: posted alerts and silences.
 //!
-//! The checks come in Alertmanager's order, because the first failure is the one a client is told.
-//! A body that breaks a rule of its schema is read to its end all the same: malformed JSON further
-//! on counts more.
+//! The checks run in Alertmanager's order, because the client only sees the first failure. A body
+//! that violates the schema is still read to its end, because a later JSON syntax error takes
+//! precedence.
 
 mod alerts;
 mod silence;
@@ -18,21 +18,21 @@ pub(super) use self::{
 use super::json::{Fault, Parser};
 use crate::time::{Stamp, rfc3339::parse_api};
 
-/// Why a body is refused.
+/// The reason why a request body is rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Refusal {
-    /// It holds more than one request may.
+    /// The body has more items than one request may contain.
     TooMany(String),
-    /// It is not the JSON it should be.
+    /// The body is not valid JSON, or a value has the wrong type.
     Malformed(String),
-    /// A field breaks a rule of the schema: the rule's code and the text.
+    /// A field violates the schema. Holds the validation code and the message.
     Invalid(u16, String),
-    /// It is well formed, but what it asks for cannot be.
+    /// The body is well formed but semantically invalid.
     Refused(String),
 }
 
 impl Refusal {
-    /// Returns what is wrong, for an answer that says it of one among many.
+    /// Returns the error message, for a response that reports errors per item.
     fn into_text(self) -> String {
         match self {
             Self::TooMany(text)
@@ -43,11 +43,11 @@ impl Refusal {
     }
 }
 
-/// The rule that a field must be there.
+/// The validation code for a missing required field.
 const REQUIRED: u16 = 602;
-/// The rule that a field must be of a type or format.
+/// The validation code for a wrong type or format.
 const TYPE: u16 = 601;
-/// The rule that a list must have some elements.
+/// The validation code for a list with too few elements.
 const MIN_ITEMS: u16 = 612;
 
 fn required(field: &str) -> Refusal {
@@ -58,7 +58,7 @@ fn malformed(body: &str, fault: &Fault) -> Refusal {
     Refusal::Malformed(format!("parsing {body} body from \"\" failed, because {}", fault.0))
 }
 
-/// Reads a time; `None` for `null`.
+/// Reads a timestamp; `None` for `null`.
 fn time(parser: &mut Parser<'_>) -> Result<Option<Stamp>, Fault> {
     match parser.text("value of type string")? {
         Some(text) => stamp(&text).map(Some),
@@ -70,7 +70,7 @@ fn stamp(text: &str) -> Result<Stamp, Fault> {
     parse_api(text).map_err(|e| Fault(format!("{e}")))
 }
 
-/// Reads a text that `null` leaves as it was.
+/// Reads a string into `field`; `null` leaves the field unchanged.
 fn text_or_keep<'a>(
     parser: &mut Parser<'a>,
     target: &str,

@@ -1,4 +1,4 @@
-//! Test notifications: how a client asks for them, and what it is told.
+//! Receiver tests: request parameters and results.
 
 use alloc::{
     format,
@@ -14,51 +14,52 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// A test that is asked for: each integration of a receiver tells of an alert that is none, and
-/// then of its end.
+/// A receiver test request. Each integration of the receiver sends a firing notification for a
+/// synthetic alert, and then a resolved one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Drill {
     /// The receiver's name.
     pub receiver: String,
-    /// Labels of the alert, beside those that mark it as a test.
+    /// The alert's labels, in addition to those that mark it as a test.
     pub labels: Labels,
 }
 
-/// How the test of one integration went.
+/// The test result of one integration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Drilled {
-    /// Its kind and place, as `slack[0]`.
+    /// The integration's name and index, such as `slack[0]`.
     pub integration: Arc<str>,
-    /// How the alert was told.
+    /// The result of the firing notification.
     pub firing: Tried,
-    /// How its end was told; `None` where the integration hears of none, or not of the alert.
+    /// The result of the resolved notification. `None` if the integration does not send resolved
+    /// notifications, or if the firing one was not delivered.
     pub resolved: Option<Tried>,
 }
 
-/// How one test notification went.
+/// The result of one test notification.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tried {
-    /// How long it took.
+    /// The elapsed time.
     pub took: Duration,
-    /// How many attempts it took.
+    /// The number of attempts.
     pub attempts: u32,
-    /// What the service answered last, if it answered: status and text.
+    /// The status and text of the service's last response, if there was one.
     pub answer: Option<String>,
-    /// Why it was not delivered.
+    /// The error, if the notification was not delivered.
     pub error: Option<String>,
 }
 
-/// Why there is no test.
+/// The reason why a receiver test did not run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoDrill {
-    /// There is no such receiver, but these.
+    /// The receiver does not exist. Holds the names of those that do.
     Unknown(Vec<Arc<str>>),
-    /// As many tests as may be are under way.
+    /// The maximum number of tests is already in progress.
     Busy,
 }
 
 impl Drill {
-    /// Reads what a request asks for.
+    /// Parses the query parameters of a test request.
     pub(super) fn read(params: &Params) -> Result<Self, Response> {
         let receiver = params.all("receiver").last().unwrap_or_default();
         if receiver.is_empty() {
@@ -78,7 +79,7 @@ impl Drill {
     }
 }
 
-/// Makes the answer about a test.
+/// Builds the response to a receiver test.
 pub(super) fn answer(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
     match result {
         Ok(all) => {

@@ -1,49 +1,49 @@
-//! The framing of requests, read strictly and written anew.
+//! Strict parsing and re-serialization of HTTP/1 request framing.
 //!
-//! tiny_http is lenient where leniency lets one client's bytes pass for another's request. So no
-//! byte of a client reaches it as sent: a head is taken apart here, refused when it can be read in
-//! two ways, and what goes on is built from the parts.
+//! tiny_http is lenient in ways that allow request smuggling, so it never receives a client's bytes
+//! unchanged. This module parses each request head, rejects it if it is ambiguous, and rebuilds it
+//! from its parts.
 
 use alloc::{format, string::ToString as _, vec::Vec};
 
 use super::Head;
 use crate::{client::header::is_token, limits::HEADERS_MAX};
 
-/// Names the connection that a request came over, on its way to tiny_http. What clients send under
-/// this name is dropped.
+/// The header that identifies a request's connection to tiny_http. It is dropped if a client sends
+/// it.
 pub const TICKET: &str = "Campana-Connection";
 
-/// Why a request is refused before anybody has seen it: the status and a text.
+/// The status code and message for a request that is rejected before it reaches a handler.
 pub type Refusal = (u16, &'static str);
 
-/// What a head says about the request.
+/// A parsed request head.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// The head to pass on: neither length of the body nor the blank line at the end.
+    /// The head to forward, without the body length headers and the final blank line.
     pub head: Vec<u8>,
     /// How the body is delimited.
     pub body: Body,
-    /// Whether the client wants the connection closed after the answer.
+    /// Whether the client wants the connection closed after the response.
     pub close: bool,
     /// Whether the client waits for a `100 Continue` before it sends the body.
     pub expects: bool,
-    /// Whether the answer has no body, whatever it says.
+    /// Whether the method is `HEAD`, so that the response has no body regardless of its headers.
     pub is_head: bool,
-    /// Whether the client must be told that the connection stays open.
+    /// Whether the request is HTTP/1.0, so that the response must announce keep-alive.
     pub is_old: bool,
 }
 
 /// How a body is delimited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Body {
-    /// By its length in bytes.
+    /// By `Content-Length`, in bytes.
     Length(u64),
-    /// In chunks, each with its length.
+    /// By chunked transfer encoding.
     Chunked,
 }
 
 impl Frame {
-    /// Shows the head as the site wants it.
+    /// Calls a function with this request as a [`Head`].
     pub fn with_head<T>(&self, look: impl FnOnce(&Head<'_>) -> T) -> T {
         let text = str::from_utf8(&self.head).expect("it was made of ASCII");
         let mut lines = text.lines();
@@ -66,7 +66,8 @@ impl Frame {
 
 const MALFORMED: Refusal = (400, "malformed request");
 
-/// Returns where a head ends, blank line included. Looks only at what was not `seen` before.
+/// Returns the offset after the blank line that ends a head. Skips the first `seen` bytes, which
+/// were already scanned.
 pub fn head_end(bytes: &[u8], seen: usize) -> Result<Option<usize>, Refusal> {
     for at in seen..bytes.len() {
         if bytes[at] == b'\n' {
@@ -81,7 +82,7 @@ pub fn head_end(bytes: &[u8], seen: usize) -> Result<Option<usize>, Refusal> {
     Ok(None)
 }
 
-/// Takes a whole head apart.
+/// Parses a complete request head.
 pub fn parse(head: &[u8]) -> Result<Frame, Refusal> {
     let mut lines =
         head.split(|&b| b == b'\n').map(|line| line.strip_suffix(b"\r").unwrap_or(line));
@@ -123,7 +124,7 @@ pub fn parse(head: &[u8]) -> Result<Frame, Refusal> {
                 hosts += usize::from(lower == b"host");
                 frame.head.extend_from_slice(name);
                 frame.head.extend_from_slice(b": ");
-                // Nothing here reads such bytes, and tiny_http would hang up on them.
+                // No handler needs non-ASCII bytes, and tiny_http closes the connection on them.
                 frame.head.extend(value.iter().map(|&b| if b.is_ascii() { b } else { b'?' }));
                 frame.head.extend_from_slice(b"\r\n");
             }
@@ -178,7 +179,7 @@ fn header(line: &[u8]) -> Result<(&[u8], &[u8]), Refusal> {
     let name = &line[..colon];
     let value = line[colon + 1..].trim_ascii();
     let is_control = |b: &u8| (*b < b' ' && *b != b'\t') || *b == 0x7f;
-    // A name that is no token covers continued lines and blanks before the colon.
+    // The token check also rejects folded lines and whitespace before the colon.
     if !is_token(name) || value.iter().any(is_control) {
         return Err((400, "malformed header"));
     }
@@ -190,8 +191,8 @@ fn number(digits: &[u8]) -> Result<u64, Refusal> {
     text.and_then(|text| text.parse().ok()).ok_or((400, "malformed Content-Length"))
 }
 
-/// Reads the line before a chunk, without its line end: the length in hexadecimal digits.
-/// Extensions are passed over.
+/// Parses the hexadecimal size line of a chunk, given without its line ending. Chunk extensions are
+/// ignored.
 pub fn chunk_length(line: &[u8]) -> Result<u64, Refusal> {
     const BAD: Refusal = (400, "malformed chunk");
     let digits = line.split(|&b| b == b';').next().unwrap_or_default().trim_ascii_end();

@@ -1,8 +1,8 @@
-//! Who may use the web side: users with passwords, and a limit on the rate of requests.
+//! Access control for the HTTP server: basic authentication and rate limiting.
 //!
-//! Checking a bcrypt hash takes tens of milliseconds, so it is left to a worker ([`Proof`]), and
-//! what was right once is remembered by a keyed digest. A user who does not exist costs as much as
-//! one who does, and each user as much as the dearest.
+//! Verifying a bcrypt hash takes tens of milliseconds, so a worker does it ([`Proof`]), and
+//! verified credentials are cached as keyed digests. Every check takes as long as one against the
+//! most expensive hash, whether or not the user exists.
 
 use alloc::{collections::VecDeque, format, string::String, sync::Arc};
 use core::iter;
@@ -18,37 +18,36 @@ use crate::{
     time::Instant,
 };
 
-/// The part of a bcrypt hash behind its cost, of a password that nobody knows: it stands for users
-/// who do not exist.
+/// The salt and digest of a bcrypt hash whose password is unknown. Used for nonexistent users.
 const NOBODY: &str = "$Dz0kVYQvK1rq3oT8b5nJYuQ7wXh2mCfE9aLsGiR4tUyPpOlKjHgSe";
 
-/// What is known about the web side's users, and how many requests it takes now.
+/// The authentication and rate limit state of the HTTP server.
 #[derive(Debug)]
 pub struct Guard {
     web: Arc<Web>,
-    /// Makes digests worthless to anyone else.
+    /// The secret key that makes the cached digests useless outside this process.
     key: [u8; 32],
     proven: VecDeque<[u8; 32]>,
-    /// Proofs that were given out and not settled.
+    /// The number of password checks in progress.
     open: usize,
     tokens: Option<Tokens>,
 }
 
 #[derive(Debug)]
 struct Tokens {
-    /// In nanoseconds of the interval.
+    /// The fill level in nanoseconds; one token equals the rate limit's interval.
     level: u128,
     at: Instant,
 }
 
-/// What becomes of a request.
+/// The result of checking a request.
 #[derive(Debug)]
 pub enum Checked {
-    /// It may go on.
+    /// The request may proceed.
     Pass,
-    /// It gets this response.
+    /// The request is rejected with this response.
     Refuse(Response),
-    /// A password is to be checked first; see [`Guard::settle`].
+    /// A password must be verified first; see [`Guard::settle`].
     Verify(Proof),
 }
 
@@ -56,32 +55,32 @@ pub enum Checked {
 #[derive(Clone, Debug)]
 pub struct Proof {
     hash: Secret,
-    /// The cost of the dearest hash of all users.
+    /// The highest bcrypt cost among all users.
     cost_max: u8,
-    /// The password that was given.
+    /// The password that the client sent.
     pub password: Secret,
-    /// Whether the user exists; otherwise no password is right.
+    /// Whether the user exists. If not, every password is rejected.
     is_user: bool,
     digest: [u8; 32],
 }
 
 impl Proof {
-    /// Returns the bcrypt hashes to check the password against. The first decides; the others only
-    /// make all proofs take the same time.
+    /// Returns the bcrypt hashes to verify the password against. Only the first determines the
+    /// result; the others make all checks take the same time.
     pub fn hashes(&self) -> impl Iterator<Item = Secret> {
-        // Each step costs twice the one before, so these add up to what the first lacks.
+        // Each cost step doubles the time, so these add up to the difference from the maximum.
         let rest = (cost(&self.hash)..self.cost_max).map(nobody);
         iter::once(self.hash.clone()).chain(rest)
     }
 }
 
 impl Guard {
-    /// Makes a guard; `key` is 32 random bytes.
+    /// Creates a guard. `key` must be 32 random bytes.
     pub fn new(web: Arc<Web>, key: [u8; 32]) -> Self {
         Self { web, key, proven: VecDeque::new(), open: 0, tokens: None }
     }
 
-    /// Takes other settings. The rate limit stays as it was at the start, as in Alertmanager.
+    /// Applies new settings. As in Alertmanager, the rate limit keeps its value from startup.
     pub fn replace(&mut self, web: Arc<Web>) {
         if *self.web != *web {
             let rate = self.web.rate;
@@ -90,7 +89,7 @@ impl Guard {
         }
     }
 
-    /// Looks at the head of a request.
+    /// Applies the rate limit and authentication to a request head.
     pub fn check(&mut self, now: Instant, head: &Head<'_>) -> Checked {
         if !self.take_token(now) {
             return Checked::Refuse(self.dress(Response::text(429, "Too Many Requests\n")));
@@ -118,11 +117,11 @@ impl Guard {
         Checked::Verify(Proof { hash, cost_max, password, is_user, digest })
     }
 
-    /// Takes the result of a proof: whether the password belongs to the first hash. Every proof is
-    /// to be settled.
+    /// Records whether the password matched the first hash of `proof`. Must be called for every
+    /// [`Proof`].
     ///
     /// # Errors
-    /// The response, when the request may not go on.
+    /// Returns the response to send if the request is rejected.
     pub fn settle(&mut self, proof: &Proof, is_right: bool) -> Result<(), Response> {
         self.open = self.open.saturating_sub(1);
         if !is_right || !proof.is_user {
@@ -135,7 +134,7 @@ impl Guard {
         Ok(())
     }
 
-    /// Puts the configured headers on a response, in place of its own.
+    /// Sets the configured headers on a response, replacing those with the same names.
     #[must_use]
     pub fn dress(&self, mut response: Response) -> Response {
         for (name, value) in &self.web.headers {
@@ -166,7 +165,8 @@ impl Guard {
         self.dress(response.header("WWW-Authenticate", "Basic"))
     }
 
-    /// Every part is preceded by its length, so that no two lists of parts give the same bytes.
+    /// Hashes `parts`. Each has a length prefix, so that different lists never yield the same
+    /// bytes.
     fn digest(&self, parts: &[&str]) -> [u8; 32] {
         let mut hasher = Sha256::new();
         hasher.update(self.key);
@@ -178,17 +178,17 @@ impl Guard {
     }
 }
 
-/// Returns the cost in a hash, which has the form of one.
+/// Returns the cost of a well-formed bcrypt hash.
 fn cost(hash: &Secret) -> u8 {
     hash.expose().get(4..6).and_then(|digits| digits.parse().ok()).unwrap_or_default()
 }
 
-/// Makes a hash of a cost that no password belongs to.
+/// Returns a hash with the given cost that matches no known password.
 fn nobody(cost: u8) -> Secret {
     Secret::new(format!("$2b${cost:02}{NOBODY}"))
 }
 
-/// Reads user and password of `Authorization: Basic`.
+/// Parses the user name and password from `Authorization: Basic`.
 fn credentials(head: &Head<'_>) -> Option<(String, String)> {
     let is_it = |(name, _): &&(&str, &str)| name.eq_ignore_ascii_case("authorization");
     let (_, value) = head.headers.iter().find(is_it)?;

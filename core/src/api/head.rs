@@ -11,9 +11,9 @@ use alloc::{
 pub struct Head<'a> {
     /// The method, in upper case.
     pub method: &'a str,
-    /// Path and query as sent, still escaped.
+    /// The path and query, still percent-encoded.
     pub target: &'a str,
-    /// Names in any case, with their values.
+    /// The header names, in any case, and their values.
     pub headers: &'a [(&'a str, &'a str)],
 }
 
@@ -23,8 +23,8 @@ impl<'a> Head<'a> {
         self.headers.iter().find(|(n, _)| n.eq_ignore_ascii_case(name)).map(|&(_, value)| value)
     }
 
-    /// Returns the path, still escaped. Of an absolute URL only the path counts. Requests have no
-    /// fragments: a `#` is one of its characters, as for Go's servers.
+    /// Returns the path, still percent-encoded. For an absolute URL, returns only its path.
+    /// Requests have no fragments, so `#` is an ordinary character, as in Go's servers.
     pub(super) fn raw_path(&self) -> &'a str {
         let target = self.target.split('?').next().unwrap_or_default();
         match target.split_once("://") {
@@ -35,18 +35,18 @@ impl<'a> Head<'a> {
         }
     }
 
-    /// Returns the query, still escaped.
+    /// Returns the query, still percent-encoded.
     pub(super) fn raw_query(&self) -> Option<&'a str> {
         self.target.split_once('?').map(|(_, query)| query)
     }
 
-    /// Tells whether a body follows.
+    /// Returns whether the head announces a body.
     pub(super) fn has_body(&self) -> bool {
         self.content_length().unwrap_or(0) > 0 || self.header("transfer-encoding").is_some()
     }
 
-    /// Returns the announced length of the body. One that is no number counts as none: the
-    /// runtime's reader has to cope with it anyway.
+    /// Returns the `Content-Length`. An invalid value is treated as absent, since the runtime's
+    /// body reader has to handle it anyway.
     pub(super) fn content_length(&self) -> Option<u64> {
         self.header("content-length")?.trim().parse().ok()
     }
@@ -58,12 +58,12 @@ impl<'a> Head<'a> {
         if media_type.is_empty() { "application/octet-stream".to_string() } else { media_type }
     }
 
-    /// Tells whether the body is said to be JSON.
+    /// Returns whether the `Content-Type` is JSON.
     pub(super) fn has_json(&self) -> bool {
         self.media_type() == "application/json"
     }
 
-    /// Tells whether the client takes JSON.
+    /// Returns whether the `Accept` header allows JSON.
     pub(super) fn accepts_json(&self) -> bool {
         let accept = self.headers.iter().filter(|(name, _)| name.eq_ignore_ascii_case("accept"));
         let mut specs = accept.flat_map(|(_, value)| value.split(',')).filter_map(|spec| {
@@ -84,7 +84,7 @@ impl<'a> Head<'a> {
     }
 }
 
-/// Undoes the escapes of a path; `None` where one is not two hex digits.
+/// Percent-decodes a path; `None` if an escape is not two hex digits.
 pub(super) fn unescape_path(text: &str) -> Option<Cow<'_, str>> {
     if !text.contains('%') {
         return Some(Cow::Borrowed(text));
@@ -92,7 +92,7 @@ pub(super) fn unescape_path(text: &str) -> Option<Cow<'_, str>> {
     unescape(text, false).map(Cow::Owned)
 }
 
-/// Reads a query as Go does: pairs with a semicolon or a broken escape are passed over.
+/// Parses a query as Go does: pairs with a semicolon or an invalid escape are skipped.
 pub(super) fn parse_query(query: &str) -> Vec<(String, String)> {
     let pieces = query.split('&').filter(|piece| !piece.is_empty() && !piece.contains(';'));
     let pairs = pieces.filter_map(|piece| {
@@ -125,7 +125,7 @@ fn unescape(text: &str, plus_is_space: bool) -> Option<String> {
     })
 }
 
-/// Appends a path, escaped for a header.
+/// Appends a path, percent-encoded for use in a header.
 pub(super) fn escape_path(out: &mut String, path: &str) {
     for byte in path.bytes() {
         if byte.is_ascii_alphanumeric() || b"/-._~!$&'()*+,;=:@".contains(&byte) {
@@ -139,7 +139,7 @@ pub(super) fn escape_path(out: &mut String, path: &str) {
     }
 }
 
-/// Resolves empty segments, `.` and `..` of a path; a slash at the end stays.
+/// Resolves empty, `.` and `..` segments of a path. A trailing slash is kept.
 pub(super) fn clean_path(path: &str) -> String {
     let mut segments: Vec<&str> = Vec::new();
     for segment in path.split('/') {

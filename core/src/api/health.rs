@@ -1,4 +1,4 @@
-//! How the receivers are, as JSON and as metrics.
+//! Receiver health, as JSON and as metrics.
 
 use alloc::{string::String, vec::Vec};
 
@@ -12,7 +12,7 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// Lists the integrations of all receivers that are used, in the order of the configuration.
+/// Lists the integrations of all receivers in use, in configuration order.
 pub(super) fn health(view: &View, now: Timestamp) -> String {
     let used = view.config.receivers.iter().filter(|receiver| receiver.used);
     let integrations = used.flat_map(|receiver| {
@@ -50,8 +50,8 @@ fn write(json: &mut Json, slot: &Slot, health: &Health, now: Timestamp) {
     json.number("deliveredInLastDay", health.delivered_of_late(now));
 }
 
-/// Adds what a scrape shows of the receivers. Of very many, those that cannot be told and those for
-/// whom most waits.
+/// Adds the receiver health metrics to a scrape. If there are too many integrations, keeps the
+/// failing ones and those with the most pending notifications.
 pub(super) fn collect(view: &View, now: Timestamp, page: &mut Page) {
     let mut all: Vec<(&Slot, &Health)> = view.health.iter().collect();
     if all.len() > HEALTH_SERIES_MAX {

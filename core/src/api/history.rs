@@ -1,4 +1,4 @@
-//! Questions about what happened, as requests ask them.
+//! History queries: parameters and responses.
 
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
@@ -19,31 +19,31 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// A moment: a time, or so long ago.
+/// An absolute time, or a duration before now.
 #[derive(Clone, Copy, Debug)]
 enum Moment {
     At(Timestamp),
     Ago(Duration),
 }
 
-/// What of the past is asked for.
+/// The kind of result that a history query requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
     Events,
     Problems,
-    /// The files themselves.
+    /// The raw history files.
     Files,
     Report,
 }
 
-/// A question about the past.
+/// A history query.
 #[derive(Clone, Debug)]
 pub(super) struct Question {
     form: Form,
     since: Moment,
     until: Option<Moment>,
     asked: Asked,
-    /// The time zone of a report's nights, and whether the report is wanted as CSV.
+    /// The time zone that defines night hours in a report.
     zone: LocalZone,
     is_csv: bool,
 }
@@ -71,8 +71,8 @@ impl Moment {
     }
 }
 
-/// Writes the newest events that are asked for, and which files could not be read. Each file can be
-/// read alone, and most questions need only the last ones.
+/// Writes the newest matching events and the errors of unreadable files. Reads the files one at a
+/// time, newest first, since most queries need only the last few.
 fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked, until: Timestamp) {
     let (mut spans, total) = (Vec::new(), files.len());
     let skip = asked.skip;
@@ -115,11 +115,11 @@ fn write_gaps(json: &mut Json, spans: &[FileSpan], is_all: bool, period: (Timest
     gaps_json(json, &history::gaps(spans, period.0.max(first), period.1));
 }
 
-/// Returns the latest problems that are asked for. Those that began in some of the files stand in
-/// them whole, so most questions need only the last ones. Also returns whether all were read.
+/// Returns the latest matching firing episodes, and whether all files were read. An episode that
+/// begins within the last files is complete in them, so most queries need only those.
 fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Problem>, bool) {
     let wanted = asked.skip.saturating_add(asked.limit);
-    // What few alerts did is found soonest in one go.
+    // A query about a few alerts is fastest in a single pass.
     let mut count = if asked.is_about_some() { files.len() } else { 1 };
     loop {
         let is_all = count >= files.len();
@@ -145,7 +145,7 @@ fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Prob
 }
 
 impl Question {
-    /// Reads what a request asks.
+    /// Parses the query parameters.
     pub(super) fn read(params: &mut Params, form: Form) -> Result<Self, Response> {
         let last = |params: &Params, name: &str| {
             params.all(name).last().filter(|text| !text.is_empty()).map(String::from)
@@ -215,7 +215,7 @@ impl Question {
         })
     }
 
-    /// Returns since when files are needed.
+    /// Returns the earliest time for which history files are needed.
     pub(super) fn since(&self, now: Timestamp) -> Timestamp {
         let (since, until) = (self.since.resolve(now), self.end(now));
         if self.form == Form::Report { noise::needed_since(since, until) } else { since }
@@ -247,7 +247,7 @@ impl Question {
         Response { compressible: true, ..response }
     }
 
-    /// Answers from the files of that time.
+    /// Builds the response from the history files of the period.
     pub(super) fn answer(
         &self,
         files: Vec<(String, Vec<u8>)>,

@@ -1,19 +1,19 @@
-//! A pull parser of JSON request bodies with the rules of Go's `encoding/json`.
+//! A pull parser for JSON request bodies that follows the rules of Go's `encoding/json`.
 //!
-//! Clients rely on those rules, and no parser of the ecosystem has them: keys match in any case,
-//! of a repeated key the last one counts, `null` leaves a field as it was, what follows the value
-//! is ignored, and what is not UTF-8 (bytes or lone surrogates) reads as U+FFFD. Texts are borrowed
-//! from the body wherever they have no escapes.
+//! Clients rely on those rules, and no Rust parser implements them: keys are case-insensitive, the
+//! last of repeated keys wins, `null` leaves a field unchanged, data after the value is ignored,
+//! and invalid UTF-8 (bytes or lone surrogates) becomes U+FFFD. Strings without escapes are
+//! borrowed from the body.
 
 use alloc::{borrow::Cow, format, string::String};
 
 use crate::{label::quote::quote, limits::JSON_DEPTH_MAX, word};
 
-/// Why a body cannot be read, in Go's words.
+/// A parse error, worded as in Go.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Fault(pub(super) String);
 
-/// What a value is, by its first byte.
+/// The type of a JSON value, determined by its first byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Array,
@@ -25,7 +25,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// Returns Go's word for it, as in "cannot unmarshal number".
+    /// Returns Go's name for the type, as in "cannot unmarshal number".
     const fn as_str(self) -> &'static str {
         match self {
             Self::Array => "array",
@@ -38,8 +38,8 @@ impl Kind {
     }
 }
 
-/// Reads a body as a text, without a byte-order mark. What is not UTF-8 is replaced as Go does:
-/// every bad byte becomes one U+FFFD.
+/// Converts a body to a string and strips any byte-order mark. As in Go, each byte of invalid UTF-8
+/// becomes one U+FFFD.
 pub(super) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if let Ok(text) = core::str::from_utf8(bytes) {
@@ -53,8 +53,8 @@ pub(super) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Tells whether a key names a field: letters match in either case, as do the two letters outside
-/// ASCII that Unicode folds into it.
+/// Returns whether a key matches a field name, ignoring case. This includes the two non-ASCII
+/// letters that Unicode folds to ASCII.
 pub(super) fn names(key: &str, field: &str) -> bool {
     let fold = |c: char| match c {
         '\u{17f}' => 's',
@@ -66,7 +66,7 @@ pub(super) fn names(key: &str, field: &str) -> bool {
             && key.chars().map(fold).eq(field.chars().map(|c| c.to_ascii_lowercase())))
 }
 
-/// Reads one value from the start of a text.
+/// Parses one JSON value from the start of a string.
 pub(super) struct Parser<'a> {
     text: &'a str,
     at: usize,
@@ -78,18 +78,18 @@ impl<'a> Parser<'a> {
         Self { text, at: 0, depth: 0 }
     }
 
-    /// Returns how many bytes are read.
+    /// Returns the number of bytes consumed.
     pub(super) const fn at(&self) -> usize {
         self.at
     }
 
-    /// Tells whether there is nothing but white space.
+    /// Returns whether only whitespace remains.
     pub(super) fn is_blank(&mut self) -> bool {
         self.space();
         self.at == self.text.len()
     }
 
-    /// Looks at the next value without reading it.
+    /// Returns the type of the next value without consuming it.
     #[inline]
     pub(super) fn kind(&mut self) -> Result<Kind, Fault> {
         self.space();
@@ -104,7 +104,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a text; `None` for `null`. `target` names the Go type for the fault.
+    /// Reads a string; `None` for `null`. `target` names the Go type for error messages.
     #[inline]
     pub(super) fn text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, Fault> {
         self.space();
@@ -123,7 +123,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a truth value; `None` for `null`.
+    /// Reads a boolean; `None` for `null`.
     pub(super) fn bool(&mut self, target: &str) -> Result<Option<bool>, Fault> {
         match self.kind()? {
             Kind::Bool if self.byte() == Some(b't') => self.literal("true").map(|()| Some(true)),
@@ -145,8 +145,8 @@ impl<'a> Parser<'a> {
         })
     }
 
-    /// Reads an object of texts, of which `null` reads as the empty one. Returns false for `null`.
-    /// `of` names the Go type of a text for the fault.
+    /// Reads an object of strings, in which a `null` value is the empty string. Returns false if
+    /// the object itself is `null`. `of` names the Go type of a value for error messages.
     pub(super) fn texts(
         &mut self,
         target: &str,
@@ -201,7 +201,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a key and the colon behind it.
+    /// Reads a key and the following colon.
     fn key(&mut self) -> Result<Cow<'a, str>, Fault> {
         if self.byte() != Some(b'"') {
             return Err(self.unexpected("looking for beginning of object key string"));
@@ -215,8 +215,8 @@ impl<'a> Parser<'a> {
         Ok(key)
     }
 
-    /// Reads a key and a text that come next, have no escapes, and no white space between them.
-    /// Nothing else is read.
+    /// Fast path for a key and a string value that have no escapes and no whitespace between them.
+    /// Consumes nothing in any other case.
     #[inline(always)]
     fn plain_member(&mut self) -> Option<(&'a str, &'a str)> {
         let rest = self.text.as_bytes().get(self.at..)?.strip_prefix(b"\"")?;
@@ -259,7 +259,7 @@ impl<'a> Parser<'a> {
         Ok(true)
     }
 
-    /// Reads a value that nobody asked for.
+    /// Skips the next value.
     pub(super) fn skip(&mut self) -> Result<(), Fault> {
         match self.kind()? {
             Kind::String => self.string().map(drop),
@@ -350,7 +350,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a string that comes next and has no escapes, as nearly all are. Nothing else is read.
+    /// Fast path for a string without escapes, the common case. Consumes nothing otherwise.
     #[inline(always)]
     fn plain(&mut self) -> Option<&'a str> {
         let length = plain_length(self.text.as_bytes().get(self.at..)?.strip_prefix(b"\"")?)?;
@@ -359,7 +359,7 @@ impl<'a> Parser<'a> {
         Some(&self.text[start..start + length])
     }
 
-    /// Reads a string that has escapes or a fault; the opening quote is next.
+    /// Reads a string that has escapes or is invalid; the opening quote is next.
     #[cold]
     fn escaped(&mut self) -> Result<String, Fault> {
         self.at += 1;
@@ -381,7 +381,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Passes over what a string holds up to a quote, a backslash or a control character.
+    /// Advances within a string to the next quote, backslash or control character.
     fn plain_run(&mut self) {
         self.at += word::run(&self.text.as_bytes()[self.at..], run_ends);
     }
@@ -420,7 +420,7 @@ impl<'a> Parser<'a> {
                 let code = 0x1_0000 + ((first - 0xd800) << 10) + (second - 0xdc00);
                 return Ok(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER));
             }
-            // The second escape stands for itself.
+            // The second escape is not a low surrogate, so it is parsed separately.
             self.at = before;
         }
         Ok(char::REPLACEMENT_CHARACTER)
@@ -439,9 +439,9 @@ impl<'a> Parser<'a> {
         Ok(code)
     }
 
-    /// Makes the fault of a byte that does not belong here.
+    /// Returns the error for an unexpected byte.
     fn unexpected(&self, place: &str) -> Fault {
-        // Go shows the first byte of a character as if it were one.
+        // Go reports the first byte of a character as if it were the whole character.
         let rest = self.text.get(self.at..).unwrap_or_default();
         let Some(c) = rest.chars().next() else { return Fault("unexpected EOF".into()) };
         let shown = match c {
@@ -462,8 +462,8 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// Returns how long a text is up to its quote, if nothing else ends it before. At the very end of
-/// the body, where less than a word is left, nobody needs to know.
+/// Returns the length of a string up to its closing quote. Returns `None`, which selects the slow
+/// path, if an escape or a control character comes first or fewer than eight bytes remain.
 #[inline(always)]
 fn plain_length(bytes: &[u8]) -> Option<usize> {
     let mut rest = bytes;
@@ -484,7 +484,7 @@ const fn run_ends(word: u64) -> u64 {
     word::below(word, b' ') | word::equal(word, b'"') | word::equal(word, b'\\')
 }
 
-/// Makes the fault of a value of the wrong kind.
+/// Returns the error for a value of the wrong type.
 pub(super) fn mismatch(kind: Kind, target: &str) -> Fault {
     Fault(format!("json: cannot unmarshal {} into Go {target}", kind.as_str()))
 }
@@ -549,7 +549,7 @@ mod tests {
         fn reads_what_serde_reads(text in "[\\[\\]{}:,\"\\\\aun0-9e+. -]{0,24}|\\PC{0,12}") {
             let serde: Result<serde::de::IgnoredAny, _> = serde_json::from_str(&text);
             match skip(&text) {
-                // What follows the value is ignored here.
+                // This parser ignores data after the value.
                 Ok(at) => {
                     let value = &text[..at];
                     let read: Result<serde::de::IgnoredAny, _> = serde_json::from_str(value);

@@ -1,9 +1,9 @@
-//! Pages of other origins: which of them may use the API, and what keeps the rest from writing.
+//! Cross-origin requests: CORS for allowed origins, and CSRF protection against all others.
 //!
-//! A browser sends some requests of any page without asking, and shows the page the answer only if
-//! a header permits it. What changes something under `/api/v2` has a body of JSON or the method
-//! `DELETE`, for which a browser asks first ([`Origins::preflight`]). A reload has neither, so
-//! those of foreign pages are refused ([`Origins::is_foreign`]).
+//! A browser sends simple requests from any origin without a preflight, and exposes the response
+//! only if a header permits it. Every write under `/api/v2` has a JSON body or the method `DELETE`,
+//! which both require a preflight ([`Origins::preflight`]). A reload has neither, so reloads from
+//! foreign origins are rejected ([`Origins::is_foreign`]).
 
 use alloc::{
     borrow::ToOwned as _,
@@ -13,35 +13,35 @@ use alloc::{
 use super::{Head, Response};
 use crate::label::Regex;
 
-/// What a browser may send on behalf of a page that is allowed to use the API.
+/// The methods and headers that an allowed origin may use.
 const METHODS: [&str; 4] = ["GET", "POST", "HEAD", "DELETE"];
 const HEADERS: [&str; 3] = ["accept", "content-type", "x-requested-with"];
 
-/// Whose pages may use the API besides the server's own.
+/// The origins that may use the API in addition to the server's own.
 #[derive(Clone, Debug)]
 pub(super) struct Origins {
-    /// `None`: nobody's, and no answer says anything about it.
+    /// `None` allows no other origin and omits all CORS headers.
     allowed: Option<Regex>,
-    /// Host and port of the URL under which users reach the server.
+    /// The host and port of the external URL.
     external: String,
 }
 
 impl Origins {
-    /// Takes the expression of `--web.cors.origin` and the external URL. An expression that does
-    /// not compile, which the command line refuses, allows nobody.
+    /// Takes the regular expression of `--web.cors.origin` and the external URL. An invalid
+    /// expression, which flag parsing already rejects, allows no origin.
     pub(super) fn new(expression: Option<&str>, external_url: &str) -> Self {
         let allowed = expression.and_then(|expression| Regex::anchored(expression).ok());
         Self { allowed, external: authority(external_url).to_owned() }
     }
 
-    /// Returns the origin of a request if its pages may use the API.
+    /// Returns the origin of a request if it is allowed to use the API.
     pub(super) fn allowed(&self, head: &Head<'_>) -> Option<String> {
         let allowed = self.allowed.as_ref()?;
         let origin = origin(head)?;
         allowed.is_match(origin.as_bytes()).then(|| origin.to_string())
     }
 
-    /// Adds what every answer of API v2 carries; `allowed` is the origin that may read it.
+    /// Adds the headers of every API v2 response. `allowed` is the origin that may read it.
     pub(super) fn dress(&self, response: Response, allowed: Option<String>) -> Response {
         let mut response = response.header("Cache-Control", "no-store");
         if self.allowed.is_some() {
@@ -53,9 +53,8 @@ impl Origins {
         }
     }
 
-    /// Answers a browser that asks whether a page may send a request. `None` if this is no such
-    /// question, or if no other origin is ever allowed: then the path answers as to any `OPTIONS`,
-    /// which permits nothing.
+    /// Responds to a CORS preflight. Returns `None` if the request is not a preflight or CORS is
+    /// disabled; it is then handled like any other `OPTIONS` request, which grants nothing.
     pub(super) fn preflight(&self, head: &Head<'_>) -> Option<Response> {
         const VARY: &str = "Origin, Access-Control-Request-Method, Access-Control-Request-Headers";
         self.allowed.as_ref()?;
@@ -80,18 +79,18 @@ impl Origins {
         Some(response.header("Access-Control-Allow-Headers", wanted.to_ascii_lowercase()))
     }
 
-    /// Tells whether a browser sent a request for a page that is neither the server's own nor
-    /// allowed. Clients that are no browsers name no origin.
+    /// Returns whether a browser sent the request from an origin that is neither the server's own
+    /// nor allowed. Non-browser clients send no origin.
     pub(super) fn is_foreign(&self, head: &Head<'_>) -> bool {
         if self.allowed(head).is_some() {
             return false;
         }
-        // Browsers say it themselves where the connection is encrypted or local.
+        // Browsers send `Sec-Fetch-Site` on encrypted and local connections.
         if let Some(site) = head.header("sec-fetch-site") {
             return !matches!(site, "same-origin" | "none");
         }
         let Some(origin) = origin(head) else { return false };
-        // A proxy in front may have changed the host. No page can set either header.
+        // A reverse proxy may have rewritten the host. Scripts cannot set either header.
         let own = [head.header("host"), head.header("x-forwarded-host"), Some(&*self.external)];
         let is_own = |own: &str| !own.is_empty() && own.eq_ignore_ascii_case(authority(origin));
         !own.into_iter().flatten().any(is_own)
@@ -102,12 +101,12 @@ fn origin<'a>(head: &Head<'a>) -> Option<&'a str> {
     head.header("origin").filter(|origin| !origin.is_empty())
 }
 
-/// Returns host and port of a URL or an origin; nothing of `null`, which stands for a page that
-/// hides its origin.
+/// Returns the host and port of a URL or an origin. The result is empty for `null`, which a browser
+/// sends for a hidden origin.
 fn authority(url: &str) -> &str {
     let (_, rest) = url.split_once("://").unwrap_or_default();
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    // The external URL may name a user.
+    // The external URL may contain credentials.
     authority.rsplit('@').next().unwrap_or_default()
 }
 

@@ -1,4 +1,4 @@
-//! Pages for people, and the files they use.
+//! Serves the pages and static assets of the web UI.
 
 use alloc::{format, string::String, sync::Arc};
 
@@ -12,7 +12,7 @@ use crate::{
     view::{View, compared::Question},
 };
 
-/// Finds the page of a request, which is known to lead to one.
+/// Returns the page for a request that was routed to the web UI.
 pub(super) fn find(site: &Site, head: &Head<'_>) -> Option<Page> {
     let path = super::head::unescape_path(head.raw_path())?;
     let inside = path.strip_prefix(prefix_of(&site.mount, head))?;
@@ -20,8 +20,7 @@ pub(super) fn find(site: &Site, head: &Head<'_>) -> Option<Page> {
     Page::find(inside, &parse_query(head.raw_query().unwrap_or_default()))
 }
 
-/// Returns the minutes by which the clock of a page's reader is ahead of UTC, as the page's script
-/// keeps it in a cookie.
+/// Returns the user's UTC offset in minutes, from the cookie that the UI's script sets.
 pub(super) fn offset(head: &Head<'_>) -> i16 {
     let cookies = head.header("cookie").unwrap_or_default();
     let mut all = cookies.split(';').filter_map(|cookie| cookie.trim().split_once('='));
@@ -30,7 +29,7 @@ pub(super) fn offset(head: &Head<'_>) -> i16 {
     minutes.filter(|minutes| (-1440..=1440).contains(minutes)).unwrap_or(0)
 }
 
-/// Makes a page.
+/// Renders a page.
 pub(super) fn render(
     site: &Site,
     query: &Query,
@@ -60,7 +59,7 @@ pub(super) fn render(
     Response { compressible: true, ..response.body(rendered.body) }
 }
 
-/// Reads the form that asks what another configuration would have made of the past.
+/// Parses the submitted what-if form.
 pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
     let pairs = parse_query(&String::from_utf8_lossy(body));
     let last = |name: &str| pairs.iter().rev().find(|(key, _)| key == name).map(|(_, text)| text);
@@ -72,7 +71,7 @@ pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
     }
 }
 
-/// Leads to the page with the answer, or says why there is none.
+/// Redirects to the page of a submitted what-if job, or reports the error.
 pub(super) fn asked(
     site: &Site,
     head: &Head<'_>,
@@ -88,8 +87,8 @@ pub(super) fn asked(
     }
 }
 
-/// Returns a file that pages use. Its name says nothing of its version, so it is asked for again,
-/// and sent only when it changed.
+/// Returns a static asset. Its name carries no version, so browsers revalidate it, and it is resent
+/// only if it has changed.
 pub(super) fn asset(asset: Asset) -> Response {
     let response = Response::empty(200)
         .header("Content-Type", asset.content_type)
@@ -97,13 +96,13 @@ pub(super) fn asset(asset: Asset) -> Response {
     Response { compressible: true, ..kept(response, asset).body(asset.body.into()) }
 }
 
-/// Tells whether the client has a file as it is.
+/// Returns whether the client's cached copy of an asset is current.
 pub(super) fn is_known(head: &Head<'_>, asset: Asset) -> bool {
     let known = head.header("if-none-match").unwrap_or_default();
     known.split(',').any(|tag| tag.trim().trim_start_matches("W/") == tag_of(asset))
 }
 
-/// Says that a file is as the client has it.
+/// Returns the 304 response for an asset.
 pub(super) fn unchanged(asset: Asset) -> Response {
     kept(Response::empty(304), asset)
 }
@@ -116,11 +115,12 @@ fn kept(response: Response, asset: Asset) -> Response {
 }
 
 fn tag_of(asset: Asset) -> String {
-    // Weak, because the bytes on the way may be packed.
+    // The ETag is sent as a weak one, because the response may be compressed.
     format!("\"{:016x}\"", fnv1a(asset.body.as_bytes()))
 }
 
-/// Returns the description of API v2, for where it is. A test compares it with the routes.
+/// Returns the OpenAPI description with this server's path prefix. A test compares it with the
+/// routes.
 pub(super) fn description(site: &Site, head: &Head<'_>) -> Response {
     let prefix = site.mount.link_prefix(head);
     let place = format!("- url: {prefix}/api/v2\n");

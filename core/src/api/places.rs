@@ -1,28 +1,29 @@
-//! Which client's connection gives way to a new one when all places are taken.
+//! Selects the client connection to evict when the connection limit is reached.
 
 use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use crate::{limits::HEAD_PATIENCE, time::Instant};
 
-/// What a client's connection is at.
+/// The state of a client connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
-    /// It has waited for a request since then, for the first one or between two.
+    /// Waiting for its first or next request since the given time.
     Idle(Instant),
-    /// The head of a request, or a handshake, has been arriving since then.
+    /// Receiving a request head or a handshake since the given time.
     Head(Instant),
-    /// A request is under way, or its answer; or the connection is about to end.
+    /// A request or a response is in progress, or the connection is about to close.
     Busy,
 }
 
-/// Finds the connections that give way, the longest idle first.
+/// Selects connections to evict, the longest idle first.
 ///
-/// The list of all idle ones is put in order once and then used up: whoever became idle later is
-/// younger than all that are left of it. So a flood of clients costs a few steps for each.
+/// The list of idle connections is sorted once and then consumed, because a connection that becomes
+/// idle later is newer than all remaining entries. A flood of clients therefore costs only a few
+/// steps per client.
 #[derive(Debug)]
 pub struct Places<K> {
-    /// The longest idle last.
+    /// The idle connections, the longest idle last.
     idle: Vec<(Instant, K)>,
 }
 
@@ -33,11 +34,11 @@ impl<K> Default for Places<K> {
 }
 
 impl<K: Copy + Ord> Places<K> {
-    /// Chooses who gives way: who has been idle for longest. If nobody is idle, it is whoever has
-    /// been sending a head for longest, and for more than a moment. `None` if all are busy: no
-    /// request is broken off for another client.
+    /// Returns the connection to evict: the one that has been idle longest or, if none is idle, the
+    /// one that has been sending a request head longest, beyond a grace period. Returns `None` if
+    /// all are busy: a request is never aborted for another client.
     ///
-    /// `all` lists the connections; `look` says what one is at, and `None` for one that is gone.
+    /// `all` lists the connections. `look` returns the state of one, or `None` if it is closed.
     pub fn choose(
         &mut self,
         now: Instant,
@@ -63,7 +64,7 @@ impl<K: Copy + Ord> Places<K> {
         slow.min().map(|(_, key)| key)
     }
 
-    /// Takes the next of the list that has been idle all the time.
+    /// Pops the next listed connection that has stayed idle since it was listed.
     fn next(&mut self, look: impl Fn(K) -> Option<Place>) -> Option<K> {
         while let Some((since, key)) = self.idle.pop() {
             if look(key) == Some(Place::Idle(since)) {
@@ -84,7 +85,7 @@ mod tests {
         Instant::from_nanos(ms * 1_000_000)
     }
 
-    /// Has connections give way until nobody does, and returns their numbers.
+    /// Evicts up to `times` connections and returns their keys.
     fn leave(
         places: &mut Places<u64>,
         now: Instant,
@@ -115,7 +116,7 @@ mod tests {
         ]);
         let now = at(5000);
         assert_eq!(leave(&mut places, now, &mut open, 1), [3]);
-        // One has had a request meanwhile, and one has come.
+        // One connection has handled a request in the meantime, and one is new.
         open.insert(5, Place::Idle(at(40)));
         open.insert(8, Place::Idle(at(35)));
         assert_eq!(leave(&mut places, now, &mut open, 9), [7, 1, 8, 5, 4]);

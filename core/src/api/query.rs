@@ -1,4 +1,4 @@
-//! The parameters of GET requests, and the queries they make.
+//! The parameters of GET requests, and the queries built from them.
 
 use alloc::{
     boxed::Box,
@@ -19,20 +19,20 @@ use crate::{
     view::{AlertFilter, View},
 };
 
-/// A read of the node's state, to be answered over a view.
+/// A read of the node's state, evaluated on a view.
 #[derive(Clone, Debug)]
 pub struct Query {
     pub(super) ask: Ask,
     pub(super) handler: &'static str,
-    /// The origin whose pages may read the answer, besides the server's own.
+    /// The foreign origin that may read the response, if any.
     pub(super) allowed: Option<String>,
-    /// The files of history that it needs.
+    /// The history files that the query needs.
     pub(super) past: Option<Vec<(String, Vec<u8>)>>,
 }
 
 impl Query {
-    /// Returns the folder with the files of history that the answer needs, and since when; `None`
-    /// if it needs none. Give them to [`with_history`](Self::with_history).
+    /// Returns the history directory and the earliest time that the query needs, or `None` if it
+    /// needs no history. Pass the files to [`with_history`](Self::with_history).
     pub fn wants_history<'a>(
         &self,
         site: &'a Site,
@@ -47,14 +47,14 @@ impl Query {
         }
     }
 
-    /// Takes files of history, by their names and in the order of their numbers.
+    /// Attaches history files, as names and contents in the order of their numbers.
     #[must_use]
     pub fn with_history(mut self, files: Vec<(String, Vec<u8>)>) -> Self {
         self.past = Some(files);
         self
     }
 
-    /// Returns those files, marked as current if the server is recording.
+    /// Returns the history files, marked as current if the server is recording.
     pub(super) fn history_files(&self, view: &View, now: Timestamp) -> Vec<(String, Vec<u8>)> {
         let mut files = self.past.clone().unwrap_or_default();
         if view.trail.outlook.is_recording {
@@ -64,15 +64,15 @@ impl Query {
     }
 }
 
-/// What a query asks for.
+/// The resource that a query reads.
 #[derive(Clone, Debug)]
 pub(super) enum Ask {
     Alerts(AlertFilter),
     Groups(AlertFilter),
-    /// The families to show; all of them when there are no names.
+    /// The metric families to return; all of them if the list is empty.
     Metrics(Vec<String>),
     Ready {
-        /// Whether the answer has a body.
+        /// Whether the response has a body.
         has_body: bool,
     },
     Health,
@@ -81,12 +81,12 @@ pub(super) enum Ask {
     Silence(String),
     Silences(States, Vec<Matcher>),
     Status,
-    /// With the minutes by which the reader's clock is ahead of UTC, and the prefix of links.
+    /// A web UI page, the user's UTC offset in minutes, and the link prefix.
     Page(Box<Page>, i16, String),
-    /// Asked like the rest, because answers to queries are packed.
+    /// A static asset. It is served as a query because query responses are compressed.
     Asset(Asset),
     Explain(String),
-    /// What a silence would hold back.
+    /// The notifications that a silence would suppress.
     Forecast(Box<Draft>),
 }
 
@@ -94,7 +94,7 @@ pub(super) enum Ask {
 pub(super) struct Params {
     pairs: Vec<(String, String)>,
     mode: Mode,
-    /// What the parameters give reason to log.
+    /// Warnings about the parameters, to be logged.
     pub(super) events: Vec<Event>,
 }
 
@@ -108,8 +108,8 @@ impl Params {
         self.pairs.iter().filter(move |(n, _)| n == name).map(|(_, value)| &**value)
     }
 
-    /// Reads a truth value as Alertmanager's framework does: a few words are true, any other is
-    /// false, the last one counts, and an empty one is not there.
+    /// Parses a boolean as Alertmanager's framework does: a few words are true and any other is
+    /// false. The last value wins, and an empty or missing one means true.
     fn flag(&self, name: &str) -> bool {
         const TRUE: [&str; 10] =
             ["true", "1", "yes", "ok", "y", "on", "selected", "checked", "t", "enabled"];
@@ -119,7 +119,7 @@ impl Params {
         }
     }
 
-    /// Reads a repeatable parameter of matchers, one each.
+    /// Parses a repeatable parameter that holds one matcher per value.
     pub(super) fn matchers(&mut self, name: &str, what: &str) -> Result<Vec<Matcher>, Response> {
         let mut matchers = Vec::new();
         let mut events = Vec::new();

@@ -4,25 +4,25 @@ use alloc::{borrow::Cow, format, string::String, vec, vec::Vec};
 
 use crate::wire::json::{Escape, Json};
 
-/// What a request is answered with. The runtime adds the length and the date.
+/// An HTTP response. The runtime adds `Content-Length` and `Date`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Response {
     /// The HTTP status.
     pub status: u16,
     /// The headers, in the order to be sent.
     pub headers: Vec<(&'static str, Cow<'static, str>)>,
-    /// The body, or its beginning where a [`Rest`](super::Rest) goes on; not to be sent in answer
-    /// to HEAD.
+    /// The body, or its first chunk if a [`Rest`](super::Rest) follows. Must not be sent in
+    /// response to HEAD.
     pub body: Vec<u8>,
     /// Whether the body may be compressed if the client accepts that.
     pub compressible: bool,
-    /// The path under which the metrics count the request, or empty for one they leave out. One of
-    /// a fixed set, whatever clients ask for.
+    /// The `handler` label for the request metrics, or empty if the request is not counted. It
+    /// comes from a fixed set, whatever path the client requests.
     pub handler: Cow<'static, str>,
 }
 
-/// What a client gets that speaks HTTP where TLS is spoken, before the connection is closed; Go's
-/// servers say the same.
+/// The response to plain HTTP on a TLS listener, sent before the connection is closed. Go's servers
+/// send the same.
 pub const PLAIN_ON_TLS: &[u8] =
     b"HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
 
@@ -40,25 +40,26 @@ impl Response {
             .body(body.into())
     }
 
-    /// A JSON document, with its newline.
+    /// A JSON document, with a trailing newline added.
     pub(super) fn json(status: u16, mut body: String) -> Self {
         body.push('\n');
         Self::json_bytes(status, body.into_bytes())
     }
 
-    /// A JSON document that is complete, or the beginning of one.
+    /// A complete JSON document, or its first chunk.
     pub(super) fn json_bytes(status: u16, body: Vec<u8>) -> Self {
         Self { body, ..Self::empty(status).header("Content-Type", "application/json") }
     }
 
-    /// The error of a handler: a bare JSON string.
+    /// Returns a handler error, whose body is a bare JSON string.
     pub fn message(status: u16, text: &str) -> Self {
         let mut json = Json::new(Escape::Separators);
         json.string(text);
         Self::json(status, json.text)
     }
 
-    /// The error of a framework rule: an object of code and message, without a newline.
+    /// An error in the format of Alertmanager's framework: an object with a code and a message,
+    /// without a trailing newline.
     pub(super) fn error(status: u16, code: u16, message: &str) -> Self {
         let mut json = Json::default();
         json.object(|json| {
@@ -68,7 +69,7 @@ impl Response {
         Self::empty(status).header("Content-Type", "application/json").body(json.text)
     }
 
-    /// A redirect, with a line of HTML for those who look.
+    /// A redirect. With `show`, the body has an HTML link to the target.
     pub(super) fn redirect(status: u16, location: String, show: bool) -> Self {
         let reason = match status {
             302 => "Found",
@@ -107,7 +108,7 @@ impl Response {
     }
 }
 
-/// Lists the methods of a path as the header `Allow` does.
+/// Formats the methods of a path for the `Allow` header.
 pub(super) fn allow(methods: &[&str]) -> String {
     let mut all = vec!["OPTIONS"];
     all.extend(methods);

@@ -1,8 +1,8 @@
-//! Lists of alerts, groups and silences, written a piece at a time.
+//! Streams lists of alerts, groups and silences in chunks.
 //!
-//! An answer with 100,000 alerts has 100 MB. Nobody needs them at once: whoever sends it asks for
-//! the next piece when the last one is on its way. Until then the list itself is kept, some 24
-//! bytes an alert, and the view it comes from.
+//! A response with 100,000 alerts is 100 MB. It is never held in memory at once: the runtime
+//! requests the next chunk after it has sent the previous one. Only the list (about 24 bytes per
+//! alert) and its view are retained in the meantime.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::ops::Range;
@@ -19,20 +19,19 @@ use crate::{
     wire::json::{Escape, Json, write_bytes, write_packed},
 };
 
-/// About the length of an alert or a silence in an answer. Room for all at once spares copying what
-/// is written.
+/// The approximate JSON size of an alert or a silence. Used to preallocate, which avoids copying.
 pub(super) const ITEM_BYTES: usize = 1024;
 
-/// Bytes of receivers that are kept written.
+/// The maximum size of the cache of serialized receiver lists, in bytes.
 const NAMES_BYTES_MAX: usize = 64 * 1024;
 
-/// The part of an answer that is not written yet.
+/// The part of a streamed response that has not been written yet.
 #[derive(Debug)]
 pub struct Rest {
     list: List,
-    /// How many alerts, groups or silences were written.
+    /// The number of alerts, groups or silences written so far.
     done: usize,
-    /// How many alerts of the next group were written.
+    /// The number of alerts written from the current group.
     within: usize,
     pen: Pen,
 }
@@ -73,7 +72,7 @@ impl Rest {
         Self { list, done: 0, within: 0, pen: Pen::default() }
     }
 
-    /// Returns about how many bytes all of it has.
+    /// Returns the estimated size of the whole body in bytes.
     pub(super) fn likely_len(&self) -> usize {
         let items = match &self.list {
             List::Alerts(_, rows) => rows.as_slice().len(),
@@ -83,8 +82,8 @@ impl Rest {
         ITEM_BYTES * items + 3
     }
 
-    /// Appends the next piece of the body and tells whether more is left. The piece ends with the
-    /// alert or silence with which `out` reaches so many bytes, at least one, or with the body.
+    /// Appends the next chunk of the body and returns whether more remains. The chunk ends with the
+    /// alert or silence that brings `out` to `bytes` bytes (at least 1), or with the body.
     pub fn write(&mut self, out: &mut Vec<u8>, bytes: usize) -> bool {
         let Self { list, done, within, pen } = self;
         match list {
@@ -134,14 +133,14 @@ impl Rest {
     }
 }
 
-/// What is kept between one alert and the next.
+/// Caches and buffers that are reused from one alert to the next.
 #[derive(Debug)]
 struct Pen {
     starts_at: Millis,
     ends_at: Millis,
     updated_at: Millis,
     names: Names,
-    /// What follows the alerts of a group.
+    /// A buffer for the fields that follow a group's alerts.
     rest_of_group: Json,
 }
 
@@ -157,7 +156,7 @@ impl Default for Pen {
     }
 }
 
-/// The receivers of alerts, each list of them written once.
+/// A cache of receiver lists, so that each is serialized only once.
 #[derive(Debug, Default)]
 struct Names {
     is_sorted: bool,
@@ -166,7 +165,7 @@ struct Names {
 }
 
 impl Names {
-    /// Returns what stands between the fingerprint of an alert and its start.
+    /// Returns the JSON between an alert's `fingerprint` and `startsAt` values.
     fn of(&mut self, view: &View, rows: &Rows, row: &Row) -> &[u8] {
         if self.bytes.len() > NAMES_BYTES_MAX {
             (self.bytes, self.known) = Default::default();
@@ -230,7 +229,7 @@ fn alert(
     out.push(b'}');
 }
 
-/// Goes on within the list of alerts that inhibit one.
+/// Writes the status of a suppressed alert, starting inside the `inhibitedBy` array.
 fn suppressed(out: &mut Vec<u8>, view: &View, muting: &Muting, muted_by: &[Arc<str>]) {
     if let Some(source) = muting.inhibited_by.and_then(|id| view.alerts.get(id.0)) {
         out.push(b'"');
@@ -244,7 +243,7 @@ fn suppressed(out: &mut Vec<u8>, view: &View, muting: &Muting, muted_by: &[Arc<s
     out.extend_from_slice(b",\"state\":\"suppressed");
 }
 
-/// Writes what follows the alerts of a group.
+/// Writes the fields that follow a group's alerts.
 fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) {
     let route = view.config.tree.route(group.route);
     json.text.clear();
@@ -254,7 +253,7 @@ fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) 
     if group.flushes > 0 {
         json.map("routeLabels", group.route_labels.iter());
     } else {
-        // Templates are rendered when there is something to tell.
+        // Templated labels have no value until the first flush renders them.
         let plain = route.labels.iter().filter(|(_, value)| !is_template(value));
         json.map("routeLabels", plain.map(|(name, value)| (&**name, &**value)));
     }
@@ -263,7 +262,7 @@ fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) 
     out.push(b'}');
 }
 
-/// Writes a silence on its own, with its newline.
+/// Serializes a single silence, with a trailing newline.
 pub(super) fn one_silence(it: &Silence, now: Timestamp) -> Vec<u8> {
     let mut out = Vec::with_capacity(ITEM_BYTES);
     silence(&mut out, it, now, &mut Pen::default());
@@ -293,8 +292,8 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
     field(out, b",\"createdBy\":", &silence.created_by);
     out.extend_from_slice(b",\"endsAt\":\"");
     out.extend_from_slice(pen.ends_at.text(Stamp::utc(silence.ends_at)));
-    // The schema knows one set only. Of a silence with several (peers can bring one) the first
-    // stands there, so that clients can read the list, and all of them in a field of our own.
+    // The schema has only one matcher set, but peers can gossip a silence with several. `matchers`
+    // holds the first, so that clients can parse the list, and the extension `matcherSets` all.
     out.extend_from_slice(b"\",\"matchers\":");
     let sets = &silence.matcher_sets;
     matcher_set(out, sets.first().unwrap_or(&Matchers::default()));
@@ -330,7 +329,7 @@ fn list<T>(out: &mut Vec<u8>, items: &[T], mut write: impl FnMut(&mut Vec<u8>, &
     out.extend_from_slice(if items.is_empty() { b"[]" } else { b"]" });
 }
 
-/// Begins the first element of a list, or a further one.
+/// Writes `[` before the first element of a list and `,` before any other.
 fn part(out: &mut Vec<u8>, index: usize) {
     out.push(if index == 0 { b'[' } else { b',' });
 }

@@ -1,4 +1,4 @@
-//! From a request's path and method to what it asks for.
+//! Routes a request to an endpoint by its path and method.
 
 use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
@@ -10,26 +10,26 @@ use super::{
 };
 use crate::ui::{self, Asset, Page};
 
-/// What a request asks for.
+/// The endpoint that a request addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Endpoint {
-    /// A page for people; which one is found again when it is made.
+    /// A web UI page. The specific page is resolved again when the request is handled.
     Page,
-    /// A file that pages use.
+    /// A static asset of the web UI.
     Asset(Asset),
-    /// The description of API v2.
+    /// The OpenAPI description of API v2.
     Description,
-    /// Liveness: a node that answers is alive.
+    /// The liveness check, which always succeeds.
     Healthy,
-    /// Readiness: it lacks nothing that the other members would give it.
+    /// The readiness check, which fails while the node waits for the state of its peers.
     Ready,
-    /// A scrape.
+    /// The metrics.
     Metrics,
-    /// A reload.
+    /// A configuration reload.
     Reload,
-    /// The form that asks what another configuration would have made of the past.
+    /// The submission of the what-if form.
     AskWhatIf,
-    /// Anything of the removed API v1.
+    /// Any endpoint of the removed API v1.
     V1,
     /// An operation of API v2.
     V2(Operation),
@@ -58,33 +58,33 @@ pub(super) enum Operation {
     CancelWhatIf,
 }
 
-/// Where a request leads, with the metrics' name for it.
+/// A routed request: its endpoint and its `handler` label for the metrics.
 #[derive(Clone, Debug)]
 pub(super) struct Target<'a> {
     pub(super) endpoint: Endpoint,
     pub(super) handler: &'static str,
-    /// The id of a silence, unescaped.
+    /// The decoded path parameter: a silence ID, an alert fingerprint or a what-if job ID.
     pub(super) id: Cow<'a, str>,
 }
 
-/// How the metrics name the path of one silence.
+/// The `handler` label for a single silence.
 const SILENCE: &str = "/api/v2/silence/{silenceID}";
 
-/// How the metrics name the path of one explanation, which is campana's own.
+/// The paths of silence forecasts, what-if jobs and alert explanations (campana extensions).
 const FORECAST: &str = "/api/v2/silences/forecast";
 const WHAT_IF: &str = "/api/v2/what-if/{id}";
 const EXPLAIN: &str = "/api/v2/alerts/{fingerprint}/explain";
 
-/// The path that takes many silences, which is campana's own.
+/// The path of the silence import (a campana extension).
 const IMPORT: &str = "/api/v2/silences/import";
 
-/// The path of tests of receivers, which are campana's own.
+/// The path of receiver tests (a campana extension).
 const TEST: &str = "/api/v2/receivers/test";
 
-/// The path that tells how the receivers are, which is campana's own.
+/// The path of receiver health (a campana extension).
 const HEALTH: &str = "/api/v2/receivers/health";
 
-/// The path of the API's description, which is campana's own.
+/// The path of the OpenAPI description (a campana extension).
 const DESCRIPTION: &str = "/api/v2/openapi.yaml";
 
 struct Plain {
@@ -108,7 +108,7 @@ const PLAIN: [Plain; 9] = [
 const V1_SILENCE: Plain =
     Plain { path: "/api/v1/silence/:sid", methods: &["DELETE", "GET"], endpoint: Endpoint::V1 };
 
-/// Finds where a request leads, or answers it at once.
+/// Routes a request, or returns an immediate response such as a redirect or a 404.
 pub(super) fn route<'a>(mount: &Mount, head: &Head<'a>) -> Result<Target<'a>, Response> {
     route_below(mount, prefix_of(mount, head), head)
 }
@@ -153,8 +153,8 @@ fn route_below<'a>(mount: &Mount, prefix: &str, head: &Head<'a>) -> Result<Targe
     if inside.starts_with("/api/v2/") {
         return route_v2(head, inside, raw.strip_prefix(prefix).unwrap_or(raw));
     }
-    // Links to the second UI that Alertmanager has since version 0.35; browsers keep what follows
-    // #.
+    // Redirect links to the second UI that Alertmanager added in version 0.35. Browsers keep the
+    // fragment.
     if matches!(inside, "/ui" | "/ui/") && head.method == "GET" {
         return Err(Response::redirect(302, mount.link_prefix(head) + "/", true));
     }
@@ -192,7 +192,7 @@ fn route_plain<'a>(mount: &Mount, head: &Head<'_>, inside: &str) -> Result<Targe
             return target(Endpoint::Page, "/");
         }
     }
-    // A slash too many or too few, or another case, leads to the route that was meant.
+    // Redirect a path that differs from a route only in case or in a trailing slash.
     let trimmed = inside.trim_end_matches('/');
     let meant = PLAIN.iter().find(|plain| {
         plain.path.trim_end_matches('/').eq_ignore_ascii_case(trimmed)
@@ -225,7 +225,7 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
         .map(String::from);
     // The methods of each path, sorted.
     let (handler, operations): (_, &[(&str, Operation)]) = match path {
-        // Only to say which method it has; GET was answered above.
+        // Only used to report the allowed method; GET was handled above.
         DESCRIPTION => (DESCRIPTION, &[("GET", Operation::Status)]),
         "/api/v2/history" => ("/api/v2/history", &[("GET", Operation::History(Form::Events))]),
         "/api/v2/history/problems" => {
@@ -274,7 +274,7 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
     Err(Response::error(405, 405, &text).header("Allow", methods).handler(handler))
 }
 
-/// Answers a method that a known path does not have; OPTIONS asks for just this answer.
+/// Responds to an unsupported method on a known path. OPTIONS gets the same `Allow` header.
 fn not_allowed(method: &str, methods: &[&str]) -> Response {
     let response = match method {
         "OPTIONS" => Response::empty(200),
@@ -290,7 +290,7 @@ fn not_found() -> Response {
 fn redirect(status: u16, head: &Head<'_>, path: &str) -> Response {
     let mut location = String::new();
     escape_path(&mut location, path);
-    // Bytes that could end the header line never reach it: a target has none.
+    // Copy only a printable ASCII query, so that no byte can terminate the header line.
     if let Some(query) =
         head.raw_query().filter(|query| query.bytes().all(|b| b > b' ' && b < 0x7f))
     {

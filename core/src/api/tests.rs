@@ -33,7 +33,7 @@ fn head<'a>(
     Head { method, target, headers }
 }
 
-/// Sends a request that must be answered at once.
+/// Sends a request that must get an immediate response.
 fn send(site: &Site, head: &Head<'_>, body: &[u8]) -> Response {
     match site.admit(head) {
         Admit::Respond(response) => response,
@@ -281,7 +281,7 @@ fn methods_media_types_and_sizes() {
 
 const ORIGIN: (&str, &str) = ("Origin", "https://ui.example");
 
-/// Asks as a browser does before it sends a request of another origin's page.
+/// Sends a CORS preflight request.
 fn preflight(site: &Site, target: &str, method: &'static str, headers: &'static str) -> Response {
     let all = [
         ORIGIN,
@@ -321,7 +321,7 @@ fn what_browsers_send_unasked_changes_nothing() {
     let kinds = ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data", ""];
     for target in ["/api/v2/silences", "/api/v2/alerts"] {
         for kind in kinds {
-            // Over HTTP/2 a head need not tell a length.
+            // An HTTP/2 request head does not have to include a length.
             for headers in
                 [&[ORIGIN, ("Content-Type", kind), length][..], &[("Content-Type", kind)]]
             {
@@ -362,7 +362,7 @@ fn an_origin_that_is_allowed_may_use_the_api() {
     assert_eq!(ask("DELETE", ""), "https://ui.example DELETE");
     assert_eq!(ask("POST", "x-secret"), "");
     assert_eq!(ask("PUT", ""), "");
-    // The permission is for the API; the rest never says anything.
+    // CORS applies only to the API; other endpoints never send its headers.
     for (method, target) in [("GET", "/-/healthy"), ("PUT", "/metrics"), ("OPTIONS", "/-/reload")] {
         let response = send(&site, &head(method, target, &[ORIGIN]), b"");
         assert_eq!(permissions(&response), [""; 0], "{target}");
@@ -509,7 +509,7 @@ proptest! {
     }
 }
 
-/// The paths and methods of the description, read by its indentation.
+/// Returns the paths and methods of the OpenAPI description, parsed by indentation.
 fn described() -> Vec<(String, String)> {
     let mut path = String::new();
     let mut found = Vec::new();
@@ -536,7 +536,7 @@ fn the_description_has_every_operation_and_no_other() {
     );
     let mut described = described();
     described.sort();
-    // A new operation has no place here until it is written down.
+    // The match is exhaustive, so a new operation must be added here.
     let place = |operation| match operation {
         Operation::Status => ("/api/v2/status", "GET"),
         Operation::Receivers => ("/api/v2/receivers", "GET"),
@@ -597,7 +597,7 @@ fn the_description_has_every_operation_and_no_other() {
             route(&Mount::default(), &head(method, &target, &[])).map(|it| it.handler)
         };
         assert_eq!(answer(method).ok(), Some(&**path), "{method}");
-        // All methods that are not described are refused.
+        // Every undocumented method is rejected.
         let others = ["GET", "POST", "PUT", "DELETE", "HEAD"].into_iter();
         let has = |it: &&str| described.contains(&(path.clone(), (*it).to_owned()));
         for other in others.filter(|it| !has(it)) {

@@ -1,9 +1,9 @@
-//! The check of a `generatorURL`: what Go's `url.ParseRequestURI` accepts, with any fragment.
+//! Validates a `generatorURL` like Go's `url.ParseRequestURI`, but allows any fragment.
 
-/// Tells whether a text is a request URI: an absolute URL or an absolute path.
+/// Returns whether `text` is a request URI: an absolute URL or an absolute path.
 pub(super) fn is_request_uri(text: &str) -> bool {
     let text = memchr::memchr(b'#', text.as_bytes()).map_or(text, |at| &text[..at]);
-    // Without an early end it looks at many bytes at once.
+    // A fold has no early exit, so it can be vectorized.
     if text.bytes().fold(false, |any, b| any | (b < 0x20) | (b == 0x7f)) {
         return false;
     }
@@ -13,7 +13,7 @@ pub(super) fn is_request_uri(text: &str) -> bool {
     let Some((has_scheme, rest)) = scheme(text) else { return false };
     let rest = memchr::memchr(b'?', rest.as_bytes()).map_or(rest, |at| &rest[..at]);
     if !rest.starts_with('/') {
-        // `mailto:x` is opaque and taken as it is.
+        // An opaque URL such as `mailto:x` is accepted as is.
         return has_scheme;
     }
     let Some(rest) = rest.strip_prefix("//").filter(|_| has_scheme) else {
@@ -24,7 +24,7 @@ pub(super) fn is_request_uri(text: &str) -> bool {
     is_authority(authority) && has_valid_escapes(path)
 }
 
-/// Splits off a scheme and tells whether there is one; `None` for a text that starts with a colon.
+/// Splits off the scheme and returns whether there was one; `None` if `text` starts with a colon.
 fn scheme(text: &str) -> Option<(bool, &str)> {
     for (i, byte) in text.bytes().enumerate() {
         match byte {
@@ -57,7 +57,7 @@ fn is_host(host: &str) -> bool {
     let allowed = |b: u8| {
         !b.is_ascii() || b.is_ascii_alphanumeric() || b"-_.~!$&'()*+,;=:[]<>\"%".contains(&b)
     };
-    // A host may escape bytes outside ASCII only.
+    // In a host, only non-ASCII bytes may be percent-encoded.
     let escapes_high = memchr::memchr_iter(b'%', name.as_bytes()).all(|at| {
         let digit = name.as_bytes().get(at + 1);
         digit.is_some_and(|b| matches!(b, b'8' | b'9' | b'a'..=b'f' | b'A'..=b'F'))

@@ -1,4 +1,4 @@
-//! What another configuration would have made of the past: how a client asks, and what it is told.
+//! The what-if API, which replays history with another configuration: requests and responses.
 
 use alloc::{
     format,
@@ -20,23 +20,23 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// What a request asks.
+/// A request to the what-if API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum WhatIfAsk {
-    /// Begin with a question.
+    /// Start a job.
     Begin {
-        /// The other configuration.
+        /// The configuration to try.
         config: String,
-        /// How far to go back.
+        /// The length of the period to replay, up to now.
         since: Duration,
     },
-    /// How far it is, and its answer.
+    /// Get the progress and the result of the job with this ID.
     Look(u64),
-    /// Stop.
+    /// Cancel the job with this ID.
     Cancel(u64),
 }
 
-/// Reads a question.
+/// Parses a request to start a job.
 pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfAsk, Response> {
     let since = match params.all("since").last().filter(|text| !text.is_empty()) {
         None => Duration::from_secs(7 * 86_400),
@@ -75,7 +75,7 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
     Ok(config.ok_or_else(missing)?.into_owned())
 }
 
-/// Reads the number of a question.
+/// Parses a job ID.
 pub(super) fn number(id: &str) -> Result<u64, Response> {
     id.parse().map_err(|_| {
         let text = format!("id in path must be a number: {}", quote(id));
@@ -83,7 +83,7 @@ pub(super) fn number(id: &str) -> Result<u64, Response> {
     })
 }
 
-/// Makes the answer about a question.
+/// Builds the response with the status of a job.
 pub(super) fn answer(result: &Result<Option<Question>, String>) -> Response {
     let state = match result {
         Ok(Some(state)) => state,

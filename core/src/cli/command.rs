@@ -1,20 +1,20 @@
-//! Command lines as tables: what flags, commands and values there are. Texts such as help, manuals
-//! and completions are made from the same tables that words are read by.
+//! Declarative descriptions of commands, flags and positional arguments. The same tables drive
+//! parsing, help texts, man pages and shell completions.
 
-/// What a flag's value is.
+/// The type of a flag's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// Any text.
+    /// Any string.
     Text,
     /// No value: `--name` or `--no-name`.
     Switch,
-    /// A span of time: Go's syntax, and `d` and `w`.
+    /// A duration in Go's syntax, extended with `d` and `w`.
     Duration,
-    /// A whole number, negative ones included.
+    /// An integer, which may be negative.
     Integer,
     /// A decimal number.
     Number,
-    /// One of these words, in any case.
+    /// One of these words, case-insensitive.
     Choice(&'static [&'static str]),
     /// The path of a file.
     File,
@@ -25,28 +25,28 @@ pub enum Kind {
 pub struct Flag {
     /// The long name, without dashes.
     pub name: &'static str,
-    /// The letter that stands for it after one dash.
+    /// The letter of the short form, if there is one.
     pub short: Option<char>,
-    /// What stands for the value in the help where there is no default.
+    /// The placeholder that the help shows for a value without a default.
     pub placeholder: &'static str,
     /// The value when the flag is absent.
     pub default: &'static str,
-    /// What it does.
+    /// The help text.
     pub help: &'static str,
-    /// What its value is.
+    /// The type of the value.
     pub kind: Kind,
-    /// Whether it may be given more than once.
+    /// Whether the flag may be repeated.
     pub repeatable: bool,
-    /// Whether it must be given.
+    /// Whether the flag is required.
     pub required: bool,
-    /// Whether help and completions leave it out.
+    /// Whether help and completions omit the flag.
     pub hidden: bool,
-    /// Why a value other than the default is refused, for parts that do not exist yet.
+    /// For an unimplemented feature, the reason why non-default values are rejected.
     pub missing: Option<&'static str>,
 }
 
 impl Flag {
-    /// Makes a flag that is optional and given at most once.
+    /// Creates an optional, non-repeatable flag.
     pub const fn new(
         name: &'static str,
         kind: Kind,
@@ -67,73 +67,73 @@ impl Flag {
         }
     }
 
-    /// Names what stands for the value in the help.
+    /// Sets the placeholder that the help shows for the value.
     pub const fn of(self, placeholder: &'static str) -> Self {
         Self { placeholder, ..self }
     }
 
-    /// Adds the letter that stands for the flag.
+    /// Sets the letter of the short form.
     pub const fn short(self, letter: char) -> Self {
         Self { short: Some(letter), ..self }
     }
 
-    /// Lets the flag be given more than once.
+    /// Allows the flag to be repeated.
     pub const fn repeated(self) -> Self {
         Self { repeatable: true, ..self }
     }
 
-    /// Refuses command lines without the flag.
+    /// Makes the flag required.
     pub const fn required(self) -> Self {
         Self { required: true, ..self }
     }
 
-    /// Leaves the flag out of help and completions.
+    /// Omits the flag from help and completions.
     pub const fn hidden(self) -> Self {
         Self { hidden: true, ..self }
     }
 
-    /// Refuses values other than the default.
+    /// Rejects non-default values with the reason `why`.
     pub const fn missing(self, why: &'static str) -> Self {
         Self { missing: Some(why), ..self }
     }
 }
 
-/// The values that follow a command: any number of them.
+/// The positional arguments of a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Values {
-    /// What one is called in the help.
+    /// The name of an argument in the help.
     pub name: &'static str,
-    /// What they are.
+    /// The help text.
     pub help: &'static str,
-    /// Whether there is at most one.
+    /// Whether at most one argument is allowed.
     pub single: bool,
-    /// Whether they are paths of files.
+    /// Whether the arguments are file paths.
     pub files: bool,
 }
 
-/// A command, or the whole program: its flags, its values, or the commands below it.
+/// A command or a whole program, with its flags and its positional arguments or subcommands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Command {
-    /// The word that selects it; the program's table has the program's name.
+    /// The name of the command or program.
     pub name: &'static str,
-    /// What it does, in one line.
+    /// A one-line summary.
     pub help: &'static str,
-    /// More about it, in paragraphs separated by empty lines.
+    /// The long description, in paragraphs separated by blank lines.
     pub more: &'static str,
-    /// Command lines, each with what it does.
+    /// Example command lines, each with its description.
     pub examples: &'static [(&'static str, &'static str)],
-    /// Its flags, besides those of the commands above.
+    /// The command's flags, in addition to those of its parents.
     pub flags: &'static [Flag],
-    /// The values that follow it, if it takes any.
+    /// The positional arguments, if the command takes any.
     pub values: Option<Values>,
-    /// The commands below.
+    /// The subcommands.
     pub commands: &'static [Self],
-    /// Which command below is meant when none is named.
+    /// The subcommand to use if none is given.
     pub default: Option<&'static str>,
 }
 
 impl Command {
-    /// Makes a command that takes nothing.
+    /// Creates a command without flags, arguments or subcommands.
     pub const fn new(name: &'static str, help: &'static str) -> Self {
         Self {
             name,
@@ -147,7 +147,7 @@ impl Command {
         }
     }
 
-    /// Returns a command below by its name.
+    /// Returns the subcommand with the given name.
     pub fn command(&self, name: &str) -> Option<&'static Self> {
         self.commands.iter().find(|command| command.name == name)
     }

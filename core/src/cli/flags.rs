@@ -1,4 +1,4 @@
-//! The table of flags: the one place that knows their names, defaults and help.
+//! The flag table: the single source of flag names, defaults and help texts.
 
 use alloc::string::{String, ToString as _};
 
@@ -50,7 +50,7 @@ const fn flag(
     Row { flag: Flag::new(name, kind, default, help), in_history }
 }
 
-/// A flag of Alertmanager that means nothing here.
+/// An Alertmanager flag that is accepted without effect.
 const fn ignored(name: &'static str, kind: Kind, default: &'static str) -> Row {
     let flag = Flag::new(name, kind, default, "Accepted, without effect.").hidden();
     Row { flag, in_history: Unrecorded }
@@ -442,7 +442,7 @@ pub(super) const FLAGS: &[Flag] = &{
 pub(super) const SERVER: Command =
     Command { flags: FLAGS, ..Command::new("campana", "An alert manager.") };
 
-/// The features of `--enable-feature`: name and what it does.
+/// The names and descriptions of the features of `--enable-feature`.
 pub const FEATURES: &[(&str, &str)] = &[
     ("alert-names-in-metrics", "adds alertname to alertmanager_alerts_limited_total"),
     ("receiver-name-in-metrics", "adds receiver_name to the notification metrics"),

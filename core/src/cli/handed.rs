@@ -1,18 +1,18 @@
-//! Sockets that a service manager hands over when it starts the process.
+//! Socket activation: listeners that the service manager passes to the process at startup.
 
 use alloc::{format, string::String};
 use core::ops::Range;
 
 use crate::limits::HANDED_SOCKETS_MAX;
 
-/// The first file that is handed over.
+/// The first file descriptor that the service manager passes.
 const FIRST: i32 = 3;
 
-/// Returns the numbers of the files that are handed over, from the variables `LISTEN_PID` and
-/// `LISTEN_FDS` that tell them to the process `pid`.
+/// Returns the file descriptors passed to the process `pid`, given the values of `LISTEN_PID` and
+/// `LISTEN_FDS`.
 ///
 /// # Errors
-/// That there are none, or that the variables mean another process.
+/// Fails if there are none, or if the variables refer to another process.
 pub fn handed_over(
     pid: i32,
     listen_pid: Option<&str>,

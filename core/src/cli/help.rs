@@ -1,4 +1,4 @@
-//! The texts of `--help` and `--version`.
+//! The output of `--help` and `--version`.
 
 use alloc::{
     format,
@@ -14,7 +14,7 @@ use crate::metrics::Build;
 
 /// The column where the help of a flag begins.
 const COLUMN: usize = 31;
-/// The longest line.
+/// The maximum line length.
 const WIDTH: usize = 90;
 
 /// Returns the text of `--help`.
@@ -34,7 +34,7 @@ pub(super) fn help(program: &str) -> String {
     out
 }
 
-/// Returns how a flag is written, with its default.
+/// Returns the left column of a flag's help: its syntax and default.
 pub(super) fn left(flag: &Flag, program: &str) -> String {
     let default = default(program, flag);
     match flag.kind {
@@ -47,7 +47,7 @@ pub(super) fn left(flag: &Flag, program: &str) -> String {
     }
 }
 
-/// Returns what a flag does.
+/// Returns the right column of a flag's help: its description.
 pub(super) fn right(flag: &Flag, program: &str) -> String {
     let mut help = flag.help.to_string();
     if flag.name == "config.file" && !is_alertmanager(program) {
@@ -87,8 +87,8 @@ fn entry(out: &mut String, left: &str, right: &str) {
     out.push('\n');
 }
 
-/// Returns the text of `--version`. A program called by the name of Alertmanager's server or tool
-/// answers as that one.
+/// Returns the output of `--version`. When invoked under the name of Alertmanager or `amtool`, the
+/// binary reports the compatible Alertmanager version.
 pub fn version(program: &str) -> String {
     let build = Build::this();
     let is_tool = program.strip_suffix(".exe").unwrap_or(program) == "amtool";

@@ -1,5 +1,4 @@
-//! Manual pages in the language of `man`: what the pages of all programs share, and the servers'
-//! own.
+//! Man pages in roff: helpers for all binaries, and the server's page.
 
 use alloc::{
     format,
@@ -12,7 +11,7 @@ use super::{
 };
 use crate::metrics::Build;
 
-/// Returns the head of a page: title, name and what the program does.
+/// Returns the header of a man page: title, name and summary.
 pub fn head(program: &str, what: &str) -> String {
     format!(
         ".TH {} 1 \"\" \"campana {}\" \"User Commands\"\n.SH NAME\n{program} \\- {}\n",
@@ -27,13 +26,13 @@ pub fn option(out: &mut String, usage: &str, help: &str) {
     out.push_str(&format!(".TP\n.B {}\n{}\n", escape(usage), escape(help)));
 }
 
-/// Escapes what the language of manuals would obey.
+/// Escapes the characters that roff would interpret.
 pub fn escape(text: &str) -> String {
     let text = text.replace('\\', "\\e").replace('-', "\\-").replace('`', "\"");
     if text.starts_with(['.', '\'']) { format!("\\&{text}") } else { text }
 }
 
-/// Returns the page of a server.
+/// Returns the server's man page.
 pub(super) fn server(program: &str) -> String {
     let mut out = head(program, "drop-in replacement for Prometheus Alertmanager");
     out.push_str(&format!(".SH SYNOPSIS\n.B {program}\n[options]\n.SH DESCRIPTION\n"));

@@ -28,8 +28,8 @@ use crate::{
     wire::text::invisible,
 };
 
-/// The names by which Alertmanager is called, with the configuration file and the folder for data
-/// that it has by default then. The second is Debian's.
+/// The names of Alertmanager's binary, each with its default configuration file and data directory.
+/// The second is Debian's.
 const ALERTMANAGERS: [(&str, &str, &str); 2] = [
     ("alertmanager", "alertmanager.yml", "data/"),
     (
@@ -39,19 +39,19 @@ const ALERTMANAGERS: [(&str, &str, &str); 2] = [
     ),
 ];
 
-/// Returns the default paths of a program that is called by a name of Alertmanager.
+/// Returns the default paths if `program` is one of Alertmanager's names.
 fn paths(program: &str) -> Option<(&'static str, &'static str)> {
     let program = program.strip_suffix(".exe").unwrap_or(program);
     let known = ALERTMANAGERS.iter().find(|(name, ..)| *name == program);
     known.map(|(_, config, data)| (*config, *data))
 }
 
-/// Tells whether the program speaks as Alertmanager because it was called by a name of it.
+/// Returns whether the binary was invoked under one of Alertmanager's names.
 pub(super) fn is_alertmanager(program: &str) -> bool {
     paths(program).is_some()
 }
 
-/// Returns the value of a flag that is not given.
+/// Returns the default value of a flag.
 pub(super) fn default(program: &str, flag: &Flag) -> &'static str {
     match (flag.name, paths(program)) {
         ("config.file", Some((config, _))) => config,
@@ -62,8 +62,8 @@ pub(super) fn default(program: &str, flag: &Flag) -> &'static str {
 
 /// Parses a command line, whose first argument is the path of the program.
 ///
-/// `read_file` returns the text of a file, for arguments of the form `@file`. The error is the
-/// whole text for standard error, without a newline; the exit status is 1.
+/// `read_file` returns the contents of a file, for `@file` arguments. The error is the complete
+/// message for standard error, without a trailing newline; the caller exits with status 1.
 pub fn parse(
     argv: &[String],
     read_file: &mut dyn FnMut(&str) -> Result<String, String>,
@@ -80,7 +80,7 @@ fn run(
     argv: &[String],
     read_file: &mut dyn FnMut(&str) -> Result<String, String>,
 ) -> Result<Invocation, String> {
-    // What packages and shells ask for.
+    // Hidden flags for packaging and shell completion.
     let texts = match argv.first().map_or("", |first| first) {
         "--help-long" => Some(help::help(program)),
         "--help-man" => Some(manual::server(program)),
@@ -94,7 +94,7 @@ fn run(
     }
     let mut line = Scanned::default();
     let scanned = scan(&flags::SERVER, argv, read_file, &mut line);
-    // Help wins over a mistake that follows it; the version does not.
+    // `--help` takes precedence over a later error; `--version` does not.
     if line.help {
         return Ok(Invocation::Print(help::help(program)));
     }
@@ -118,7 +118,7 @@ pub(super) fn defaults(program: &str) -> Result<Options, String> {
     options(program, &Given::default())
 }
 
-/// Typed reading of flags.
+/// Typed accessors for flag values.
 struct Values<'a> {
     program: &'a str,
     given: &'a Given,
@@ -158,7 +158,7 @@ impl Values<'_> {
         Ok(Duration::from_nanos(u64::try_from(nanos).unwrap_or(0)))
     }
 
-    /// Reads a duration that may be zero.
+    /// Reads a duration that may be zero but not negative.
     fn span(&self, name: &'static str) -> Result<Duration, String> {
         let text = self.text(name);
         let is_negative = parse_flag(text).is_ok_and(|nanos| nanos < 0);
@@ -188,7 +188,7 @@ impl Values<'_> {
         parse_integer(text).ok_or_else(|| invalid(name, text, "not a whole number"))
     }
 
-    /// Reads a limit, where zero and less mean none.
+    /// Reads a limit; zero or less means no limit.
     fn limit(&self, name: &'static str) -> Result<u64, String> {
         self.integer(name).map(|n| u64::try_from(n).unwrap_or(0))
     }
@@ -235,7 +235,7 @@ fn invalid(name: &str, text: &str, why: &str) -> String {
     format!("invalid value {text:?} for flag '--{name}': {why}")
 }
 
-/// Refuses values that ask for parts this version does not have.
+/// Rejects values that request features which this version does not implement.
 fn refuse_missing(given: &Given) -> Result<(), String> {
     for flag in FLAGS {
         let (Some(why), Some(values)) = (flag.missing, given.get(flag.name)) else { continue };
@@ -276,12 +276,12 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
         storage_repair: v.switch("storage.repair"),
         storage_export: v.optional("storage.export"),
         data_retention: match v.duration("data.retention")? {
-            // Without a log every flush would tell everything again.
+            // Without a notification log, every flush would notify again.
             Duration::ZERO => RETENTION_OF_ZERO,
             retention => retention,
         },
         maintenance_interval: match v.span("data.maintenance-interval")? {
-            // Alertmanager never saves anything then but at its end.
+            // With zero, Alertmanager saves its state only at shutdown.
             Duration::ZERO => MAINTENANCE_INTERVAL,
             interval => interval,
         },
@@ -411,7 +411,7 @@ fn features(text: &str) -> Result<Features, String> {
     Ok(features)
 }
 
-/// Checks the form of an address to listen on: `host:port`, IPv6 hosts in brackets.
+/// Validates a listen address: `host:port`, with IPv6 hosts in brackets.
 fn listen_address(address: &str) -> Result<(), String> {
     let name = "web.listen-address";
     if address.starts_with("vsock://") {
@@ -426,7 +426,7 @@ fn listen_address(address: &str) -> Result<(), String> {
     let Some((host, port)) = address.rsplit_once(':') else {
         return Err(invalid(name, address, "missing port in address"));
     };
-    // The runtime looks up service names, and takes a free port for an empty one.
+    // The runtime resolves service names, and picks a free port if the port is empty.
     let is_service = port.starts_with(|c: char| c.is_ascii_alphabetic());
     if !port.is_empty() && !is_service && port.parse::<u16>().is_err() {
         return Err(invalid(name, address, "the port must be a number from 0 to 65535"));

@@ -28,8 +28,8 @@ impl Options {
         words.join(" ")
     }
 
-    /// Returns the options of [recorded flags](Self::recorded_flags). Those of a later version are
-    /// left out.
+    /// Parses [recorded flags](Self::recorded_flags) into options. Unknown flags, such as those of
+    /// a later version, are ignored.
     pub(crate) fn of_recorded(flags: &str) -> Self {
         let read = |words: &[&str]| {
             let argv = ["campana"].iter().chain(words).map(|word| String::from(*word));

@@ -1,5 +1,5 @@
-//! From words to flags, commands and values, in the dialect of Alertmanager's flag library
-//! (kingpin).
+//! Splits arguments into flags, commands and positional arguments, with the syntax of
+//! Alertmanager's flag library (kingpin).
 
 use alloc::{
     borrow::ToOwned as _,
@@ -16,49 +16,49 @@ use crate::limits::CLI_ARGUMENTS_MAX;
 /// `false`.
 pub type Given = BTreeMap<&'static str, Vec<String>>;
 
-/// What a command line says.
+/// A scanned command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Scanned {
-    /// The commands from the outermost to the one that is meant.
+    /// The selected commands, from the outermost to the innermost.
     pub commands: Vec<&'static Command>,
     /// The flags.
     pub given: Given,
-    /// The values.
+    /// The positional arguments.
     pub values: Vec<String>,
-    /// Whether help is asked for.
+    /// Whether `--help` was given.
     pub help: bool,
-    /// Whether the version is asked for.
+    /// Whether `--version` was given.
     pub version: bool,
 }
 
 impl Scanned {
-    /// Returns the table of the command that is meant.
+    /// Returns the innermost selected command, or `program` if there is none.
     pub fn command<'a>(&self, program: &'a Command) -> &'a Command {
         self.commands.last().copied().unwrap_or(program)
     }
 
-    /// Returns a flag of the program or of the commands that are meant, with its table entry.
+    /// Finds a flag of the program or of a selected command by its long name.
     pub fn find(&self, program: &Command, name: &str) -> Option<&'static Flag> {
         self.flags(program).find(|flag| flag.name == name)
     }
 
-    /// Returns the program's flags and those of the commands that are meant.
+    /// Returns the flags of the program and of the selected commands.
     pub fn flags(&self, program: &Command) -> impl Iterator<Item = &'static Flag> {
         let below = self.commands.iter().flat_map(|command| command.flags);
         program.flags.iter().chain(below)
     }
 }
 
-/// Returns the text of a file, for arguments of the form `@file`.
+/// A function that returns the contents of a file, for `@file` arguments.
 pub type ReadFile<'a> = &'a mut dyn FnMut(&str) -> Result<String, String>;
 
-/// Reads the words after the program's name.
+/// Scans the arguments after the program name.
 ///
-/// What was read up to a mistake stays in `scanned`, since help is given also for a line that goes
-/// on wrong.
+/// Everything before an error stays in `scanned`, because `--help` works even if a later argument
+/// is invalid.
 ///
 /// # Errors
-/// The words do not fit the table; said as the library says it.
+/// Fails with kingpin's message if the arguments do not match the table.
 pub fn scan(
     program: &Command,
     words: &[String],
@@ -75,21 +75,21 @@ pub fn scan(
     line.scan(read_file)
 }
 
-/// A command line on its way from words to what they say.
+/// The state of scanning a command line.
 struct Line<'a> {
     program: &'a Command,
     arguments: VecDeque<String>,
-    /// Words read so far, those of files included.
+    /// The number of arguments read so far, including those from files.
     read: usize,
     /// Whether `--` has been read.
     only_values: bool,
     scanned: &'a mut Scanned,
 }
 
-/// One word.
+/// One command-line token.
 enum Word {
     Flag(String, Option<String>),
-    /// A letter after one dash, and what follows it in the same word.
+    /// A short flag, and the rest of the same argument.
     Short(char, String),
     Value(String),
 }
@@ -109,12 +109,12 @@ impl Line<'_> {
         Ok(())
     }
 
-    /// The command read last.
+    /// Returns the innermost command so far.
     fn command(&self) -> &Command {
         self.scanned.command(self.program)
     }
 
-    /// Goes on to the command that is meant when none is named.
+    /// Selects the default subcommand and returns whether there is one.
     fn enter_default(&mut self) -> bool {
         let command = self.command();
         let below = command.default.and_then(|name| command.command(name));
@@ -122,7 +122,7 @@ impl Line<'_> {
         below.is_some()
     }
 
-    /// Finds a flag, in the default commands below as well, which it enters then.
+    /// Finds a flag, descending into default subcommands if necessary.
     fn find(&mut self, of: impl Fn(&Flag) -> bool) -> Option<&'static Flag> {
         loop {
             if let Some(flag) = self.scanned.flags(self.program).find(|flag| of(flag)) {
@@ -134,7 +134,7 @@ impl Line<'_> {
         }
     }
 
-    /// Takes a word that is no flag: a command or a value.
+    /// Handles a token that is not a flag: a subcommand or a positional argument.
     fn value(&mut self, text: String) -> Result<(), String> {
         loop {
             let command = self.command();
@@ -158,7 +158,7 @@ impl Line<'_> {
         }
     }
 
-    /// Takes the next word, after putting the lines of an `@file` in its place.
+    /// Returns the next token, expanding an `@file` argument to the lines of the file.
     fn next(&mut self, read_file: ReadFile<'_>) -> Result<Option<Word>, String> {
         while let Some(argument) = self.arguments.pop_front() {
             self.read += 1;
@@ -203,7 +203,7 @@ impl Line<'_> {
             }
         };
         if flag.is_none_or(|flag| flag.kind == Kind::Switch) {
-            // Letters may be joined: what follows is another one.
+            // Short flags may be combined, so the rest is another short flag.
             if !rest.is_empty() {
                 self.arguments.push_front(format!("-{rest}"));
             }
@@ -252,7 +252,7 @@ impl Line<'_> {
             || self.find(|flag| flag.name == name).is_some_and(|flag| flag.kind == Kind::Switch)
     }
 
-    /// Takes a flag's value, from its own word or the next one.
+    /// Takes a flag's value from the same argument or from the next one.
     fn take(
         &mut self,
         flag: &'static Flag,

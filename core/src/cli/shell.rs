@@ -1,4 +1,4 @@
-//! Completions of shells. The scripts ask the program itself, so they are as true as its table.
+//! Shell completions. The scripts call the binary, so they always match its flag table.
 
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 
@@ -7,10 +7,11 @@ use super::{
     flags::FLAGS,
 };
 
-/// The flag by which scripts ask: the words of the line follow, the last one is being written.
+/// The flag that requests completions. The words of the command line follow it, and the last one is
+/// completed.
 pub const ASK: &str = "--completion-bash";
 
-/// Returns how a flag is offered: a switch that is on, as the way to switch it off.
+/// Returns the completion for a flag. A switch that is on by default is offered as `--no-name`.
 pub fn offered(flag: &Flag) -> String {
     match (flag.kind, flag.default) {
         (Kind::Switch, "true") => format!("--no-{}", flag.name),
@@ -18,7 +19,7 @@ pub fn offered(flag: &Flag) -> String {
     }
 }
 
-/// Returns the words that can be the value of a flag.
+/// Returns the possible values of a flag, if they are a fixed set.
 pub fn words_of(flag: &Flag) -> Vec<String> {
     match flag.kind {
         Kind::Choice(words) => words.iter().map(|word| (*word).to_owned()).collect(),
@@ -26,8 +27,8 @@ pub fn words_of(flag: &Flag) -> Vec<String> {
     }
 }
 
-/// Returns what the last word of a server's command line could become, one on a line. Nothing
-/// means: a file.
+/// Returns the completions for the last word of a server command line, one per line. With an empty
+/// result, the shell completes file names.
 pub(super) fn server(words: &[String]) -> String {
     let (last, before) = words.split_last().map_or(("", words), |(last, rest)| (last, rest));
     let find = |word: &str| {
@@ -49,7 +50,7 @@ pub(super) fn server(words: &[String]) -> String {
     found.iter().map(|word| format!("{word}\n")).collect()
 }
 
-/// Returns the script of a shell, for a program of this name.
+/// Returns the completion script for `shell` and `program`; `None` for an unsupported shell.
 pub fn script(shell: &str, program: &str) -> Option<String> {
     let name: String =
         program.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect();

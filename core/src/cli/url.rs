@@ -1,4 +1,4 @@
-//! The URL users reach the server by, and the prefix its routes get from it.
+//! The server's external URL, and the route prefix derived from it.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::Options;
 
-/// Where users reach the server, and under which prefix it serves.
+/// The server's external URL and route prefix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExternalUrl {
-    /// The URL without a slash at its end, for links and templates.
+    /// The URL without a trailing slash, for links and templates.
     pub text: String,
-    /// The prefix of all routes: `/`, or `/` and segments without a slash at the end.
+    /// The prefix of all routes: `/`, or an absolute path without a trailing slash.
     pub route_prefix: String,
 }
 
@@ -28,11 +28,11 @@ impl ExternalUrl {
     }
 }
 
-/// Works out the external URL and the route prefix.
+/// Determines the external URL and the route prefix.
 ///
 /// Without `--web.external-url` the URL is `http://<hostname>:<bound_port>`, where the port is the
-/// one the first listener really got. The prefix is `--web.route-prefix` or the URL's path. Fails
-/// on a URL that is not http or https.
+/// one that the first listener is bound to. The prefix is `--web.route-prefix` or the URL's path.
+/// Fails if the scheme is not http or https.
 pub fn resolve_external_url(
     options: &Options,
     hostname: &str,
@@ -58,10 +58,10 @@ pub fn resolve_external_url(
     })
 }
 
-/// Returns the words that welcome whoever starts the server without a configuration: where it
-/// listens, and a command to paste. `address` is the first listener's.
+/// Returns the welcome message for a server started without a configuration: its URL and an example
+/// command. `address` is that of the first listener.
 ///
-/// Plain text and no log line, whose quoting would spoil the command.
+/// The message is plain text, because the quoting of a log line would break the command.
 pub fn welcome(address: &str, external: &ExternalUrl) -> String {
     let (host, port) = address.rsplit_once(':').unwrap_or((address, "9093"));
     let host = if matches!(host, "" | "0.0.0.0" | "[::]") { "localhost" } else { host };
@@ -74,7 +74,7 @@ pub fn welcome(address: &str, external: &ExternalUrl) -> String {
     )
 }
 
-/// Returns the words that name a configuration which lies there and was not used.
+/// Returns the message about a configuration file that exists at `path` but was not loaded.
 pub fn unused(path: &str) -> String {
     format!(
         "Found a configuration in {path}, but it is not loaded. To use it, run:\n\n  campana \
@@ -82,7 +82,7 @@ pub fn unused(path: &str) -> String {
     )
 }
 
-/// Checks an external URL before anything listens.
+/// Validates an external URL before any listener is bound.
 pub(super) fn check(text: &str) -> Result<(), String> {
     let parts = split(text)?;
     decode(parts.path).map(drop).ok_or_else(|| refuse(text, "its path is not valid"))
@@ -92,7 +92,7 @@ struct Parts<'a> {
     scheme: String,
     authority: &'a str,
     path: &'a str,
-    /// The query and the fragment, with their marks.
+    /// The query and the fragment, including `?` and `#`.
     rest: &'a str,
 }
 
@@ -126,7 +126,7 @@ fn split(text: &str) -> Result<Parts<'_>, String> {
 }
 
 fn refuse(text: &str, why: &str) -> String {
-    // The text may hold a password, so it is not repeated in full.
+    // The URL may contain a password, so the user info is omitted.
     let shown = match text.rsplit_once('@') {
         Some((_, tail)) => format!("…@{tail}"),
         None => text.to_owned(),
@@ -134,7 +134,7 @@ fn refuse(text: &str, why: &str) -> String {
     format!("cannot use --web.external-url {shown:?}: {why}")
 }
 
-/// Decodes `%XX`; `None` on a broken escape.
+/// Decodes `%XX` escapes; `None` if one is invalid.
 fn decode(path: &str) -> Option<String> {
     if !path.contains('%') {
         return Some(path.to_string());

@@ -1,4 +1,4 @@
-//! One alert: what it is, who was told, what happened and what comes next.
+//! The alert detail page: status, notifications, timeline and forecast.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -38,7 +38,7 @@ use crate::{
     view::{ahead::Forecast, why::Why},
 };
 
-/// Steps of the timeline; what is older is left to the page of history.
+/// The maximum number of history steps in the timeline. The history page shows older ones.
 const STEPS_MAX: usize = 40;
 
 /// The maximum number of receivers whose next notification the timeline shows.
@@ -52,7 +52,7 @@ struct Step {
     /// The bold part.
     what: String,
     more: String,
-    /// What opens.
+    /// The expandable error details.
     detail: Option<String>,
 }
 
@@ -62,7 +62,7 @@ impl Step {
     }
 }
 
-/// Makes the page. `days` are those of which the past is shown, where it was asked for.
+/// Renders the page. `days` is the number of days of history to show, if requested.
 pub(super) fn page(
     cx: Context<'_>,
     fingerprint: &str,
@@ -145,7 +145,7 @@ fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
     }
 }
 
-/// Says in a sentence how the alert stands.
+/// Summarizes the alert's status in a sentence.
 fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Markup {
     let alert = &why.entry.alert;
     let class = severity_of(&alert.labels);
@@ -196,7 +196,7 @@ fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Ma
     }
 }
 
-/// What can be done. What most people do next is black.
+/// Renders the action buttons. The most common next action is highlighted.
 fn actions(
     cx: Context<'_>,
     (id, entry): (AlertId, &Entry),
@@ -330,7 +330,7 @@ fn forecast_steps(cx: Context<'_>, forecast: &Forecast) -> Vec<Step> {
     steps
 }
 
-/// Puts together what happened and what comes next, the latest first.
+/// Builds the timeline from the history and the forecast, latest first.
 fn steps(
     cx: Context<'_>,
     why: &Why<'_>,
@@ -349,7 +349,7 @@ fn steps(
             }
         }
     }
-    // History has a delivery when it is over.
+    // History records a delivery only once it has finished, so add the failing ones in progress.
     for it in trouble::failing(cx) {
         let is_its = |(group, _): &(&crate::group::Group, Vec<String>)| {
             cx.view.config.tree.route(group.route).receiver == it.receiver
@@ -401,7 +401,7 @@ fn fired(at: Timestamp, labels: &Labels) -> Step {
     Step { class, ..Step::new(at, sign, "Started firing".to_owned(), String::new()) }
 }
 
-/// Reads what happened to an alert from history.
+/// Builds the timeline steps of an alert from history.
 fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
     let at = Timestamp::from_micros;
     let mut steps: Vec<Step> = Vec::new();
@@ -431,7 +431,7 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                 let error = past.text(told.error);
                 if !error.is_empty() {
                     let what = format!("Delivery to {receiver} failed");
-                    // Attempts that failed one after the other are one step.
+                    // Consecutive failures are merged into one step.
                     if let Some(last) = steps.last_mut().filter(|last| last.what == what) {
                         last.at = now;
                         last.more = " repeatedly".to_owned();
@@ -484,7 +484,7 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
     steps.split_off(from)
 }
 
-/// Returns who took an alert by a mark that was just set.
+/// Returns who acknowledged an alert, if `silence` is a new acknowledgement that matches it.
 fn took(silence: &Silence, labels: &Labels) -> Option<String> {
     let set = silence.matcher_sets.first().filter(|_| told::is_mark(silence))?;
     let (own, others): (Vec<_>, Vec<_>) = set.iter().partition(|it| it.name() == "campana_on_it");
@@ -567,7 +567,7 @@ fn last(days: u32) -> String {
     if days == 1 { "Last 24 hours".to_owned() } else { format!("Last {days} days") }
 }
 
-/// Shows when the alert fired in the last days; the script brings it when the page is there.
+/// Shows when the alert fired in recent days. The script loads this section after the page.
 fn last_days(
     cx: Context<'_>,
     print: &str,
@@ -637,7 +637,7 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
     }
 }
 
-/// Says which alerts a route tells in one notification.
+/// Describes how a route groups alerts.
 fn told_together(by: &GroupBy) -> String {
     match by {
         GroupBy::All => "not grouped".to_owned(),
@@ -651,7 +651,7 @@ fn told_together(by: &GroupBy) -> String {
     }
 }
 
-/// Says which conditions lead to the receivers.
+/// Shows the alert's receivers and the matchers that route it to each.
 fn why_these(cx: Context<'_>, labels: &Labels) -> Markup {
     let mut ids = Vec::new();
     cx.view.config.tree.matches(labels, &mut ids);
@@ -685,7 +685,7 @@ fn why_these(cx: Context<'_>, labels: &Labels) -> Markup {
     }
 }
 
-/// Returns the conditions on the way to a route.
+/// Returns the matchers on the path from the root to a route.
 fn conditions(cx: Context<'_>, route: &Route) -> Vec<String> {
     let mut all = Vec::new();
     let mut here = Some(route);
@@ -696,7 +696,7 @@ fn conditions(cx: Context<'_>, route: &Route) -> Vec<String> {
     all
 }
 
-/// Shows an alert that the server has forgotten, where history has it.
+/// Renders an alert that is no longer in memory from history, or a 404 page.
 fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u32>) -> Rendered {
     let wanted = u64::from_str_radix(fingerprint, 16).ok();
     let found = past.and_then(|past| {

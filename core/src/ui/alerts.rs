@@ -1,4 +1,4 @@
-//! The alerts, one row a problem.
+//! The alert list, with one row per problem (a set of related alerts).
 
 use alloc::{
     borrow::ToOwned,
@@ -35,26 +35,26 @@ use crate::{
     view::{AlertFilter, Scratch},
 };
 
-/// What the address of the page asks for.
+/// The query parameters of the alert list.
 #[derive(Clone, Debug)]
 pub struct Choice {
     filters: Vec<String>,
-    /// What was typed into the search.
+    /// The text in the search box.
     typed: String,
-    /// A condition that stands there to be changed.
+    /// The filter that is being edited.
     edit: String,
     receiver: String,
     states: States,
     rows: Rows,
     order: Order,
-    /// The problem that is shown whole, and alone.
+    /// The ID of the problem to show on its own, with all its alerts.
     open: String,
-    /// Whether all rows are open.
+    /// Whether all rows are expanded.
     all_open: bool,
     page: usize,
 }
 
-/// The ways to make rows, with the words for them in addresses and on the page.
+/// The row groupings, each with its parameter value and its label.
 const ROWS: [(&str, &str); 5] = [
     ("problem", "Problem (alerts notified together)"),
     ("name", "Alert name"),
@@ -70,7 +70,7 @@ const ORDERS: [(Order, &str, &str); 3] = [
 ];
 
 impl Choice {
-    /// Reads the parameters, in the spelling of the links that are about.
+    /// Parses the query parameters, including the spellings of existing links.
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
         let flag = |name: &str, default: bool| {
             last(name).map_or(default, |value| !value.eq_ignore_ascii_case("false"))
@@ -122,7 +122,7 @@ impl Choice {
         }
     }
 
-    /// Returns what *View* holds.
+    /// Returns the query parameters of the *View* menu.
     fn view_pairs(&self) -> Vec<(&'static str, String)> {
         let mut pairs = Vec::new();
         if !self.receiver.is_empty() {
@@ -161,18 +161,18 @@ impl Choice {
     }
 }
 
-/// What a page of alerts is made of.
+/// The data for rendering the alert list.
 struct Made<'a> {
     cx: Context<'a>,
     choice: &'a Choice,
     filters: Filters,
-    /// The words that are searched for, as they were typed.
+    /// The search words as typed.
     words: String,
     marks: Vec<OnIt<'a>>,
 }
 
 impl Made<'_> {
-    /// Returns the address of the page with all that it asks for, and more behind it.
+    /// Returns a link to this page with its current parameters and `more`.
     fn link(&self, more: &[(&str, &str)]) -> String {
         let own = [self.choice.view_pairs(), self.choice.state_pairs()].concat();
         self.link_of(&own, None, more)
@@ -196,7 +196,7 @@ impl Made<'_> {
     }
 }
 
-/// Makes the page.
+/// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
@@ -415,7 +415,7 @@ fn list(made: &Made<'_>, gathered: &mut Gathered<'_>) -> Markup {
     }
 }
 
-/// What can be done with chosen problems.
+/// Renders the bulk actions for the selected problems.
 fn bulk() -> Markup {
     html! {
         div.bulk role="toolbar" aria-label="Actions for the selected problems" {
@@ -428,7 +428,7 @@ fn bulk() -> Markup {
     }
 }
 
-/// Makes the rows of one page, each with as many of its alerts as the page has room for.
+/// Renders the rows of one page, each with as many alerts as fit into the page's size limit.
 fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<(usize, Markup)> {
     let alerts: Vec<&[crate::id::AlertId]> = problems.iter().map(|it| &*it.alerts).collect();
     let to = told::to_whom(made.cx, &alerts);
@@ -452,7 +452,7 @@ fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<
             let Some(entry) = made.cx.view.alerts.get(id.0) else { continue };
             let line = line(made, entry, shared);
             if line.0.len() > bytes_left {
-                // What comes behind is a click away; nothing is left out between.
+                // The remaining alerts are behind a link, so that the list has no gaps.
                 alerts_left = shown.len();
                 break;
             }
@@ -483,7 +483,7 @@ fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<
     rows
 }
 
-/// Shows one problem with all of its alerts, in pages.
+/// Shows one problem with all its alerts, paginated.
 fn whole(made: &Made<'_>, problem: &mut Problem<'_>) -> Markup {
     let part = Part::new(made.choice.page, problem.alerts.len(), PAGE_ALERTS_MAX);
     problem.sort(made.cx.view, part.end());
@@ -527,7 +527,7 @@ fn row(
     let is_on_it = worst.and_then(|entry| told::on_it(&made.marks, &entry.alert));
     html! {
         li.row data-key=(id) {
-            // Texts that make no sensible address are silenced from the page of the alert.
+            // If the matchers are too long for a URL, the alert is silenced from its own page.
             input type="checkbox" name="filter" value=[is_short.then_some(&condition)]
                 disabled[!is_short] data-labels=[is_short.then(|| told::mark_for(&problem.labels))]
                 aria-label=(format!("Select {}", name(made, problem, shared)));
@@ -621,7 +621,7 @@ fn summary(made: &Made<'_>, problem: &Problem<'_>, to: &[To], shared: &Labels) -
     }
 }
 
-/// Says what keeps an alert quiet, or who was told of it.
+/// Shows why an alert is suppressed or, if it is not, which receivers were notified.
 fn why_quiet(made: &Made<'_>, entry: &Entry, to: &[To]) -> Markup {
     let cx = made.cx;
     let muting = cx.view.muting(entry, cx.now, &mut Scratch::default());
@@ -662,7 +662,7 @@ fn line(made: &Made<'_>, entry: &Entry, shared: &Labels) -> Markup {
     }
 }
 
-/// Says that there is nothing to show, and what there is besides.
+/// Renders the empty state, with links to the tabs that have alerts.
 fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
     let Made { cx, choice, filters, words, .. } = made;
     let is_searched = !filters.shown.is_empty() || !words.is_empty() || !choice.receiver.is_empty();
@@ -714,7 +714,7 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
     }
 }
 
-/// Returns when an alert ended last, of those that are not forgotten.
+/// Returns when the most recently resolved alert in memory ended.
 fn last_end(cx: Context<'_>) -> Option<Timestamp> {
     let alerts = cx.view.alerts.iter().map(|(_, entry)| &entry.alert);
     alerts.filter(|alert| alert.is_resolved(cx.now)).map(|alert| alert.ends_at.at).max()

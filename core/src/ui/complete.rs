@@ -1,4 +1,4 @@
-//! What could be meant by a text that is being typed, and what is wrong with it so far.
+//! Autocompletion and validation for input fields.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -18,7 +18,7 @@ use crate::{
     wire::json::Json,
 };
 
-/// Questions to the alert itself that filters may ask; a text that ends open is gone on with.
+/// The suggested `@` filters. Those that end in `=` need a value.
 const ASKS: [&str; 8] = [
     "@age>1h",
     "@age<15m",
@@ -30,9 +30,9 @@ const ASKS: [&str; 8] = [
     "@fingerprint=",
 ];
 
-/// Returns `{"error": text or null, "words": [..]}`: what the whole text could become, the most
-/// frequent first. `of` says what the text is: a `filter`, a list of `matchers`, `labels`, label
-/// `names`, or a `receiver`.
+/// Returns `{"error": text or null, "words": [..]}`, where `words` are completions of the whole
+/// input, the most frequent first. `of` is the kind of input: `search`, `filter`, `matchers`,
+/// `labels`, label `names` or `receiver`.
 pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String {
     let (head, last) = split(text);
     let words = match of {
@@ -70,7 +70,7 @@ pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String 
     json.text
 }
 
-/// Texts with how often they occur.
+/// Strings with their frequencies.
 struct Counted<'a>(BTreeMap<&'a str, u32>);
 
 impl Counted<'_> {
@@ -130,7 +130,7 @@ fn matchers(view: &View, head: &str, last: &str, may_ask: bool) -> Vec<String> {
     values(view, name, value).map_words(|value| format!("{head}{name}{op}{value:?}"))
 }
 
-/// Completes what is searched for: the last word becomes a label that has it, or a name of one.
+/// Completes the last word of a search to a label name, or to a label whose value contains it.
 fn search(view: &View, text: &str) -> Vec<String> {
     let begin = text.rfind(char::is_whitespace).map_or(0, |at| at + 1);
     let (head, last) = text.split_at(begin);
@@ -150,7 +150,7 @@ fn search(view: &View, text: &str) -> Vec<String> {
                 *counts.entry((name, value)).or_default() += 1;
             }
         }
-        // Of very many texts the first ones are as good as any.
+        // With this many candidates, the first ones are as good as any.
         if counts.len() > 100 * COMPLETIONS_MAX {
             break;
         }
@@ -163,7 +163,7 @@ fn search(view: &View, text: &str) -> Vec<String> {
     names.into_iter().take(COMPLETIONS_MAX / 2).chain(pairs).collect()
 }
 
-/// Splits what is typed behind its last comma that is not within quotes.
+/// Splits the input after its last unquoted comma.
 fn split(text: &str) -> (&str, &str) {
     let mut at = 0;
     let mut quoted = false;

@@ -1,4 +1,4 @@
-//! The conditions of silences, as people read and loosen them.
+//! Silence matchers in the plain-language form that users read and edit.
 
 use alloc::{
     format,
@@ -17,11 +17,11 @@ use crate::{
     wire::json::Json,
 };
 
-/// How a label is compared, in words, as addresses and the form name it.
+/// The matcher operators in words, as URLs and the form name them.
 pub(super) const WAYS: [&str; 6] =
     ["is", "is not", "starts with", "one of", "matches", "does not match"];
 
-/// Says a matcher as a way to compare and a value.
+/// Converts a matcher to an operator in words and a value.
 pub(super) fn say(matcher: &Matcher) -> (&'static str, String) {
     let value = matcher.value();
     match matcher.op() {
@@ -43,10 +43,10 @@ pub(super) fn say(matcher: &Matcher) -> (&'static str, String) {
     }
 }
 
-/// Makes a matcher of what was said.
+/// Builds a matcher from a label name, an operator in words and a value.
 ///
 /// # Errors
-/// What is wrong with the pattern.
+/// Fails if the regular expression is invalid.
 pub(super) fn read(name: &str, way: &str, value: &str) -> Result<Matcher, String> {
     let (op, value) = match way {
         "is not" => (Op::NotEqual, value.to_string()),
@@ -62,7 +62,7 @@ pub(super) fn read(name: &str, way: &str, value: &str) -> Result<Matcher, String
     Matcher::new(name, op, &value).map_err(|why| why.to_string())
 }
 
-/// Returns the text that a pattern stands for, if it stands for one.
+/// Returns the string that a pattern matches, if the pattern is a literal.
 fn literal(pattern: &str) -> Option<String> {
     let mut text = String::new();
     let mut chars = pattern.chars();
@@ -72,7 +72,7 @@ fn literal(pattern: &str) -> Option<String> {
     (quote_meta(&text) == pattern).then_some(text)
 }
 
-/// Says all conditions of a silence in one line.
+/// Describes all matchers of a silence in one line.
 pub(super) fn in_words(silence: &Silence) -> String {
     let sets = silence.matcher_sets.iter().map(|set| {
         let all = set.iter().map(|matcher| {
@@ -88,7 +88,7 @@ pub(super) fn in_words(silence: &Silence) -> String {
     sets.collect::<Vec<String>>().join(" or ")
 }
 
-/// Shows the conditions of a silence; each leads to the silences that have it too.
+/// Shows the matchers of a silence, each as a link to the silences that share it.
 pub(super) fn chips(cx: Context<'_>, silence: &Silence) -> Markup {
     html! {
         @for (i, set) in silence.matcher_sets.iter().enumerate() {
@@ -116,7 +116,7 @@ pub(super) fn said(matcher: &Matcher) -> Markup {
     }
 }
 
-/// Writes a set as the API takes it.
+/// Writes a matcher set in the API's JSON format.
 pub(super) fn write_set(json: &mut Json, set: &[Matcher]) {
     json.list(set, |json, matcher| {
         json.object(|json| {

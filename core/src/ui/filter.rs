@@ -1,4 +1,4 @@
-//! What people search for: plain words, matchers, and questions to the alert itself.
+//! Search filters: plain words, label matchers, and `@` filters on other properties of an alert.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -16,24 +16,24 @@ use crate::{
     view::{Glimpse, View},
 };
 
-/// What filters ask of an alert.
+/// The parsed filters of a search.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Filters {
-    /// What its labels must satisfy.
+    /// The label matchers.
     pub(super) matchers: Vec<Matcher>,
-    /// What else it must be.
+    /// The `@` filters.
     asks: Vec<Ask>,
-    /// What must stand in its name, the values of its labels or its annotations, in small letters.
+    /// Lowercase words that must each occur in a label or annotation value.
     words: Vec<String>,
-    /// Each filter as it is shown.
+    /// The display form of each filter.
     pub(super) shown: Vec<String>,
-    /// What could not be read: the text, and why.
+    /// The invalid filters, each with its error.
     pub(super) errors: Vec<(String, String)>,
 }
 
 #[derive(Clone, Debug)]
 enum Ask {
-    /// `@age>1h`: older, or younger.
+    /// `@age>1h` or `@age<1h`
     Age { older: bool, than: Duration },
     /// `@state=active`
     State { is: bool, state: String },
@@ -44,7 +44,7 @@ enum Ask {
 }
 
 impl Filters {
-    /// Reads texts, each one filter or several: with or without braces, separated by commas.
+    /// Parses filter strings. Each holds one or more comma-separated filters, with optional braces.
     pub(super) fn parse(mode: Mode, texts: &[String]) -> Self {
         let mut filters = Self::default();
         for text in texts.iter().take(FILTERS_MAX) {
@@ -76,8 +76,8 @@ impl Filters {
         filters
     }
 
-    /// Takes what was typed into the search as well: `team=db`, `older than 1h` and the like are
-    /// conditions, everything else is words. Returns the words, as they were typed.
+    /// Adds the contents of the search box. Terms such as `team=db` and `older than 1h` are
+    /// filters, and all others are search words. Returns the search words as typed.
     pub(super) fn search(&mut self, mode: Mode, view: &View, typed: &str) -> String {
         let mut left: Vec<&str> = Vec::new();
         let tokens = tokens(typed);
@@ -129,18 +129,18 @@ impl Filters {
         self.errors.extend(one.errors);
     }
 
-    /// Tells whether the words stand in the labels or annotations of an alert.
+    /// Returns whether every search word occurs in an alert's labels or annotations.
     pub(super) fn finds(&self, labels: &Labels, annotations: &Labels) -> bool {
         self.words.iter().all(|word| holds(labels, word) || holds(annotations, word))
     }
 
-    /// Returns how many questions there are beside the matchers.
+    /// Returns the number of `@` filters.
     pub(super) fn asks(&self) -> usize {
         self.asks.len()
     }
 
-    /// Tells whether an alert satisfies what is asked beside the matchers, in a group that is
-    /// `muted` or not.
+    /// Returns whether an alert satisfies the search words and the `@` filters. `muted` is whether
+    /// time intervals mute it.
     pub(super) fn admits(
         &self,
         view: &View,
@@ -173,7 +173,7 @@ impl Filters {
                 }
                 Ask::Receiver(matcher) => {
                     let tree = view.config.tree.iter().as_slice();
-                    // A route that a reload took away is no route any more.
+                    // Skip routes that a reload has removed.
                     let routes = entry.routes.iter().filter_map(|id| tree.get(id.0 as usize));
                     let mut receivers = routes.map(|route| route.receiver.as_bytes());
                     receivers.any(|receiver| matcher.matches_value(receiver))
@@ -185,7 +185,7 @@ impl Filters {
     }
 }
 
-/// Splits what was typed at blanks that are not within quotes or braces.
+/// Splits the input at whitespace outside quotes and braces.
 fn tokens(typed: &str) -> Vec<&str> {
     let (mut all, mut from) = (Vec::new(), None);
     let (mut is_quoted, mut is_escaped, mut depth) = (false, false, 0usize);
@@ -207,8 +207,8 @@ fn tokens(typed: &str) -> Vec<&str> {
     all
 }
 
-/// Reads `state=silenced` and `receiver=team` as questions to the alert, unless they can only be
-/// about labels.
+/// Converts `state=silenced` or `receiver=team` to an `@` filter if the value is a known state or
+/// receiver. Otherwise it is a label matcher.
 fn asks_itself(view: &View, text: &str) -> Option<String> {
     let at = text.find(['=', '!'])?;
     let (name, rest) = text.split_at(at);
@@ -221,15 +221,15 @@ fn asks_itself(view: &View, text: &str) -> Option<String> {
     is_known.then(|| format!("@{text}"))
 }
 
-/// Tells whether the value of a label or an annotation holds a text that is in small letters.
+/// Returns whether a label or annotation value contains `word`, which must be lowercase.
 fn holds(texts: &Labels, word: &str) -> bool {
     texts.iter_bytes().any(|(_, value)| holds_word(value, word.as_bytes()))
 }
 
-/// What an alert can be, as questions name it.
+/// The valid values of `@state`.
 const STATES: [&str; 5] = ["active", "suppressed", "silenced", "inhibited", "muted"];
 
-/// Reads matchers liberally: links in the wild have braces or not, and commas at their ends.
+/// Parses matchers leniently, because existing links may omit braces or have trailing commas.
 fn read_matchers(mode: Mode, text: &str) -> Result<Vec<Matcher>, String> {
     let inner = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(text);
     let inner = inner.trim().trim_end_matches(',').trim();
@@ -254,7 +254,7 @@ fn read_ask(text: &str) -> Result<Ask, String> {
         let than = duration::parse_prometheus(span.trim()).map_err(|e| e.to_string())?;
         return Ok(Ask::Age { older, than });
     }
-    // The names behind the sign are names of labels, so the parser of matchers reads them.
+    // The names after `@` are valid label names, so the matcher parser can read them.
     let Some(matcher) = read_matchers(Mode::Classic, text)?.pop() else {
         return Err("expected a filter such as @state=active".into());
     };

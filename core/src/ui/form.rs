@@ -1,4 +1,4 @@
-//! The form for a new silence and for changing one, and what it would silence.
+//! The form that creates or edits a silence, and its preview of the affected alerts.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -29,9 +29,9 @@ use crate::{
     wire::json::Json,
 };
 
-/// How long a silence lasts unless its maker says otherwise.
+/// The default duration of a silence.
 const DURATION: Duration = Duration::from_secs(2 * 3600);
-/// Ends that are one click away.
+/// The preset durations.
 const ENDS: [(&str, &str); 7] = [
     ("1h", "1 hour"),
     ("2h", "2 hours"),
@@ -41,42 +41,42 @@ const ENDS: [(&str, &str); 7] = [
     ("1w", "1 week"),
     ("own", "custom…"),
 ];
-/// As many alerts are seldom meant.
+/// The form shows a warning if a silence matches more alerts than this.
 const MANY: usize = 50;
 
-/// What the form shows at first.
+/// The initial contents of the silence form.
 #[derive(Clone, Debug, Default)]
 pub struct Prefill {
-    /// The sets of conditions as they were typed.
+    /// The matcher sets as entered.
     sets: Vec<Typed>,
-    /// The fingerprint of an alert that is to be silenced.
+    /// The fingerprint of the alert to silence.
     alert: Option<String>,
-    /// Whether all labels of that alert are conditions.
+    /// Whether to match all labels of that alert.
     is_exact: bool,
     creator: String,
     comment: String,
     /// Annotations, each `name=value`.
     annotations: Vec<String>,
-    /// A condition to leave out, as `SET.PLACE`.
+    /// The matcher to remove, given as `SET.INDEX`.
     without: Option<(usize, usize)>,
-    /// A label of the alert to put back.
+    /// The name of an alert label to add as a matcher.
     with: Option<String>,
-    /// The silence that is changed.
+    /// The ID of the silence being edited.
     pub(super) edits: Option<String>,
 }
 
-/// One set of conditions, as the form sends it or an address has it.
+/// One matcher set, as submitted by the form or given in a URL.
 #[derive(Clone, Debug, Default)]
 struct Typed {
-    /// Each a label, a way to compare and a value.
+    /// Matchers as label name, operator in words and value.
     said: Vec<[String; 3]>,
-    /// Matchers.
+    /// Matchers in matcher syntax.
     filters: Vec<String>,
 }
 
 impl Prefill {
-    /// Reads the parameters, in their order: `set` begins a set, in which follow `name`, `way` and
-    /// `value` of each condition. Without `set` each `filter` is a set of its own.
+    /// Parses the query parameters in order. `set` starts a matcher set, followed by the `name`,
+    /// `way` and `value` of each matcher. Without `set`, each `filter` is a separate set.
     pub(super) fn read(pairs: &[(String, String)]) -> Self {
         let mut prefill = Self::default();
         let mut is_grouped = false;
@@ -122,17 +122,17 @@ impl Prefill {
         prefill
     }
 
-    /// Asks for the form that changes a silence.
+    /// Returns the prefill for editing the silence `id`.
     pub(super) fn edit(id: &str) -> Self {
         Self { edits: Some(id.into()), ..Self::default() }
     }
 }
 
-/// What is to be silenced.
+/// The parsed matcher sets of the form.
 struct Sets {
     sets: Vec<Vec<Matcher>>,
     errors: Vec<(String, String)>,
-    /// Labels of the alert that are no conditions.
+    /// The alert's labels that have no matcher.
     left_out: Labels,
 }
 
@@ -165,7 +165,7 @@ impl Sets {
             set.remove(at);
         }
         if let Some((id, entry)) = entry.filter(|_| sets.is_empty()) {
-            // Those that are told together are mostly meant together.
+            // Alerts that are notified together are usually meant to be silenced together.
             let mut packed = entry.alert.labels.as_bytes().to_vec();
             if !prefill.is_exact {
                 let routes = cx.view.routes(id, entry);
@@ -203,7 +203,7 @@ impl Sets {
         })
     }
 
-    /// Writes the sets as the API takes them; `None` if they cannot be read.
+    /// Returns the sets in the API's JSON format; `None` if a matcher is invalid.
     fn json(&self) -> Option<String> {
         let mut json = Json::default();
         let sets = self.sets.iter().filter(|set| !set.is_empty());
@@ -212,7 +212,7 @@ impl Sets {
     }
 }
 
-/// What the fields hold.
+/// The values of the form's other fields.
 struct Fields {
     starts: Timestamp,
     ends: Timestamp,
@@ -222,7 +222,7 @@ struct Fields {
     is_active: bool,
 }
 
-/// Makes the page with the form.
+/// Renders the form page.
 pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
     let edited = prefill.edits.as_ref().map(|id| cx.view.silences.get(id));
     if let Some(None) = edited {
@@ -264,7 +264,7 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
         form.split #silence method="get" action=(cx.link("/silences/new", &[]))
             data-id=[&prefill.edits] {
             div {
-                // What Enter presses.
+                // The default button, which Enter activates.
                 button.hide type="submit" tabindex="-1" aria-hidden="true" name="show" value="" {
                     "Show"
                 }
@@ -290,13 +290,13 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
     Rendered::html(200, layout::frame(cx, Head::new(Tab::Form, title), &main))
 }
 
-/// Makes what follows each change of the conditions.
+/// Renders the fragments that are updated whenever the matchers change.
 pub(super) fn preview(cx: Context<'_>, prefill: &Prefill) -> Markup {
     let sets = Sets::new(cx, prefill);
     html! { section #must { (must(&sets)) } div #hits { (affected(cx, &sets)) } }
 }
 
-/// Says how to make the silence where scripts are off.
+/// Shows the `campanactl` commands that create the silence, for browsers without JavaScript.
 fn by_hand(sets: &Sets) -> Markup {
     let quoted = |matcher: &Matcher| format!("'{}'", matcher.to_string().replace('\'', "'\\''"));
     html! {
@@ -363,7 +363,7 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
             select name="way" aria-label=(format!("Operator for {name}")) {
                 @for each in WAYS { option selected[each == way] { (each) } }
             }
-            // Fields for one line would lose what is no letter.
+            // A single-line input would drop control characters.
             @if value.chars().any(char::is_control) {
                 input type="hidden" name="value" value=(value);
                 b { bdi { (short(&value.escape_debug().to_string(), CHIP_TEXT_MAX)) } }
@@ -379,7 +379,7 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
     }
 }
 
-/// Writes a time for the browser's own fields.
+/// Formats a time for a `datetime-local` input.
 fn local(cx: Context<'_>, at: Timestamp) -> String {
     let it = Civil::at(at, cx.offset);
     format!("{:04}-{:02}-{:02}T{:02}:{:02}", it.year, it.month, it.day, it.hour, it.minute)

@@ -1,4 +1,4 @@
-//! The frame of all pages: bar, signs, messages about filters, last line.
+//! The layout that all pages share: navigation bar, icons, filter errors and footer.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -11,7 +11,7 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use super::{Context, words::grouped};
 use crate::time::rfc3339::utc_millis;
 
-/// The pages of the bar.
+/// The tabs of the navigation bar.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Tab {
     Alerts,
@@ -19,30 +19,30 @@ pub(super) enum Tab {
     History,
     WhatIf,
     Status,
-    /// The form for silences, which is one of the pages about them.
+    /// The silence form, which belongs to the silences tab.
     Form,
     None,
 }
 
-/// What a page is called, and where it stands.
+/// The title and navigation state of a page.
 #[derive(Clone, Copy)]
 pub(super) struct Head<'a> {
     pub(super) tab: Tab,
     pub(super) title: &'a str,
-    /// How many there are of what it is about, for the title and the sign.
+    /// The number of items, shown in the title and on the favicon.
     pub(super) count: Option<usize>,
-    /// Where the first key leads, and what is there.
+    /// The target and the label of the skip link.
     pub(super) skip: (&'a str, &'a str),
 }
 
 impl<'a> Head<'a> {
-    /// Names a page without a count.
+    /// Creates the head of a page without a count.
     pub(super) const fn new(tab: Tab, title: &'a str) -> Self {
         Self { tab, title, count: None, skip: ("#main", "Skip to the content") }
     }
 }
 
-/// All signs, drawn once and used by their names.
+/// The SVG sprite with all icons, which pages reference by name.
 const SIGNS: &str = concat!(
     "<svg class=\"sprite\" aria-hidden=\"true\">",
     "<symbol id=\"bell\" viewBox=\"0 0 16 16\"><path d=\"M8 1a5 5 0 0 0-5 5v3l-1.5 3h13L13 9V6a5 5 0 \
@@ -72,18 +72,18 @@ const SIGNS: &str = concat!(
     "</svg>",
 );
 
-/// Shows a sign that says nothing a text does not say as well.
+/// Renders a decorative icon, which is hidden from screen readers.
 pub(super) fn sign(name: &str) -> Markup {
-    // Names are written in this program only.
+    // Icon names are constants, so they need no escaping.
     PreEscaped(format!("<svg class=\"i\" aria-hidden=\"true\"><use href=\"#{name}\"/></svg>"))
 }
 
-/// Shows a sign with what it means.
+/// Renders an icon with an accessible label.
 pub(super) fn sign_for(name: &str, meaning: &str) -> Markup {
     html! { svg.i role="img" aria-label=(meaning) { use href=(format!("#{name}")) {} } }
 }
 
-/// Shows how bad something is, by shape and colour.
+/// Renders the icon of a severity, which differs in both shape and colour.
 pub(super) fn severity_sign(class: &str) -> Markup {
     let meaning = if class == "other" { "no severity" } else { class };
     html! {
@@ -93,7 +93,7 @@ pub(super) fn severity_sign(class: &str) -> Markup {
     }
 }
 
-/// Puts a page into its frame.
+/// Wraps the main content in the page layout.
 pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     let tabs = [
         (Tab::Alerts, "/", "Alerts", "ring"),
@@ -122,7 +122,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                 }
                 link rel="icon" type="image/svg+xml" href=(icon);
                 link rel="stylesheet" href=(cx.link("/assets/style.css", &[]));
-                // Before the first picture, for the reader's colours.
+                // Loaded before the first paint, to apply the user's theme.
                 script src=(cx.link("/assets/app.js", &[])) {}
             }
             body {
@@ -178,7 +178,7 @@ fn footer(cx: Context<'_>) -> Markup {
     }
 }
 
-/// Returns the sign for the browser's tab, with a number on it.
+/// Returns the favicon with a count on it.
 pub(super) fn icon(count: &str) -> String {
     let number = match count.parse::<u64>() {
         Ok(0) | Err(_) => return include_str!("icon.svg").to_owned(),
@@ -193,7 +193,7 @@ pub(super) fn icon(count: &str) -> String {
     )
 }
 
-/// Shows conditions that could not be read, with what was typed.
+/// Shows the invalid filters with their errors.
 pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     html! {
         @for (text, why) in errors {
@@ -202,12 +202,12 @@ pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     }
 }
 
-/// Shows hidden fields that keep parameters in a form.
+/// Renders hidden inputs that preserve query parameters in a form.
 pub(super) fn keep(pairs: &[(&str, &str)]) -> Markup {
     html! { @for (name, value) in pairs { input type="hidden" name=(name) value=(value); } }
 }
 
-/// Says that only the beginning of a list is shown.
+/// Shows the number of items omitted from a truncated list.
 pub(super) fn and_more(count: usize, what: &str) -> Markup {
     html! {
         @if count > 0 {

@@ -1,33 +1,33 @@
-//! Pages of long lists.
+//! Pagination of long lists.
 
 use alloc::format;
 
 use maud::{Markup, html};
 
-/// Which part of a list is shown.
+/// One page of a list.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Part {
-    /// The page, from 1.
+    /// The page number, starting at 1.
     pub(super) page: usize,
-    /// How many pages there are.
+    /// The number of pages.
     pub(super) pages: usize,
     size: usize,
     len: usize,
 }
 
 impl Part {
-    /// Chooses a page of a list of `len` items; one that is not there becomes the last.
+    /// Selects a page of a list of `len` items. The page number is clamped to the valid range.
     pub(super) fn new(page: usize, len: usize, size: usize) -> Self {
         let pages = len.div_ceil(size).max(1);
         Self { page: page.clamp(1, pages), pages, size, len }
     }
 
-    /// Returns where the page begins in the list.
+    /// Returns the index of the page's first item.
     pub(super) fn start(self) -> usize {
         ((self.page - 1) * self.size).min(self.len)
     }
 
-    /// Returns one past where the page ends in the list.
+    /// Returns the index after the page's last item.
     pub(super) fn end(self) -> usize {
         (self.start() + self.size).min(self.len)
     }
@@ -37,7 +37,7 @@ impl Part {
         items.get(self.start()..self.end()).unwrap_or_default()
     }
 
-    /// Shows the way to the other pages of the list at `base`.
+    /// Renders the links to the previous and next page of the list at `base`.
     pub(super) fn nav(self, base: &str) -> Markup {
         let sign = if base.contains('?') { '&' } else { '?' };
         let to = |page: usize| format!("{base}{sign}page={page}");

@@ -31,7 +31,7 @@ use crate::{
 /// The maximum number of gaps that a page lists.
 const GAPS_MAX: usize = 5;
 
-/// What the address asks for.
+/// The query parameters of the history page.
 #[derive(Clone, Debug)]
 pub struct Choice {
     filters: Vec<String>,
@@ -46,11 +46,11 @@ enum Range {
     Night,
     Day,
     Week,
-    /// As the browser's fields write them.
+    /// A custom range, as the values of two `datetime-local` inputs.
     Own(String, String),
 }
 
-/// The times to choose from.
+/// The preset ranges.
 const RANGES: [(Range, &str, &str); 3] = [
     (Range::Night, "night", "Last night"),
     (Range::Day, "day", "24 hours"),
@@ -58,7 +58,7 @@ const RANGES: [(Range, &str, &str); 3] = [
 ];
 
 impl Choice {
-    /// Reads the parameters.
+    /// Parses the query parameters.
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
         let word = last("range").unwrap_or_default();
         let known = RANGES.iter().find(|(_, name, _)| *name == word);
@@ -72,7 +72,7 @@ impl Choice {
         Self { filters, typed, range, receiver: last("receiver").unwrap_or_default() }
     }
 
-    /// Returns the span that is asked for, for a reader whose clock is ahead by so many minutes.
+    /// Returns the selected period for a user whose UTC offset is `offset` minutes.
     fn span(&self, now: Timestamp, offset: i16) -> (Timestamp, Timestamp) {
         match &self.range {
             Range::Day => (now - Duration::from_secs(86_400), now),
@@ -85,7 +85,7 @@ impl Choice {
                     let civil = Civil { year, month, day, hour, minute: 0, second: 0, nanos: 0 };
                     Timestamp::from_parts(civil.unix_seconds(offset), 0)
                 };
-                // In the evening it is the night that begins.
+                // From 18:00 on, select the night that is just beginning.
                 let day = if here.hour >= 18 { today + 1 } else { today };
                 (at(day - 1, 18), at(day, 9).min(now))
             }
@@ -103,7 +103,8 @@ impl Choice {
         }
     }
 
-    /// Returns from when on the page needs history: its report compares with the period before.
+    /// Returns the earliest time for which the page needs history. The report also covers the
+    /// previous period, for comparison.
     pub(super) fn needed_since(&self, now: Timestamp, offset: i16) -> Timestamp {
         let (since, until) = self.span(now, offset);
         needed_since(since, until)
@@ -132,7 +133,7 @@ impl Choice {
     }
 }
 
-/// Makes the page.
+/// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>)>) -> Markup {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
@@ -292,7 +293,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> M
     }
 }
 
-/// Makes the legend. Each receiver links to its own notifications.
+/// Renders the legend. Each receiver links to its own notifications.
 fn key(
     cx: Context<'_>,
     choice: &Choice,

@@ -1,7 +1,7 @@
-//! Which problems a page shows, of all alerts that there are.
+//! Groups alerts into problems, the rows of the alert list.
 //!
-//! Everything that is searched for is counted, but only what stands on the page is sorted and
-//! looked at closely: of tens of thousands of alerts a page shows some dozens.
+//! All matching alerts are counted, but only those on the current page are sorted and examined in
+//! detail, because a page shows a few dozen out of possibly tens of thousands.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -25,29 +25,29 @@ use crate::{
     view::{AlertFilter, Glimpse, View},
 };
 
-/// How bad things are, the worst first.
+/// The severity classes, most severe first.
 pub(super) const WORST: [&str; 4] = ["critical", "warning", "info", "other"];
 
-/// What one row is.
+/// How alerts are grouped into rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) enum Rows {
-    /// Alerts of one name that their routes tell together.
+    /// Alerts with the same name that their routes notify together.
     #[default]
     Problems,
-    /// Alerts of one name.
+    /// Alerts with the same name.
     Names,
-    /// A group that a receiver is told of.
+    /// The alerts of one notification group.
     Groups,
     /// One alert.
     Alerts,
-    /// Alerts that agree in labels of the reader's choice.
+    /// Alerts with the same values for user-selected labels.
     Labels(Vec<String>),
 }
 
 /// The order of the rows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Order {
-    /// The worst first, of those the newest.
+    /// The most severe first, then the newest.
     #[default]
     Worst,
     Newest,
@@ -63,12 +63,12 @@ pub(super) enum States {
     Inhibited,
     Muted,
     All,
-    /// Those of several states, as addresses of earlier pages ask for them: whether active,
-    /// silenced, inhibited and muted ones are let through.
+    /// A combination of states, as old links specify it: whether to show active, silenced,
+    /// inhibited and muted alerts.
     Some([bool; 4]),
 }
 
-/// The tabs, with the words for them in addresses and on the page.
+/// The tabs, each with its parameter value and its label.
 pub(super) const TABS: [(States, &str, &str); 5] = [
     (States::Firing, "", "Firing"),
     (States::Silenced, "silenced", "Silenced"),
@@ -78,7 +78,7 @@ pub(super) const TABS: [(States, &str, &str); 5] = [
 ];
 
 impl States {
-    /// Tells whether an alert is shown, given whether all of its groups are muted.
+    /// Returns whether an alert is shown. `muted` is whether all its groups are muted.
     const fn admit(self, seen: Glimpse, muted: bool) -> bool {
         match self {
             Self::Firing => !seen.is_muted() && !muted,
@@ -96,39 +96,39 @@ impl States {
     }
 }
 
-/// One row.
+/// One row of the alert list.
 pub(super) struct Problem<'a> {
-    /// What its alerts agree on.
+    /// The labels that identify the row.
     pub(super) labels: Labels,
-    /// The group, where the rows are groups.
+    /// The notification group, if rows are groups.
     pub(super) group: Option<&'a Group>,
-    /// How bad its worst alert is: a place in [`WORST`].
+    /// The highest severity of its alerts, as an index into [`SEVERITIES`].
     pub(super) rank: usize,
-    /// The worst alert, of those the oldest.
+    /// The oldest of the most severe alerts.
     pub(super) worst: AlertId,
     worst_since: Timestamp,
-    /// Since when there is an alert.
+    /// The earliest start time of its alerts.
     pub(super) since: Timestamp,
     /// Its alerts that are shown.
     pub(super) alerts: Vec<AlertId>,
-    /// In which tabs it stands: a bit for each of [`TABS`].
+    /// The tabs in which it appears, with one bit for each of [`TABS`].
     tabs: u8,
 }
 
-/// What there is to show.
+/// The rows and counts of the alert list.
 #[derive(Default)]
 pub(super) struct Gathered<'a> {
     /// The rows. See [`Self::sort`].
     pub(super) problems: Vec<Problem<'a>>,
-    /// How many problems stand in each of [`TABS`].
+    /// The number of problems in each of [`TABS`].
     pub(super) tabs: [usize; 5],
-    /// How many of them are as bad as each of [`WORST`].
+    /// The number of shown problems for each of [`SEVERITIES`].
     pub(super) ranks: [usize; 4],
-    /// The alerts that are shown, each once.
+    /// The number of distinct alerts shown.
     pub(super) alerts: usize,
 }
 
-/// What is asked for.
+/// The filters and the grouping of the alert list.
 pub(super) struct Asked<'a> {
     pub(super) filter: &'a AlertFilter,
     pub(super) filters: &'a Filters,
@@ -136,10 +136,10 @@ pub(super) struct Asked<'a> {
     pub(super) rows: &'a Rows,
 }
 
-/// The labels by which alerts belong together.
+/// Selects the labels that group alerts into a problem.
 ///
-/// What every receiver is told together is one problem; where one of them is told of alerts one by
-/// one, the others decide. The name of the alert always tells them apart.
+/// Alerts form one problem if every receiver is notified of them together. A route that does not
+/// group alerts is ignored if another route does. The alert name is always included.
 #[derive(Default)]
 pub(super) struct Together {
     last: Option<(Arc<[RouteId]>, Names)>,
@@ -152,7 +152,7 @@ enum Names {
 }
 
 impl Together {
-    /// Packs what an alert has of these labels.
+    /// Packs the alert's grouping labels into `out`.
     pub(super) fn pack(
         &mut self,
         view: &View,
@@ -160,7 +160,7 @@ impl Together {
         labels: &Labels,
         out: &mut Vec<u8>,
     ) {
-        // Neighbours mostly go the same ways.
+        // Consecutive alerts usually have the same routes.
         if !self.last.as_ref().is_some_and(|(known, _)| Arc::ptr_eq(known, routes)) {
             self.last = Some((routes.clone(), names(view, routes)));
         }
@@ -177,7 +177,7 @@ impl Together {
 fn names(view: &View, routes: &[RouteId]) -> Names {
     let tree = view.config.tree.iter().as_slice();
     let mut common: Option<Vec<Arc<str>>> = None;
-    // A route that a reload took away is no route any more.
+    // Skip routes that a reload has removed.
     for route in routes.iter().filter_map(|id| tree.get(id.0 as usize)) {
         if let GroupBy::Names(names) = &route.group_by {
             match &mut common {
@@ -193,7 +193,7 @@ fn names(view: &View, routes: &[RouteId]) -> Names {
     Names::These(names)
 }
 
-/// Gathers what is asked for.
+/// Filters the alerts and groups them into rows.
 pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
     let mut out = Gathered::default();
     let mut ranks = Ranks::default();
@@ -289,7 +289,7 @@ pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
 }
 
 impl Gathered<'_> {
-    /// Puts the rows into their order as far as `count`.
+    /// Sorts the first `count` rows into place.
     pub(super) fn sort(&mut self, order: Order, count: usize) {
         put_first(&mut self.problems, count, |a, b| {
             let newest = || b.since.cmp(&a.since).then_with(|| a.labels.cmp_by_set(&b.labels));
@@ -316,7 +316,7 @@ impl<'a> Problem<'a> {
         }
     }
 
-    /// Returns its address in the page. Short, for links and for what the browser remembers.
+    /// Returns a short ID of the row, for links and for the browser's state.
     pub(super) fn id(&self, view: &View) -> String {
         let name = match self.group {
             Some(group) => {
@@ -327,7 +327,7 @@ impl<'a> Problem<'a> {
         format!("{:016x}", fnv1a(name.as_bytes()))
     }
 
-    /// Puts the alerts into their order as far as `count`: the worst first, of those the oldest.
+    /// Sorts the first `count` alerts into place: the most severe first, then the oldest.
     pub(super) fn sort(&mut self, view: &View, count: usize) {
         let mut ranks = Ranks::default();
         let entries = self.alerts.iter().filter_map(|&id| Some((id, view.alerts.get(id.0)?)));
@@ -354,7 +354,7 @@ impl<'a> Problem<'a> {
     }
 }
 
-/// Which alerts time intervals keep quiet: those whose groups are all muted.
+/// The alerts whose groups are all muted by time intervals.
 struct Muted(Vec<u8>);
 
 const IN_MUTED: u8 = 1;
@@ -364,7 +364,7 @@ impl Muted {
     fn of(cx: Context<'_>) -> Self {
         let mut bits = Vec::new();
         let groups = || cx.view.groups.iter().map(|(_, group)| group);
-        // Routes share their intervals, so one look for each will do.
+        // The groups of a route share its intervals, so each route is checked only once.
         let tree = cx.view.config.tree.iter();
         let muted: Vec<bool> =
             tree.map(|route| !cx.view.config.muted_by(route, cx.now).is_empty()).collect();
@@ -389,8 +389,8 @@ impl Muted {
     }
 }
 
-/// Finds how bad alerts are: places in [`WORST`]. Neighbours are often as bad as each other, so it
-/// remembers one.
+/// Maps alerts to indexes into [`SEVERITIES`]. Caches the last result, because consecutive alerts
+/// often have the same severity.
 #[derive(Default)]
 struct Ranks<'a>(Option<(&'a [u8], u8)>);
 
@@ -408,12 +408,12 @@ impl<'a> Ranks<'a> {
     }
 }
 
-/// Returns the place of a class in [`WORST`].
+/// Returns the index of a class in [`SEVERITIES`].
 pub(super) fn rank_of(class: &str) -> usize {
     WORST.iter().position(|it| *it == class).unwrap_or(WORST.len() - 1)
 }
 
-/// Sorts a list as far as `count`; what comes behind is in no order.
+/// Sorts the `count` smallest items to the front. The rest stay unordered.
 fn put_first<T>(list: &mut [T], count: usize, mut cmp: impl FnMut(&T, &T) -> Ordering) {
     if count < list.len() {
         list.select_nth_unstable_by(count, &mut cmp);
@@ -422,20 +422,20 @@ fn put_first<T>(list: &mut [T], count: usize, mut cmp: impl FnMut(&T, &T) -> Ord
     list[..end].sort_unstable_by(cmp);
 }
 
-/// Annotations that say in one line what is wrong: the first one that is there is the headline.
+/// The annotations that can serve as the headline, in order of preference.
 const HEADLINES: [&str; 4] = ["summary", "title", "message", "description"];
 
-/// Returns what an alert says is wrong, in one line, and the annotation that says it.
+/// Returns the name and the value of the annotation that serves as an alert's headline.
 pub(super) fn headline(annotations: &Labels) -> Option<(&'static str, &str)> {
     let texts = HEADLINES.iter().filter_map(|name| Some((*name, annotations.get(name)?)));
     texts.into_iter().find(|(_, text)| !text.trim().is_empty())
 }
 
-/// Names that say best which one of many is meant.
+/// The label names that best identify an alert among similar ones, in order of preference.
 const PLACES: [&str; 9] =
     ["instance", "pod", "host", "node", "device", "service", "name", "job", "namespace"];
 
-/// Says which one of its problem an alert is: what it does not share with the others.
+/// Returns a short name for an alert within its problem, from the labels that are not `shared`.
 pub(super) fn which(labels: &Labels, shared: &Labels) -> String {
     let own = labels.iter().filter(|(name, _)| shared.get(name).is_none());
     let mut own: Vec<(&str, &str)> = own.collect();
@@ -452,7 +452,7 @@ pub(super) fn which(labels: &Labels, shared: &Labels) -> String {
     }
 }
 
-/// Returns the labels that say best where a problem is, at most `max`: first what routing looks at.
+/// Returns up to `max` labels that best locate a problem, those used in routing first.
 pub(super) fn whereabouts<'b>(
     view: &View,
     shared: &'b Labels,
@@ -474,7 +474,7 @@ pub(super) fn whereabouts<'b>(
     found
 }
 
-/// Returns alerts, the worst first, of those the oldest.
+/// Sorts alerts by severity, the most severe first, and then by age, the oldest first.
 pub(super) fn worst_first(mut entries: Vec<&Entry>) -> Vec<&Entry> {
     entries.sort_by_key(|entry| {
         (

@@ -1,4 +1,4 @@
-//! The reader's own settings, which stay in the browser, and the keys.
+//! The user's settings, which are stored in the browser, and the keyboard shortcuts.
 
 use maud::{Markup, html};
 
@@ -7,7 +7,7 @@ use super::{
     layout::{self, Head, Tab},
 };
 
-/// What can be chosen, as it is kept and as it is shown.
+/// The options of a setting, each as its stored value and its label.
 type Options = &'static [(&'static str, &'static str)];
 
 const CHOICES: [(&str, &str, Options); 4] = [
@@ -39,7 +39,7 @@ const KEYS: [(&str, &str); 15] = [
     ("?", "Show keyboard shortcuts"),
 ];
 
-/// Makes the page.
+/// Renders the page.
 pub(super) fn page(cx: Context<'_>) -> Markup {
     let main = html! {
         h1 { "Settings" }

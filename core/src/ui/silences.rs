@@ -1,4 +1,4 @@
-//! The silences, and one of them.
+//! The silence list and the silence detail page.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -22,7 +22,7 @@ use crate::{
     wire::json::Json,
 };
 
-/// What the address of the list asks for.
+/// The query parameters of the silence list.
 #[derive(Clone, Debug)]
 pub struct Choice {
     filters: Vec<String>,
@@ -32,7 +32,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Reads the parameters.
+    /// Parses the query parameters.
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
         let state = match last("state").as_deref() {
             Some("pending") => State::Pending,
@@ -58,13 +58,13 @@ impl Choice {
     }
 }
 
-/// Returns a matcher set in the form that links carry.
+/// Formats a matcher set for use in a link.
 pub(super) fn set_text(set: &Matchers) -> String {
     let matchers: Vec<String> = set.iter().map(|matcher| format!("{matcher}")).collect();
     format!("{{{}}}", matchers.join(", "))
 }
 
-/// Returns how many alerts each of some silences mutes now.
+/// Returns the number of firing alerts that each silence matches.
 fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
     let mut counts = alloc::vec![0; silences.len()];
     for (_, entry) in cx.view.alerts.iter().filter(|(_, entry)| !entry.alert.is_resolved(cx.now)) {
@@ -75,7 +75,7 @@ fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
     counts
 }
 
-/// Makes the list.
+/// Renders the silence list.
 pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
     let filters = filters(cx.about, &choice.filters);
     let all = States { active: true, pending: true, expired: true };
@@ -194,7 +194,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Markup {
     }
 }
 
-/// Returns what a silence is called: its comment, or its conditions.
+/// Returns the title of a silence: the first line of its comment, or else its matchers.
 fn title(silence: &Silence) -> String {
     let comment = silence.comment.lines().map(str::trim).find(|line| !line.is_empty());
     comment
@@ -249,7 +249,7 @@ fn quick(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
     }
 }
 
-/// Returns a link to the form with all that a silence has.
+/// Returns a link to the silence form, prefilled from `silence`.
 fn again(cx: Context<'_>, silence: &Silence) -> String {
     let sets: Vec<String> = silence.matcher_sets.iter().map(set_text).collect();
     let annotations: Vec<String> =
@@ -263,7 +263,7 @@ fn again(cx: Context<'_>, silence: &Silence) -> String {
     cx.link("/silences/new", &pairs)
 }
 
-/// Writes a silence as the API takes it back, for the script.
+/// Serializes a silence in the format that the script posts back to the API.
 fn as_json(silence: &Silence) -> String {
     let mut json = Json::default();
     json.object(|json| {
@@ -285,7 +285,7 @@ fn as_json(silence: &Silence) -> String {
     json.text
 }
 
-/// Makes the page of one silence.
+/// Renders the detail page of a silence.
 pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     let Some(silence) = cx.view.silences.get(id) else {
         let main = html! {
@@ -360,7 +360,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     layout::frame(cx, Head::new(Tab::Silences, &short(&title, 80)), &main)
 }
 
-/// Tells whether there is a silence that can be shown.
+/// Returns whether a silence exists.
 pub(super) fn is_there(view: &View, id: &str) -> bool {
     view.silences.get(id).is_some()
 }

@@ -1,4 +1,4 @@
-//! The status: how everything is in words, receivers, members, routing, server, storage,
+//! The status page: overall health, receivers, cluster members, routing, server, storage and
 //! configuration.
 
 use alloc::{
@@ -27,7 +27,7 @@ use crate::{
     view::{ClusterView, Scratch},
 };
 
-/// Makes the page; `tried` is a label set as typed.
+/// Renders the page. `tried` is the label set to test, as typed.
 pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
     let trouble = trouble::find(cx, Duration::ZERO);
     let title = match &trouble[..] {
@@ -58,7 +58,7 @@ pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
     layout::frame(cx, Head::new(Tab::Status, "Status"), &main)
 }
 
-/// Says what there is to say when nothing is wrong.
+/// Returns the summary for a healthy server.
 fn works(cx: Context<'_>) -> String {
     let state = if cx.view.disk.error.is_none() { "state is saved to disk" } else { "" };
     match &cx.view.cluster {
@@ -183,7 +183,7 @@ fn members(cx: Context<'_>) -> Markup {
     }
 }
 
-/// Says in words whether the members know the same.
+/// Describes the cluster's synchronization state.
 fn agreement(cluster: &ClusterView) -> String {
     if cluster.status.as_str() != "ready" {
         return "waiting for gossip to settle".to_string();
@@ -197,7 +197,7 @@ fn agreement(cluster: &ClusterView) -> String {
     }
 }
 
-/// Reads a label set as people type it.
+/// Parses a label set that the user typed.
 fn labels(cx: Context<'_>, text: &str) -> Result<Labels, String> {
     let mut pairs: Vec<(String, String)> = Vec::new();
     for label in split_labels(text) {
@@ -240,7 +240,7 @@ fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
     }
 }
 
-/// Says where a label set goes, and what would mute it.
+/// Shows the receivers of a label set, and anything that would mute it.
 fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     let mut scratch = Scratch::default();
     let mut silences = Vec::new();
@@ -301,8 +301,7 @@ fn tree(cx: Context<'_>, lit: &[RouteId]) -> Markup {
     }
 }
 
-/// Shows a route and those below it; recursion is as deep as the tree, which the configuration's
-/// limit on nesting bounds.
+/// Renders a route and its descendants. The configuration's nesting limit bounds the recursion.
 fn node(
     cx: Context<'_>,
     id: RouteId,
@@ -410,7 +409,7 @@ fn configuration(cx: Context<'_>) -> Markup {
     }
 }
 
-/// Shows YAML with its keys and secrets told apart.
+/// Renders YAML with syntax highlighting for keys and secrets.
 fn highlighted(yaml: &str) -> Markup {
     html! {
         @for line in yaml.lines() {

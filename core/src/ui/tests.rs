@@ -17,7 +17,7 @@ use crate::{
 
 const NOW: Timestamp = Timestamp::from_parts(1_800_000_000, 0);
 
-/// Routes that group differently: `pager` tells all errors of a service together, `web` each alert.
+/// Routes that group differently: `pager` groups by service, and `web` does not group.
 const CONFIG: &str = "
 route:
   receiver: pager
@@ -158,7 +158,7 @@ fn words_are_found_in_names_values_and_annotations() {
         ("GRÖSSE", false),
         ("größe", true),
         ("holds missing", false),
-        // Names of labels are no texts.
+        // Label names are not searched.
         ("host", false),
     ] {
         let page = render(&view, "/", &alloc::format!("q={text}"));
@@ -212,7 +212,7 @@ fn odd_bytes_of_a_condition_come_through_the_form() {
     let page = Page::find("/silences/preview", &pairs).expect("there").render(about, &view, NOW);
     assert!(page.body.contains("Silences 1 alert now"), "{}", page.body);
     assert!(page.body.contains("a\\r\\nb\\u0001\\&quot;\\\\"), "{}", page.body);
-    // A condition that is left out is gone, and a label of the alert can be put back.
+    // A removed matcher disappears, and a label of the alert can be added as a matcher.
     let print = view.alerts.get(0).expect("there").fingerprint;
     let page = render(
         &view,

@@ -1,4 +1,4 @@
-//! Who was told of problems, who will be, and who cannot be reached; and who is on them.
+//! The notification status of each receiver for a problem, and acknowledgements.
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 
@@ -16,28 +16,29 @@ use crate::{
     view::View,
 };
 
-/// What a receiver heard of a problem; the order is that in which receivers are named.
+/// A receiver's notification status for a problem. Receivers are listed in the order of the
+/// variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Heard {
-    /// It cannot be reached, since a time.
+    /// The receiver has been failing since this time.
     Nothing(Timestamp),
-    /// It will be told at a time.
+    /// The receiver will be notified at this time.
     Soon(Timestamp),
-    /// It was told at a time.
+    /// The receiver was notified at this time.
     Told(Timestamp),
-    /// A time interval keeps it quiet.
+    /// The time interval with this name mutes the receiver.
     Muted(String),
 }
 
-/// A receiver, and what it heard.
+/// A receiver with its notification status.
 #[derive(Clone, Debug)]
 pub(super) struct To {
     pub(super) receiver: Arc<str>,
     pub(super) heard: Heard,
 }
 
-/// Finds who is told of each row of alerts. It looks once at every group, and closely at those that
-/// have alerts of the rows.
+/// Returns the receivers and their status for each row of alerts. Visits every group once, and
+/// examines only those that contain alerts of the rows.
 pub(super) fn to_whom(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec<To>> {
     let mut places: Vec<u32> = Vec::new();
     for (row, alerts) in (1..).zip(rows) {
@@ -78,7 +79,7 @@ pub(super) fn to_whom(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec<To>> {
     found
 }
 
-/// A receiver that hears of a problem in several groups counts as told when it heard of one.
+/// Merges a receiver's status across groups. Unless it is failing, one notified group is enough.
 fn merge(known: &mut Heard, other: Heard) {
     let rank = |heard: &Heard| match heard {
         Heard::Nothing(_) => 0,
@@ -91,7 +92,8 @@ fn merge(known: &mut Heard, other: Heard) {
     }
 }
 
-/// Returns what the receiver of a group heard of some of its alerts; `None` if it tells nobody.
+/// Returns the status of a group's receiver for some of its alerts; `None` if the receiver has no
+/// integrations.
 pub(super) fn heard(cx: Context<'_>, group: &Group, alerts: &[AlertId]) -> Option<Heard> {
     let view = cx.view;
     let route = view.config.tree.route(group.route);
@@ -128,7 +130,7 @@ pub(super) fn heard(cx: Context<'_>, group: &Group, alerts: &[AlertId]) -> Optio
 }
 
 impl To {
-    /// Shows the receiver with a sign for what it heard.
+    /// Renders the receiver with an icon for its status.
     pub(super) fn show(&self, cx: Context<'_>) -> Markup {
         let name = short(&self.receiver, 60);
         let (class, sign, meaning, more) = match &self.heard {
@@ -150,7 +152,7 @@ impl To {
     }
 }
 
-/// Shows some receivers, those first that are in trouble.
+/// Renders up to two receivers. Failing ones come first.
 pub(super) fn show(cx: Context<'_>, all: &[To]) -> Markup {
     let room = if all.len() > 2 { 1 } else { 2 };
     let rest = all.len().saturating_sub(room);
@@ -164,18 +166,18 @@ pub(super) fn show(cx: Context<'_>, all: &[To]) -> Markup {
     }
 }
 
-/// The label by which a silence that no alert can match says who is on a problem: so the mark is
-/// stored, reaches all members and is forgotten as silences are.
+/// The label that marks a silence as an acknowledgement and holds the user's name. No alert matches
+/// such a silence, but it is stored, replicated and expired like any other.
 const ON_IT: &str = "campana_on_it";
 
-/// Who is on a problem.
+/// An acknowledgement of a problem.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct OnIt<'a> {
     pub(super) silence: &'a Silence,
     pub(super) who: &'a str,
 }
 
-/// Tells whether a silence only says who is on a problem.
+/// Returns whether a silence is an acknowledgement.
 pub(super) fn is_mark(silence: &Silence) -> bool {
     mark(silence).is_some()
 }
@@ -185,13 +187,13 @@ fn mark(silence: &Silence) -> Option<&Matcher> {
     set.iter().find(|it| it.name() == ON_IT && it.op() == Op::Equal && !it.value().is_empty())
 }
 
-/// Returns who is on something now.
+/// Returns the active acknowledgements.
 pub(super) fn marks(view: &View, now: Timestamp) -> Vec<OnIt<'_>> {
     let there = view.silences.iter().filter(|silence| silence.state(now) == Phase::Active);
     there.filter_map(|silence| Some(OnIt { silence, who: mark(silence)?.value() })).collect()
 }
 
-/// Finds who is on an alert. Who took it before it began has taken another one.
+/// Finds the acknowledgement of an alert. One that predates the alert's start does not apply.
 pub(super) fn on_it<'a>(marks: &[OnIt<'a>], alert: &Alert) -> Option<OnIt<'a>> {
     let fits = |mark: &&OnIt<'_>| {
         let set = &mark.silence.matcher_sets[0];
@@ -201,7 +203,7 @@ pub(super) fn on_it<'a>(marks: &[OnIt<'a>], alert: &Alert) -> Option<OnIt<'a>> {
     marks.iter().filter(fits).max_by_key(|mark| mark.silence.starts_at).copied()
 }
 
-/// Returns the conditions of a mark for what alerts agree on, as the script sends them.
+/// Returns the matchers that acknowledge `labels`, as JSON for the script.
 pub(super) fn mark_for(labels: &Labels) -> String {
     let mut json = crate::wire::json::Json::default();
     json.list(labels.iter(), |json, (name, value)| {

@@ -1,5 +1,5 @@
-//! Trouble with campana itself: receivers that cannot be reached, members that are away, a disk
-//! that does not take changes, a configuration that was not loaded.
+//! Warnings about campana's own health: failing receivers, unreachable cluster members, disk write
+//! errors and failed reloads.
 
 use alloc::{
     collections::BTreeMap,
@@ -19,14 +19,14 @@ use super::{
 };
 use crate::{health::State, time::Timestamp};
 
-/// What passes by itself within this time is no trouble yet.
+/// How long a receiver may fail before a warning is shown, since short failures often clear up.
 const PATIENCE: Duration = Duration::from_secs(120);
 
-/// What is wrong, and where to read more.
+/// A health warning, with a link to its section of the status page.
 pub(super) struct Trouble {
-    /// The bold part.
+    /// The summary, shown in bold.
     pub(super) what: String,
-    /// What there is to say beside it.
+    /// The details.
     pub(super) more: String,
     place: &'static str,
 }
@@ -38,16 +38,16 @@ impl Trouble {
     }
 }
 
-/// A receiver that cannot be reached: since when, and how many groups wait to be told.
+/// A failing receiver, with the start of the failure and the number of pending notifications.
 pub(super) struct Failing {
     pub(super) receiver: Arc<str>,
     pub(super) since: Timestamp,
     pub(super) waiting: usize,
-    /// What went wrong last.
+    /// The last error.
     pub(super) error: String,
 }
 
-/// Returns the receivers that cannot be reached, the longest first.
+/// Returns the failing receivers, the longest failing first.
 pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
     let mut all: BTreeMap<&Arc<str>, Failing> = BTreeMap::new();
     for (slot, health) in cx.view.health.iter() {
@@ -66,7 +66,7 @@ pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
     all
 }
 
-/// Finds all trouble there is; `patience` is how long a receiver may fail before it counts.
+/// Returns all health warnings. A receiver counts once it has been failing for `grace_period`.
 pub(super) fn find(cx: Context<'_>, patience: Duration) -> Vec<Trouble> {
     let mut all = Vec::new();
     for it in failing(cx).into_iter().filter(|it| cx.now.since(it.since) >= patience) {
@@ -110,7 +110,7 @@ pub(super) fn find(cx: Context<'_>, patience: Duration) -> Vec<Trouble> {
     all
 }
 
-/// Shows trouble on top of a page: at most two lines.
+/// Renders the health warnings at the top of a page, in at most two lines.
 pub(super) fn show(cx: Context<'_>) -> Markup {
     let all = find(cx, PATIENCE);
     let room = if all.len() > 2 { 1 } else { 2 };

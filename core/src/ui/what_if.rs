@@ -1,4 +1,4 @@
-//! What another configuration would have made of the last days.
+//! The what-if page, which replays recent history with another configuration.
 
 use alloc::{
     format,
@@ -18,7 +18,7 @@ use crate::{
     view::compared::{Changed, Comparison, Counts, Difference, Question},
 };
 
-/// What the address asks for.
+/// The query parameters of the what-if page.
 #[derive(Clone, Debug)]
 pub struct Choice {
     number: Option<u64>,
@@ -26,14 +26,14 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Reads the parameters.
+    /// Parses the query parameters.
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>) -> Self {
         let number = last("id").and_then(|id| id.parse().ok());
         Self { number, tab: last("show").unwrap_or_default() }
     }
 }
 
-/// The kinds of differences, with the words for them in addresses and on the page.
+/// The kinds of differences, each with its parameter value and its label.
 const TABS: [(&str, &str); 4] = [
     ("gone", "Lost"),
     ("new", "New"),
@@ -50,7 +50,7 @@ fn tab_of(changed: &Changed) -> &'static str {
     }
 }
 
-/// Makes the page.
+/// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     let question = cx.view.what_if.as_ref().filter(|it| Some(it.number) == choice.number);
     let kept = cx.view.disk.history.filter(|history| history.bytes > 0);

@@ -1,4 +1,4 @@
-//! How pages say things: times, ages, counts, labels, and texts with links.
+//! Formatting of times, durations, counts, labels and text with links.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -37,8 +37,8 @@ const MONTHS: [&str; 12] = [
 ];
 
 impl Context<'_> {
-    /// Says a time as people do: the clock today, with the weekday within six days, else with the
-    /// date.
+    /// Formats a time: the time of day for today, with the weekday within six days, and with the
+    /// date otherwise.
     pub(super) fn clock(self, at: Timestamp) -> String {
         let [at, now] = [at, self.now].map(|it| Civil::at(it, self.offset));
         let clock = format!("{:02}:{:02}", at.hour, at.minute);
@@ -53,14 +53,13 @@ impl Context<'_> {
         }
     }
 
-    /// Shows a time. The exact one in UTC stands beside it, and the script shows it in the zone of
-    /// the reader's choice.
+    /// Renders a time with the exact UTC time as its tooltip. The script converts it to the user's
+    /// chosen time zone.
     pub(super) fn time(self, at: Timestamp) -> Markup {
         html! { time datetime=(utc_millis(at)) title=(exact(at)) { (self.clock(at)) } }
     }
 
-    /// As [`time`](Self::time) where there is little room: of what is older than six days it says
-    /// the day alone.
+    /// A compact form of [`time`](Self::time) that shows only the date beyond six days.
     pub(super) fn brief_time(self, at: Timestamp) -> Markup {
         html! {
             time datetime=(utc_millis(at)) title=(exact(at)) data-brief { (self.brief_clock(at)) }
@@ -81,12 +80,12 @@ impl Context<'_> {
         }
     }
 
-    /// Says how long ago something was.
+    /// Formats the time elapsed since `at`.
     pub(super) fn age(self, at: Timestamp) -> String {
         brief(self.now.since(at))
     }
 
-    /// Says in how long something will be.
+    /// Formats the time remaining until `at`.
     pub(super) fn wait(self, at: Timestamp) -> String {
         if at <= self.now { "now".to_owned() } else { format!("in {}", brief(at.since(self.now))) }
     }
@@ -99,7 +98,7 @@ pub(super) fn exact(at: Timestamp) -> String {
     format!("{day} {} UTC", text.get(11..19).unwrap_or_default())
 }
 
-/// Says a span in few letters: `10s`, `12m`, `1h 17m`, `1d 2h`.
+/// Formats a duration compactly: `10s`, `12m`, `1h 17m`, `1d 2h`.
 pub(super) fn brief(span: Duration) -> String {
     let secs = span.as_secs();
     let two = |large: u64, one: &str, small: u64, other: &str| match small {
@@ -114,7 +113,7 @@ pub(super) fn brief(span: Duration) -> String {
     }
 }
 
-/// Says a span in words: `12 minutes`, `3 hours`.
+/// Formats a duration in words: `12 minutes`, `3 hours`.
 pub(super) fn long(span: Duration) -> String {
     let secs = span.as_secs();
     let count = |count: u64, what: &str| plural(usize::try_from(count).unwrap_or(usize::MAX), what);
@@ -126,7 +125,7 @@ pub(super) fn long(span: Duration) -> String {
     }
 }
 
-/// Shows a text in which words that are `http` or `https` links can be followed.
+/// Renders text in which `http` and `https` URLs become links.
 pub(super) fn linked(text: &str) -> Markup {
     html! {
         @for (i, line) in text.split('\n').enumerate() {
@@ -139,7 +138,7 @@ pub(super) fn linked(text: &str) -> Markup {
     }
 }
 
-/// Makes a link that leads to somebody else's pages.
+/// Renders a link to an external site.
 pub(super) fn outside(to: &str, text: &Markup, class: &str) -> Markup {
     let class = (!class.is_empty()).then_some(class);
     html! {
@@ -147,7 +146,7 @@ pub(super) fn outside(to: &str, text: &Markup, class: &str) -> Markup {
     }
 }
 
-/// Tells whether a text is a link that may be followed: no other scheme is harmless.
+/// Returns whether `text` is an `http` or `https` URL. Other schemes are not safe to link to.
 pub(super) fn is_link(text: &str) -> bool {
     let lower = text.get(..8).unwrap_or(text).to_ascii_lowercase();
     (lower.starts_with("http://") || lower.starts_with("https://"))
@@ -155,7 +154,7 @@ pub(super) fn is_link(text: &str) -> bool {
         && !text.chars().any(|c| c.is_control() || c.is_whitespace())
 }
 
-/// Returns a label's value as a matcher in the form that links carry.
+/// Formats an equality matcher for use in a link.
 pub(super) fn equals(name: &str, value: &str) -> String {
     match Matcher::new(name, Op::Equal, value) {
         Ok(matcher) => matcher.to_string(),
@@ -163,13 +162,13 @@ pub(super) fn equals(name: &str, value: &str) -> String {
     }
 }
 
-/// Returns labels as one filter, as links carry it.
+/// Formats labels as one filter of equality matchers, for use in a link.
 pub(super) fn all_equal(labels: &Labels) -> String {
     let matchers: Vec<String> = labels.iter().map(|(name, value)| equals(name, value)).collect();
     format!("{{{}}}", matchers.join(", "))
 }
 
-/// Returns how bad a severity is: the words in use differ.
+/// Maps the many severity names in common use to a severity class.
 pub(super) fn severity(value: &str) -> &'static str {
     let is = |words: &[&str]| words.iter().any(|word| word.eq_ignore_ascii_case(value));
     if is(&["critical", "page", "error", "emergency", "alert", "disaster", "fatal", "p1", "high"]) {
@@ -184,13 +183,13 @@ pub(super) fn severity(value: &str) -> &'static str {
     }
 }
 
-/// Returns how bad an alert is, by its labels.
+/// Returns the severity class of an alert from its `severity` or `priority` label.
 pub(super) fn severity_of(labels: &Labels) -> &'static str {
     let value = labels.get("severity").or_else(|| labels.get("priority"));
     value.map_or("other", severity)
 }
 
-/// Shortens a long text.
+/// Truncates `text` to `max` characters and an ellipsis.
 pub(super) fn short(text: &str, max: usize) -> String {
     match text.char_indices().nth(max) {
         Some((at, _)) => format!("{}…", &text[..at]),
@@ -203,7 +202,7 @@ pub(super) fn plural(count: usize, what: &str) -> String {
     if count == 1 { format!("1 {what}") } else { format!("{} {what}s", grouped(count)) }
 }
 
-/// Writes a number with commas between its thousands.
+/// Formats a number with thousands separators.
 pub(super) fn grouped(number: usize) -> String {
     let digits = number.to_string();
     let mut out = String::new();

@@ -1,30 +1,30 @@
-//! What comes next, as the layers above find it by letting a node go on.
+//! Forecasts of notifications. A higher layer computes them by simulating the node.
 
 use alloc::{string::ToString as _, sync::Arc, vec::Vec};
 
 use super::View;
 use crate::{health::State, time::Timestamp};
 
-/// A notification, as an integration was told it, or would be.
+/// A notification that was or would be sent to an integration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Told {
-    /// When, by the wall clock.
+    /// The wall-clock time of the notification.
     pub at: Timestamp,
     /// The receiver.
     pub receiver: Arc<str>,
-    /// Kind and number of the integration, such as `webhook[0]`.
+    /// The integration's name and index, such as `webhook[0]`.
     pub integration: Arc<str>,
-    /// The key of the group.
+    /// The group key.
     pub group_key: Arc<str>,
     /// `firing` or `resolved`.
     pub status: Arc<str>,
-    /// Why.
+    /// The reason for the notification.
     pub reason: Arc<str>,
-    /// How many of its alerts fire.
+    /// The number of firing alerts.
     pub firing: u64,
-    /// How many have ended.
+    /// The number of resolved alerts.
     pub resolved: u64,
-    /// The labels of its alerts, of many only the first.
+    /// The labels of the alerts; only the first ones if there are many.
     pub alerts: Vec<Arc<str>>,
 }
 
@@ -44,16 +44,16 @@ impl Told {
     }
 }
 
-/// What comes next, in two cases.
+/// The forecast for an alert or a silence, as two lists of notifications.
 #[derive(Clone, Debug, Default)]
 pub struct Forecast {
-    /// How many alerts it is about.
+    /// The number of alerts that the forecast covers.
     pub alerts: usize,
     /// The time up to which the lists are complete. The forecast of a silence was cut short unless
     /// this is after the end of the silence.
     pub until: Timestamp,
-    /// Of an alert what will be told if nothing changes, of a silence what it holds back.
+    /// For an alert, the notifications if nothing changes. For a silence, those that it suppresses.
     pub first: Vec<Told>,
-    /// Of an alert what will be told if it ends now, of a silence what is told at its end.
+    /// For an alert, the notifications if it resolves now. For a silence, those sent at its expiry.
     pub second: Vec<Told>,
 }

@@ -1,4 +1,5 @@
-//! What two runs of the same past differ in: who was told what, and when. The layers above find it.
+//! The differences in notifications between two replays of the same history. A higher layer
+//! computes them.
 
 use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -10,34 +11,34 @@ use crate::{
     wire::text::export::for_terminal,
 };
 
-/// How many notifications a receiver got.
+/// The number of notifications that a receiver got.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// From six to ten in the evening, UTC.
+    /// Notifications between 06:00 and 22:00 UTC.
     pub day: u64,
-    /// In the other hours.
+    /// Notifications at all other hours.
     pub night: u64,
 }
 
 impl Counts {
-    /// Returns how many it got in all.
+    /// Returns the total.
     pub const fn all(self) -> u64 {
         self.day + self.night
     }
 }
 
-/// What is different about an alert.
+/// The way in which an alert's notifications differ between the two runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Difference {
-    /// Somebody was told, and nobody would be.
+    /// A receiver was notified, and none would be.
     Lost,
-    /// Nobody was told, and somebody would be.
+    /// No receiver was notified, and one would be.
     New,
-    /// Others would be told.
+    /// Different receivers would be notified.
     Elsewhere,
-    /// They would be told so much earlier.
+    /// The notification would be sent earlier by this duration.
     Earlier(Duration),
-    /// They would be told so much later.
+    /// The notification would be sent later by this duration.
     Later(Duration),
 }
 
@@ -53,21 +54,21 @@ impl Difference {
     }
 }
 
-/// An alert for which something is different.
+/// An alert whose notifications differ between the two runs.
 #[derive(Clone, Debug)]
 pub struct Changed {
-    /// Its labels.
+    /// The alert's labels.
     pub labels: Labels,
-    /// Since when it fired.
+    /// When the alert started firing.
     pub starts_at: Timestamp,
-    /// What is different.
+    /// The kind of difference.
     pub difference: Difference,
     /// The receivers that were notified. One whose integrations differ between the runs is listed
     /// with each of them, as `pager webhook[0]`.
     pub before: Vec<String>,
-    /// Who would be.
+    /// The receivers that would be notified.
     pub after: Vec<String>,
-    /// Why, in words.
+    /// A human-readable explanation.
     pub why: String,
 }
 
@@ -100,21 +101,21 @@ fn listed(counts: &[(&str, usize)], verb: &str) -> String {
     counts.iter().enumerate().map(part).collect()
 }
 
-/// What two runs differ in.
+/// The differences between two runs.
 #[derive(Clone, Debug, Default)]
 pub struct Comparison {
     /// How many alerts fired.
     pub alerts: usize,
-    /// Notifications by receiver, as it was and as it would be.
+    /// The notification counts per receiver, before and after.
     pub receivers: BTreeMap<String, [Counts; 2]>,
-    /// What is different about alerts: those of which nobody would hear come first.
+    /// The alerts whose notifications differ. Those that would reach no receiver come first.
     pub changed: Vec<Changed>,
-    /// What the record cannot know.
+    /// Caveats about information that the history lacks.
     pub notes: Vec<String>,
 }
 
 impl Comparison {
-    /// Returns how many notifications there were, and would be.
+    /// Returns the total number of notifications, before and after.
     pub fn totals(&self) -> [u64; 2] {
         [0, 1].map(|side| self.receivers.values().map(|counts| counts[side].all()).sum())
     }
@@ -175,7 +176,7 @@ impl Comparison {
             .unwrap_or_else(|| "and no notification would be added or rescheduled".into())
     }
 
-    /// Returns the comparison as JSON; of the alerts at most `max`.
+    /// Returns the comparison as JSON, with at most `max` changed alerts.
     pub fn json(&self, max: usize) -> String {
         let mut json = Json::new(Escape::Separators);
         json.object(|json| {
@@ -222,7 +223,7 @@ impl Comparison {
         json.text
     }
 
-    /// Returns the comparison for people; of the alerts at most `max`.
+    /// Returns the comparison as human-readable text, with at most `max` changed alerts.
     pub fn text(&self, max: usize) -> String {
         let mut out = self.summary() + "\n";
         for note in &self.notes {
@@ -269,13 +270,13 @@ impl Comparison {
     }
 }
 
-/// How far the question about another configuration is that was asked last.
+/// The status of a what-if job, which replays history with another configuration.
 #[derive(Clone, Debug)]
 pub struct Question {
-    /// Its number.
+    /// The job ID.
     pub number: u64,
-    /// How much is done, from 0 to 1.
+    /// The progress, from 0 to 1.
     pub progress: f64,
-    /// The answer, or why there is none.
+    /// The comparison or the error; `None` while the job is running.
     pub answer: Option<Result<Arc<Comparison>, String>>,
 }

@@ -1,27 +1,27 @@
-//! What is on disk, for people.
+//! The storage status, as the web UI shows it.
 
 use alloc::sync::Arc;
 
 use crate::time::Timestamp;
 
-/// How a node's memory on disk is.
+/// The status of a node's persistent storage.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
-    /// Why changes cannot be written, while that is so.
+    /// The write error, for as long as changes cannot be written.
     pub error: Option<Arc<str>>,
     /// When the last checkpoint was written by this process.
     pub saved_at: Option<Timestamp>,
-    /// The history that is kept; `None` if none is.
+    /// The extent of the history; `None` if history is disabled.
     pub history: Option<History>,
 }
 
-/// How much history there is.
+/// The extent of the recorded history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct History {
-    /// Since when.
+    /// The time at which the history begins.
     pub since: Timestamp,
-    /// How many bytes it has.
+    /// The size in bytes.
     pub bytes: u64,
-    /// How many it may have.
+    /// The maximum size in bytes.
     pub bytes_max: u64,
 }

@@ -1,4 +1,4 @@
-//! The metrics that are counted when somebody asks.
+//! Gauges that are computed at scrape time.
 
 use alloc::sync::Arc;
 
@@ -10,8 +10,8 @@ use crate::{
 };
 
 impl View {
-    /// Returns the node's metrics with the gauges of this moment: alerts, groups and silences by
-    /// state.
+    /// Returns the node's metrics, including the gauges of alerts, groups and silences by state at
+    /// `now`.
     pub fn metrics_at(&self, now: Timestamp) -> Metrics {
         let mut metrics = self.metrics.clone();
         let fires = |entry: &&Entry| !entry.alert.is_resolved(now);

@@ -1,5 +1,5 @@
-//! A glance at very many alerts: what pages count of all is found without building what is shown
-//! of few.
+//! A cheap scan of all alerts, so that the web UI can count them without building the details that
+//! it shows for only a few.
 
 use alloc::vec::Vec;
 
@@ -9,28 +9,28 @@ use super::{
 };
 use crate::{alert::Entry, id::AlertId, label::Labels, time::Timestamp};
 
-/// What pages count of the alerts that a filter lets through: a byte for each.
+/// A one-byte summary of each alert that passes a filter.
 #[derive(Clone, Debug)]
 pub struct Glance(Vec<u8>);
 
-/// What pages count of one alert.
+/// The summary of one alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Glimpse {
-    /// Whether silences mute it.
+    /// Whether the alert is silenced.
     pub is_silenced: bool,
-    /// Whether another alert mutes it.
+    /// Whether the alert is inhibited.
     pub is_inhibited: bool,
-    /// Its class, as the page that asks reckons them.
+    /// The class that the caller assigned to the alert.
     pub class: u8,
 }
 
-/// The upper bits of the byte; the lower ones hold the class.
+/// The flags in the upper bits of the byte; the lower bits hold the class.
 const CHOSEN: u8 = 0x80;
 const SILENCED: u8 = 0x40;
 const INHIBITED: u8 = 0x20;
 
 impl Glance {
-    /// Returns what is counted of an alert; `None` for one that the filter does not let through.
+    /// Returns the summary of an alert; `None` if the alert does not pass the filter.
     pub fn of(&self, id: AlertId) -> Option<Glimpse> {
         let byte = self.0.get(id.0 as usize).copied().filter(|byte| byte & CHOSEN != 0)?;
         Some(Glimpse {
@@ -42,16 +42,15 @@ impl Glance {
 }
 
 impl Glimpse {
-    /// Tells whether anything mutes the alert.
+    /// Returns whether the alert is silenced or inhibited.
     pub const fn is_muted(&self) -> bool {
         self.is_silenced || self.is_inhibited
     }
 }
 
 impl View {
-    /// Looks once at every alert, in the order in which they lie in memory: at those that have not
-    /// ended, whose labels the matchers of the filter select and one of whose routes it selects.
-    /// `class` is a number below 32.
+    /// Summarizes the unresolved alerts that match the filter's matchers and have a route that it
+    /// selects, in one pass in memory order. `class` must return a number below 32.
     pub fn glance<'a>(
         &'a self,
         filter: &AlertFilter,
@@ -85,20 +84,19 @@ impl View {
         Glance(bytes)
     }
 
-    /// Tells for each route, by its number, whether the filter asks for its receiver.
+    /// Returns for each route, by index, whether the filter selects its receiver.
     pub fn chosen_routes(&self, filter: &AlertFilter) -> Vec<bool> {
         self.select_routes(filter).iter().map(|it| it.by_name && it.by_labels).collect()
     }
 
-    /// Returns the alert with a fingerprint, in the spelling of the API.
+    /// Returns the alert with a fingerprint, given as 16 hex digits as in the API.
     pub fn alert_by_print(&self, text: &str) -> Option<(AlertId, &Entry)> {
         let wanted = u64::from_str_radix(text, 16).ok().filter(|_| text.len() == 16)?;
         let found = self.alerts.iter().find(|(_, entry)| entry.fingerprint.0 == wanted)?;
         Some((AlertId(found.0), found.1))
     }
 
-    /// Returns the alerts that have not ended and for whose labels something holds, as the API
-    /// orders them.
+    /// Returns the unresolved alerts whose labels satisfy `holds`, in the API's order.
     pub fn alerts_where(&self, now: Timestamp, holds: impl Fn(&Labels) -> bool) -> Vec<&Entry> {
         let fires = |entry: &&Entry| !is_past(entry, now) && holds(&entry.alert.labels);
         let mut found: Vec<&Entry> = self.alerts.iter().map(|it| it.1).filter(fires).collect();

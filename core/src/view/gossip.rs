@@ -7,7 +7,7 @@ use crate::{
 };
 
 impl ClusterView {
-    /// Puts the cluster's families on a page.
+    /// Adds the cluster's metric families to a scrape.
     pub fn collect(&self, measured: &Gossip, page: &mut Page) {
         self.collect_members(page);
         self.collect_messages(page);
@@ -209,7 +209,7 @@ impl ClusterView {
     }
 }
 
-/// Puts what the transport with TLS did on a page.
+/// Adds the metrics of the TLS gossip transport to a scrape.
 fn collect_secured(secured: &Secured, page: &mut Page) {
     for (name, help, counter) in [
         (

@@ -1,4 +1,4 @@
-//! Lists of alerts and groups, as the API and the pages show them.
+//! Lists of alerts and groups for the API and the web UI.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::{cmp::Ordering, ops::Range};
@@ -18,19 +18,19 @@ use crate::{
     time::Timestamp,
 };
 
-/// Buffers of look-ups, kept between them so that none allocates.
+/// Buffers that are reused between lookups to avoid allocation.
 #[derive(Clone, Debug, Default)]
 pub struct Scratch {
     pub(super) silences: silence::Scratch,
     pub(super) inhibition: inhibit::Scratch,
 }
 
-/// Steps of a long look-up after which others get a turn: some tenths of a millisecond each, of
-/// alerts that are looked at and of pairs that are compared.
+/// The number of alerts visited and of pairs compared between yields. Each takes a few tenths of a
+/// millisecond.
 const TURN_ALERTS: u32 = 1024;
 const TURN_PAIRS: u32 = 16 * TURN_ALERTS;
 
-/// Gives way now and then.
+/// Calls `give_way` at a fixed interval of steps.
 struct Turns {
     every: u32,
     left: u32,
@@ -51,10 +51,10 @@ impl Turns {
     }
 }
 
-/// Which alerts to list.
+/// A filter for alert lists.
 #[derive(Clone, Debug)]
 pub struct AlertFilter {
-    /// Whether to list alerts that nothing mutes.
+    /// Whether to list alerts that are neither silenced nor inhibited.
     pub active: bool,
     /// Whether to list silenced alerts.
     pub silenced: bool,
@@ -62,11 +62,11 @@ pub struct AlertFilter {
     pub inhibited: bool,
     /// Whether to list groups that time intervals mute.
     pub muted: bool,
-    /// What all of an alert's labels must satisfy.
+    /// Matchers that an alert's labels must all satisfy.
     pub matchers: Vec<Matcher>,
-    /// What the name of one of its receivers must match.
+    /// A pattern that the name of one of the alert's receivers must match.
     pub receiver: Option<Regex>,
-    /// What all labels of one of its receivers must satisfy.
+    /// Matchers that the labels of one of the alert's receivers must all satisfy.
     pub receiver_matchers: Vec<Matcher>,
 }
 
@@ -85,19 +85,19 @@ impl Default for AlertFilter {
     }
 }
 
-/// An alert and what mutes it.
+/// An alert with its muting status.
 #[derive(Clone, Debug)]
 pub struct Listed<'a> {
     /// The alert.
     pub entry: &'a Entry,
-    /// What mutes it.
+    /// The silences and the inhibiting alert that mute it.
     pub muting: Muting,
 }
 
-/// The alerts of a list, in its order.
+/// The alerts of a list, in list order.
 ///
-/// Small, since there may be many and the list is kept until it was read: what is told about an
-/// alert stays in the view, and what many alerts have in common is kept once.
+/// The representation is compact, because a list can be long and is retained until the client has
+/// read it. Alert data stays in the view, and data that alerts share is stored once.
 #[derive(Clone, Debug, Default)]
 pub struct Rows {
     rows: Vec<Row>,
@@ -110,15 +110,15 @@ pub struct Rows {
 pub struct Row {
     /// Its fingerprint.
     pub fingerprint: Fingerprint,
-    /// Where it stands in the view.
+    /// The alert's index in the view.
     pub id: AlertId,
-    /// The routes it goes through: equal numbers mean the same ones.
+    /// Identifies the alert's list of routes: equal values mean equal lists.
     pub path: u32,
-    /// One past its place in the list of mutings; 0 if nothing mutes it.
+    /// The index into `mutings` plus one; 0 if the alert is not muted.
     muting: u32,
 }
 
-/// Nothing mutes an alert.
+/// The status of an alert that is not muted.
 const FREE: &Muting = &Muting { silenced_by: Vec::new(), inhibited_by: None };
 
 impl Rows {
@@ -127,7 +127,7 @@ impl Rows {
         &self.rows
     }
 
-    /// Returns what mutes an alert of the list.
+    /// Returns the muting status of a listed alert.
     pub fn muting(&self, row: &Row) -> &Muting {
         let at = (row.muting as usize).checked_sub(1);
         at.and_then(|at| self.mutings.get(at)).unwrap_or(FREE)
@@ -151,20 +151,20 @@ impl Rows {
     }
 }
 
-/// Lists of routes, each kept once: a list is a shorter one and a route more.
+/// Interned lists of routes. Each list is stored as a shorter list plus one route.
 #[derive(Clone, Debug, Default)]
 struct Paths {
-    /// Of each list but the empty one, the shorter one and the route.
+    /// The prefix and the last route of each non-empty list.
     steps: Vec<(u32, RouteId)>,
     known: Map<(u32, RouteId), u32>,
-    /// The last step that was asked for, which is mostly the next one too.
+    /// The most recent lookup, which the next one usually repeats.
     last: Option<((u32, RouteId), u32)>,
 }
 
 impl Paths {
     const EMPTY: u32 = 0;
 
-    /// Returns the list that has a route more.
+    /// Returns the list that consists of `path` followed by `route`.
     fn step(&mut self, path: u32, route: RouteId) -> u32 {
         let step = (path, route);
         if let Some((last, path)) = self.last
@@ -193,10 +193,9 @@ impl Paths {
 /// The groups of a list and their alerts.
 #[derive(Clone, Debug, Default)]
 pub struct ListedGroups {
-    /// The groups, by their labels and then by receiver.
+    /// The groups, sorted by labels and then by receiver.
     pub groups: Vec<ListedGroup>,
-    /// The alerts, each once, in no order that means anything; their routes are those of the
-    /// listed groups.
+    /// The distinct alerts, in no particular order. Their routes are those of the listed groups.
     pub rows: Rows,
     members: Vec<u32>,
 }
@@ -204,7 +203,7 @@ pub struct ListedGroups {
 /// A group of a list.
 #[derive(Clone, Debug)]
 pub struct ListedGroup {
-    /// Where it stands in the view.
+    /// The group's index in the view.
     pub id: GroupId,
     /// The time intervals that mute it.
     pub muted_by: Vec<Arc<str>>,
@@ -212,7 +211,7 @@ pub struct ListedGroup {
 }
 
 impl ListedGroups {
-    /// Returns the alerts of a group, in the order of notifications.
+    /// Returns the alerts of a group, in the order in which notifications list them.
     pub fn alerts(&self, group: &ListedGroup) -> impl ExactSizeIterator<Item = &Row> {
         let members = self.members.get(group.members.clone()).unwrap_or_default();
         members.iter().map(|&at| &self.rows.rows[at as usize])
@@ -220,7 +219,7 @@ impl ListedGroups {
 }
 
 impl View {
-    /// Tells whether an alert exists and has not ended.
+    /// Returns whether an alert exists and is not resolved.
     pub fn is_firing(&self, id: AlertId, now: Timestamp) -> bool {
         self.alerts.get(id.0).is_some_and(|entry| !entry.alert.is_resolved(now))
     }
@@ -230,12 +229,12 @@ impl View {
         self.alerts.get(id.0).is_some_and(|entry| entry.can_inhibit(now))
     }
 
-    /// Returns what mutes an alert at `now`.
+    /// Returns the muting status of an alert at `now`.
     pub fn muting(&self, entry: &Entry, now: Timestamp, scratch: &mut Scratch) -> Muting {
         self.mutings(now, scratch)(entry)
     }
 
-    /// Returns the look-up of what mutes alerts at one moment, for many of them.
+    /// Returns a function that looks up muting status at `now`, for use with many alerts.
     pub fn mutings<'a>(
         &'a self,
         now: Timestamp,
@@ -253,7 +252,7 @@ impl View {
         }
     }
 
-    /// Returns an alert that would inhibit one with these labels, whether there is one or not.
+    /// Returns an alert that would inhibit these labels. No alert with the labels has to exist.
     pub fn inhibiting(
         &self,
         labels: &Labels,
@@ -275,8 +274,8 @@ impl View {
         move |labels| query.inhibited_by(labels).map(|found| found.source)
     }
 
-    /// Returns the alerts that have not ended and that the filter lets through, by fingerprint.
-    /// Calls `give_way` at least every few tenths of a millisecond.
+    /// Returns the unresolved alerts that pass the filter, sorted by fingerprint. Calls `give_way`
+    /// at least every few tenths of a millisecond.
     pub fn list_alerts(&self, filter: &AlertFilter, now: Timestamp, give_way: fn()) -> Rows {
         let mut turns = Turns::every(TURN_ALERTS, give_way);
         let mut scratch = Scratch::default();
@@ -317,9 +316,8 @@ impl View {
         out
     }
 
-    /// Returns the groups of the routes that the filter lets through, with those of their alerts
-    /// that it lets through; groups without any are left out. Calls `give_way` like
-    /// [`View::list_alerts`].
+    /// Returns the groups whose routes pass the filter, each with its alerts that pass it. Groups
+    /// without such alerts are omitted. Calls `give_way` like [`View::list_alerts`].
     pub fn list_groups(
         &self,
         filter: &AlertFilter,
@@ -330,7 +328,7 @@ impl View {
         let mut scratch = Scratch::default();
         let mut muting = self.mutings(now, &mut scratch);
         let routes = self.select_routes(filter);
-        // Of each alert that was met, one past its place among the rows.
+        // For each visited alert, its row index plus one, or 0 if it is filtered out.
         let mut places: Vec<Option<u32>> = Vec::new();
         let mut out = ListedGroups::default();
         for (group_id, group) in self.groups.iter() {
@@ -373,12 +371,12 @@ impl View {
         out
     }
 
-    /// Returns the time intervals that mute a group now, whatever held when it was looked at last.
+    /// Returns the time intervals that mute a group at `now`, regardless of its last flush.
     pub fn muted_by(&self, group: &Group, now: Timestamp) -> Vec<Arc<str>> {
         self.config.muted_by(self.config.tree.route(group.route), now)
     }
 
-    /// Puts groups, and the alerts of each, into their order.
+    /// Sorts the groups and the alerts of each group.
     fn sort_groups(&self, listed: &mut ListedGroups, mut turns: Turns) {
         let ListedGroups { groups, rows, members } = listed;
         let labels = |at: u32| {
@@ -410,7 +408,7 @@ impl View {
         });
     }
 
-    /// Tells for each route whether its receiver is asked for.
+    /// Returns for each route whether the filter selects its receiver.
     pub(super) fn select_routes(&self, filter: &AlertFilter) -> Vec<Choice> {
         let receivers = &self.config.receivers;
         let choose = |route: &Route| {
@@ -429,7 +427,7 @@ impl View {
     }
 }
 
-/// Whether a route's receiver fits the two filters.
+/// Whether a route's receiver passes each of the two receiver filters.
 pub(super) struct Choice {
     pub(super) by_name: bool,
     pub(super) by_labels: bool,
@@ -449,16 +447,16 @@ pub fn cmp_listed(a: &Entry, b: &Entry) -> Ordering {
     a.fingerprint.cmp(&b.fingerprint).then_with(|| a.alert.labels.cmp(&b.alert.labels))
 }
 
-/// Tells whether an alert ended before `now`.
+/// Returns whether an alert ended before `now`.
 pub(super) fn is_past(entry: &Entry, now: Timestamp) -> bool {
     let ends_at = entry.alert.ends_at.at;
     !ends_at.is_zero() && ends_at < now
 }
 
-/// Tells whether a label set satisfies all filters.
+/// Returns whether a label set satisfies all filters.
 ///
-/// Filters with an empty value ask whether the label is there, so one that is there with an empty
-/// value counts as there.
+/// A filter with an empty value tests for the presence of the label, and a label with an empty
+/// value counts as present.
 pub fn selects(filters: &[Matcher], labels: &Labels) -> bool {
     filters.iter().all(|filter| {
         let value = labels.get_bytes(filter.name().as_bytes());

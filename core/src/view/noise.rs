@@ -23,20 +23,21 @@ pub(crate) const NIGHT: (u8, u8) = (22, 7);
 /// An alert that resolves sooner is short-lived.
 const SHORT_LIVED: Duration = Duration::from_secs(300);
 
-/// An alert that fires so often within that time is flapping.
+/// An alert that starts firing this many times within this duration is flapping.
 const FLAPPING: (usize, Duration) = (3, Duration::from_secs(3600));
 
-/// Where the nights of a report are.
+/// The time zone that defines night hours in a report.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Clock {
-    /// In a time zone.
+    /// A named time zone.
     Zone(LocalZone),
-    /// So many minutes ahead of UTC.
+    /// A fixed UTC offset in minutes.
     Offset(i16),
 }
 
-/// See the module.
+/// The noise report of a period: notification counts per receiver and alert name, and the silences
+/// and routes that matched no alert.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Report {
@@ -75,7 +76,7 @@ pub(crate) struct Row {
     pub(crate) previous: usize,
 }
 
-/// Returns from when on a report of a period needs history.
+/// Returns the earliest time for which the report of a period needs history.
 pub fn needed_since(since: Timestamp, until: Timestamp) -> Timestamp {
     since - until.since(since)
 }
@@ -96,7 +97,7 @@ impl Clock {
 struct Rows<'a>(BTreeMap<(String, Option<&'a str>), Row>);
 
 impl<'a> Rows<'a> {
-    /// Counts something for a receiver's total and for each of some alert names.
+    /// Applies `count` to the receiver's total and to its row for each alert name.
     fn add(
         &mut self,
         receiver: &str,
@@ -114,7 +115,7 @@ fn alertname(past: &Past, alert: u32) -> &str {
 }
 
 impl Report {
-    /// Makes the report of a period. `past` must begin at [`needed_since`]. Routes are those of
+    /// Builds the report of a period. `past` must begin at [`needed_since`]. The routes come from
     /// `config`.
     pub fn new(
         past: &Past,
@@ -129,7 +130,7 @@ impl Report {
             .with_unused(past, &episodes, config)
     }
 
-    /// Adds the silences and routes that match none of all the episodes of the period.
+    /// Adds the silences and routes that match no episode. `episodes` must be unfiltered.
     pub(crate) fn with_unused(
         self,
         past: &Past,
@@ -143,8 +144,8 @@ impl Report {
         }
     }
 
-    /// Makes the counts of some episodes of the period, and of the notifications with an alert that
-    /// `is_chosen`.
+    /// Counts the given episodes, and the notifications that contain an alert for which `is_chosen`
+    /// holds.
     pub(crate) fn of_some(
         past: &Past,
         (since, until): (Timestamp, Timestamp),

@@ -1,5 +1,5 @@
-//! Why an alert was or was not told: its groups, what mutes it, what receivers were told, and the
-//! decisions of late.
+//! Explains why an alert was or was not notified: its groups, its muting status, the last
+//! notifications and the recent decisions.
 
 use alloc::{
     format,
@@ -19,21 +19,21 @@ use crate::{
     trail::{Record, Who},
 };
 
-/// What there is to say about an alert.
+/// The data that explains an alert's notifications.
 #[derive(Debug)]
 pub struct Why<'a> {
     /// The alert.
     pub entry: &'a Entry,
-    /// What mutes it.
+    /// The alert's muting status.
     pub muting: Muting,
     /// Its groups, each with the [intervals](View::intervals_muting) that mute it now.
     pub groups: Vec<(&'a Group, Vec<String>)>,
-    /// The decisions of late about its groups, newest first.
+    /// The recent decisions about its groups, newest first.
     pub records: Vec<&'a Record>,
 }
 
 impl View {
-    /// Says what there is to say about the alert of a fingerprint, if there is one.
+    /// Returns the explanation for the alert with a fingerprint, if that alert exists.
     pub fn why(&self, now: Timestamp, fingerprint: &str) -> Option<Why<'_>> {
         let (id, entry) = self.alert_by_print(fingerprint)?;
         let muting = self.muting(entry, now, &mut Scratch::default());
@@ -55,8 +55,8 @@ impl View {
         self.trail.with_waits(is_asked).take(EXPLAINED_RECORDS_MAX).collect()
     }
 
-    /// Returns the names of the time intervals that mute the groups of a route, and with `not` in
-    /// front those outside of which it is not active.
+    /// Returns the names of the time intervals that mute a route at `now`. Active intervals that do
+    /// not currently apply are prefixed with `not`.
     pub fn intervals_muting(&self, route: RouteId, now: Timestamp) -> Vec<String> {
         let route = self.config.tree.route(route);
         let intervals = &self.config.intervals;
@@ -70,7 +70,7 @@ impl View {
         names
     }
 
-    /// Returns what each integration of a group's receiver was told last, as the log has it.
+    /// Returns the notification log entry of each integration of a group's receiver.
     pub fn told<'a>(&'a self, group: &Group) -> Vec<(Who, Option<&'a nflog::Entry>)> {
         let route = self.config.tree.route(group.route);
         let receiver = self.config.receiver(&route.receiver);
@@ -82,8 +82,8 @@ impl View {
         told.collect()
     }
 
-    /// Returns when a group next sends a notification that has an alert, if nothing changes. Beyond
-    /// the forecast, the group's repeat counts, unless something can mute it.
+    /// Returns when a group next sends a notification that contains the alert, if nothing changes.
+    /// Beyond the forecast, falls back to the group's next repeat unless something can mute it.
     pub(crate) fn next_notification(
         &self,
         why: &Why<'_>,
@@ -103,9 +103,9 @@ impl View {
             .or_else(|| self.next_due(group).filter(|at| is_certain && is_beyond(at)))
     }
 
-    /// Returns when an unchanged group is told again: at its first tick after `repeat_interval` has
-    /// passed since an integration was told; at its next tick when there was no flush yet. `None`
-    /// when nobody was told.
+    /// Returns when an unchanged group is notified again: at its first flush after
+    /// `repeat_interval` has elapsed for an integration, or at its next flush if it has had none
+    /// yet. Returns `None` if it was flushed without a notification.
     ///
     /// This ignores muting and undelivered notifications, which a forecast includes.
     pub fn next_due(&self, group: &Group) -> Option<Timestamp> {
@@ -126,7 +126,7 @@ impl View {
     }
 }
 
-/// Says what a record says of an alert, given by its hash there.
+/// Describes the last notified state of an alert, given its hash in the notification log.
 pub fn said(entry: Option<&nflog::Entry>, hash: u64) -> &'static str {
     match entry {
         None => "nothing yet",

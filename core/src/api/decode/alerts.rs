@@ -14,7 +14,7 @@ use crate::{
     time::Stamp,
 };
 
-/// Go's names for a set of pairs and for a value of it, which faults show.
+/// Go's names for a label set and for one of its values, as they appear in error messages.
 const LABELS: [&str; 2] = [
     "struct field Alert.labels of type models.LabelSet",
     "struct field Alert.labels of type string",
@@ -26,9 +26,9 @@ const ANNOTATIONS: [&str; 2] = [
 
 /// Reads the posted alerts into one batch.
 ///
-/// What is wrong with an alert's labels or annotations is kept in the batch, because the owner
-/// checks the times first. The builders are used again for each alert, so an alert costs no
-/// allocation beyond the growth of the batch.
+/// Label and annotation errors are stored in the batch, because the event loop checks the
+/// timestamps first. The builders are reused, so an alert needs no allocation beyond the growth of
+/// the batch.
 pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refusal> {
     let text = lossy(body);
     let mut parser = Parser::new(&text);
@@ -83,12 +83,12 @@ struct Posted<'a> {
     ends_at: Option<Stamp>,
 }
 
-/// What the alert before had, which is often what the next one has too.
+/// A cache of the previous alert's values, which the next alert often repeats.
 #[derive(Default)]
 struct Seen<'a> {
     starts_at: Option<(&'a str, Stamp)>,
     ends_at: Option<(&'a str, Stamp)>,
-    /// Nothing, or one that was checked, unless the post is refused anyway.
+    /// Empty or already validated, unless the request is rejected anyway.
     generator_url: Cow<'a, str>,
 }
 
@@ -102,7 +102,7 @@ enum Field {
     GeneratorUrl,
 }
 
-/// Finds the field that a key names. Nearly every key is written as the schema has it.
+/// Returns the field for a JSON key. Tries an exact match first, since nearly every key is one.
 #[inline]
 fn field(key: &str) -> Option<Field> {
     const FIELDS: [(&str, Field); 5] = [
@@ -146,7 +146,7 @@ fn read_alert<'a>(
     if is_object { Ok(alert) } else { Err(Fault(format!("alert {index} is null"))) }
 }
 
-/// Reads a time as [`time`](super::time) does, which costs nothing where the last one is repeated.
+/// Reads a timestamp like [`time`](super::time), but skips parsing if it repeats the previous one.
 fn time_again<'a>(
     parser: &mut Parser<'a>,
     last: &mut Option<(&'a str, Stamp)>,
@@ -164,7 +164,7 @@ fn time_again<'a>(
     Ok(Some(at))
 }
 
-/// Checks what the schema asks for, in the order of its field names.
+/// Validates an alert against the schema, in the order of the field names.
 fn check(
     alert: &Posted<'_>,
     index: usize,
@@ -189,13 +189,13 @@ struct Pairs {
     builder: LabelsBuilder,
     is_present: bool,
     count: usize,
-    /// The first name that is not allowed, of a pair that stays.
+    /// The first invalid name among the pairs that are kept.
     bad_name: Option<String>,
     has_empty_value: bool,
 }
 
 impl Pairs {
-    /// Reads an object of texts. A second one adds to the first, and `null` takes it back.
+    /// Reads an object of strings. A repeated key adds to the earlier object, and `null` clears it.
     fn read(
         &mut self,
         parser: &mut Parser<'_>,
@@ -229,10 +229,10 @@ impl Pairs {
         self.settle();
     }
 
-    /// Drops labels without a value and returns what is wrong with the rest.
+    /// Drops labels with an empty value and returns the validation error of the rest, if any.
     fn settle_labels(&mut self, mode: Mode) -> Option<Box<str>> {
         if self.has_empty_value {
-            // Only now is it known which value of a repeated name is the last.
+            // The last value of a repeated name is known only now.
             self.bad_name = None;
             for (name, value) in self.builder.finish().iter().filter(|(_, v)| !v.is_empty()) {
                 if !mode.allows_name(name) && self.bad_name.is_none() {
@@ -248,7 +248,7 @@ impl Pairs {
         self.problem("invalid label set")
     }
 
-    /// Returns what is wrong, and gets ready for the next alert but for the builder.
+    /// Returns the validation error, if any, and resets all but the builder for the next alert.
     fn settle(&mut self) -> Option<Box<str>> {
         self.problem("invalid annotations")
     }

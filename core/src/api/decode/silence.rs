@@ -1,4 +1,4 @@
-//! `POST /api/v2/silences`, and many of them at once.
+//! `POST /api/v2/silences` and `POST /api/v2/silences/import`.
 
 use alloc::{
     borrow::Cow,
@@ -34,8 +34,8 @@ pub(in crate::api) fn silence(body: &[u8]) -> Result<Draft, Refusal> {
     draft(raw)
 }
 
-/// Reads a list of silences. One that breaks a rule keeps none of the others back; what is wrong
-/// with it stands in its place.
+/// Reads a list of silences. An invalid silence yields an error at its index and does not affect
+/// the others.
 pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>, Refusal> {
     let text = lossy(body);
     let mut parser = Parser::new(&text);
@@ -68,11 +68,11 @@ pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>
     }
 }
 
-/// Checks a silence as far as that goes without knowing the others.
+/// Validates a silence as far as possible without the existing silences.
 fn draft(raw: Raw<'_>) -> Result<Draft, Refusal> {
     let posted = raw.check()?;
     if posted.starts_at.at >= posted.ends_at.at {
-        // The owner would say so too; it is said here because it comes before what follows.
+        // The event loop checks this too, but the error must take precedence over those below.
         return Err(Refusal::Refused(SetError::StartNotBeforeEnd.to_string()));
     }
     let matchers = posted.matchers.iter().enumerate().map(|(i, matcher)| {
@@ -101,7 +101,7 @@ fn draft(raw: Raw<'_>) -> Result<Draft, Refusal> {
     })
 }
 
-/// What the body says, where `None` stands for a missing field and for `null`.
+/// A silence as posted. `None` represents both a missing field and `null`.
 #[derive(Default)]
 struct Raw<'a> {
     id: Cow<'a, str>,
@@ -121,7 +121,7 @@ struct RawMatcher<'a> {
     value: Option<Cow<'a, str>>,
 }
 
-/// The same with every required field.
+/// A posted silence that has every required field.
 struct Posted<'a> {
     id: Cow<'a, str>,
     annotations: BTreeMap<Arc<str>, Arc<str>>,
@@ -225,7 +225,7 @@ fn read_matchers<'a>(parser: &mut Parser<'a>) -> Result<Option<Vec<RawMatcher<'a
 }
 
 impl<'a> Raw<'a> {
-    /// Checks what the schema asks for, in the order of its field names.
+    /// Validates the silence against the schema, in the order of the field names.
     fn check(self) -> Result<Posted<'a>, Refusal> {
         let comment = self.comment.ok_or_else(|| required("comment"))?;
         let created_by = self.created_by.ok_or_else(|| required("createdBy"))?;

@@ -103,7 +103,7 @@ fn what_is_wrong_with_labels_is_left_to_the_owner() {
     ] {
         assert_eq!(invalid(body, mode).as_deref(), want, "{body}");
     }
-    // One alert's problem must not stick to the next.
+    // One alert's error must not carry over to the next.
     let both = read(r#"[{"labels":{"":"1"},"annotations":{"":""}},{"labels":{"a":"1"}}]"#);
     assert_eq!((both[0].invalid.is_some(), &both[1].invalid), (true, &None));
     let many: BTreeMap<String, &str> =
@@ -185,8 +185,8 @@ fn a_list_of_silences_is_read_as_a_whole_or_not() {
     assert_eq!(text, "too many silences: the limit is 10000 per request");
 }
 
-/// Reads alerts the slow way, from a whole document. Keys must have their usual case and no
-/// duplicates.
+/// A slow reference decoder that works on a parsed document. Keys must be unique and in their usual
+/// case.
 fn naive(document: &Value) -> Option<Vec<Plain>> {
     let text = |value: Option<&Value>| match value {
         None | Some(Value::Null) => Some(String::new()),

@@ -27,7 +27,7 @@ pub(super) fn receivers(lanes: &[Lane]) -> Vec<String> {
     all.into_iter().map(|(name, _)| name.to_owned()).collect()
 }
 
-/// The marks of receivers; the last one stands for all others.
+/// The shapes for receivers. The last one is shared by all remaining receivers.
 const MARKS: [&str; 7] = [
     "<circle r=\"5\"/>",
     "<path d=\"M0-5.5 5.5 0 0 5.5-5.5 0z\"/>",
@@ -38,17 +38,17 @@ const MARKS: [&str; 7] = [
     "<circle r=\"3\"/>",
 ];
 
-/// How many marks there are for receivers.
+/// The number of shapes for receivers.
 pub(super) const SHAPES: usize = MARKS.len();
 
 /// The mark of a failed notification.
 const FAILED: usize = MARKS.len();
 
-/// A mark in the chart: a notification, or several that have no room of their own.
+/// A mark in the chart: one notification, or several that are too close to draw separately.
 struct Mark<'a> {
-    /// Its place, from 0 to 100.
+    /// The horizontal position in percent.
     x: f64,
-    /// Its form: a place in [`MARKS`], or [`FAILED`].
+    /// The shape: an index into [`MARKS`], or [`FAILED`].
     id: usize,
     at: i64,
     receiver: &'a str,
@@ -105,7 +105,7 @@ pub(super) fn chart(
     symbols += "<symbol id=\"fail\" overflow=\"visible\"><path class=\"x\" d=\"m-4-4 8 8M4-4l-8 8\"/></symbol>";
     html! {
         section.list.lanes aria-label="Alerts and notifications over time" {
-            // Numbers and fixed texts only.
+            // Contains only numbers and constants, so it needs no escaping.
             svg.sprite aria-hidden="true" { (PreEscaped(symbols)) }
             div.lane.axis {
                 span.key.wideonly { "Alerts" }
@@ -126,7 +126,7 @@ pub(super) fn chart(
     }
 }
 
-/// Returns the times of the axis.
+/// Returns the ticks of the time axis with their labels.
 fn hours(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, String)> {
     const HOUR: i64 = 3_600_000_000;
     let span = until - since;
@@ -170,7 +170,7 @@ fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) 
     let story = lane.summary(cx);
     let filter = all_equal(&lane.labels);
     let class = ["crit", "warn", "info", "info"][lane.rank];
-    // Marks that would overlap stand side by side, as long as there is room; then one is for many.
+    // Overlapping marks are shifted sideways while there is room, and merged otherwise.
     let is_crowded = lane.told.len() as f64 > 60.0 / WIDTH;
     let mut marks: Vec<Mark<'_>> = Vec::new();
     for (at, receiver, is_taken) in &lane.told {
@@ -179,7 +179,7 @@ fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) 
         if let Some(last) = marks.last_mut().filter(|last| x < last.x + WIDTH) {
             if is_crowded || last.x + WIDTH > 100.0 {
                 last.others += 1;
-                // Of many the one that failed matters.
+                // A failure takes precedence in a merged mark.
                 last.id = last.id.max(id);
                 continue;
             }

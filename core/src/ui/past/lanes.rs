@@ -26,7 +26,7 @@ use crate::{
 /// The integrations that page a person.
 const PAGERS: [&str; 6] = ["pagerduty", "opsgenie", "victorops", "pushover", "incidentio", "jira"];
 
-/// A notification that is delivered so long after it became due is late.
+/// A notification is late if it is delivered more than this long after it became due.
 const LATE: Duration = Duration::from_secs(60);
 
 /// The alerts that are notified together, over time. Times are in microseconds.
@@ -216,7 +216,7 @@ impl Lane {
         if others.is_empty() { name.to_owned() } else { format!("{name}, {}", others.join(", ")) }
     }
 
-    /// Says in a few words how many alerts fired, how often and when.
+    /// Summarizes how many alerts fired, how often and when.
     pub(super) fn summary(&self, cx: Context<'_>) -> String {
         let at = |us: i64| cx.clock(Timestamp::from_micros(us));
         if let Some((from, _, who)) = self.silenced.first() {

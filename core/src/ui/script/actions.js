@@ -1,7 +1,7 @@
-// What is done with a click: silencing, taking, ending, copying. Each can be taken back.
+// Button actions: silence, acknowledge, extend, expire and copy. Changes can be undone.
 
 const HOUR = 3600e3;
-// So long somebody is on something, unless it ends before.
+// The duration of an acknowledgement, unless it is removed earlier.
 const SHIFT = 8 * HOUR;
 
 function silence(matchers, createdBy, comment, ms) {
@@ -17,7 +17,7 @@ function silence(matchers, createdBy, comment, ms) {
 
 const remove = (id) => json("DELETE", `/api/v2/silence/${encodeURIComponent(id)}`);
 
-// Does something to several; says how often it failed, and why.
+// Applies `act` to each item. Returns the results and a summary of the failures.
 async function each(items, act) {
   const done = [];
   const failed = new Map();
@@ -36,7 +36,7 @@ async function each(items, act) {
   return { done, text };
 }
 
-// Does something to several, shows what is there then, and offers the way back.
+// Applies `act` to each item, refreshes the page and offers to undo the change.
 async function carryOut(items, act, said, undo) {
   const { done, text } = await each(items, act);
   for (const box of every(".row > input:checked")) box.checked = false;
@@ -49,7 +49,7 @@ async function carryOut(items, act, said, undo) {
   });
 }
 
-// The conditions of what a button is about: a problem, all chosen ones, or one alert.
+// Returns the matcher sets that a button applies to: those of a problem, of all selected problems, or of one alert.
 async function meant(button, word) {
   if (word === "chosen") return every(".row > input:checked").map((box) => JSON.parse(box.dataset.labels));
   if (/^[0-9a-f]{16}$/.test(word)) {
@@ -75,7 +75,7 @@ async function take(button, word) {
   const name = await myName("Acknowledge", "Acknowledge");
   if (!name) return;
   const sets = await meant(button, word);
-  // A silence that no alert can match: it mutes nothing, and every member knows it.
+  // An acknowledgement is a silence that matches no alert: it mutes nothing, but is replicated to all members.
   const mark = { name: "campana_on_it", value: name, isRegex: false, isEqual: true };
   const post = async (matchers) =>
     (await json("POST", "/api/v2/silences", silence([...matchers, mark], name, `Acknowledged by ${name}`, SHIFT)))

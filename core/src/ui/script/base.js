@@ -1,11 +1,11 @@
-// What all scripts share: elements, requests, messages, questions, times.
+// Helpers for all scripts: elements, requests, notices, dialogs and times.
 
 /** @returns {any} */
 const one = (selector, within = document) => within.querySelector(selector);
 /** @returns {any[]} */
 const every = (selector, within = document) => [...within.querySelectorAll(selector)];
 
-// Makes an element with properties and children.
+// Creates an element with properties and children.
 /** @returns {any} */
 function make(tag, properties = {}, ...children) {
   const element = Object.assign(document.createElement(tag), properties);
@@ -14,7 +14,7 @@ function make(tag, properties = {}, ...children) {
 }
 
 let shutting;
-// Says something, with a button for what can be done about it. What can be undone goes by itself.
+// Shows a notice with an optional action button. Undo notices close automatically.
 function notice(text, label = "", action = null) {
   clearTimeout(shutting);
   const place = one("#notice");
@@ -37,7 +37,7 @@ const SESSION =
   "The response did not come from campana: your session with the reverse proxy may have expired. " +
   "Sign in again in another tab, then retry.";
 
-// Fetches; every way to fail becomes an error whose text can be shown.
+// Fetches a URL. Every failure becomes an error with a message for the user.
 async function request(url, options = {}) {
   let answer;
   try {
@@ -62,7 +62,7 @@ async function request(url, options = {}) {
   throw Object.assign(error, { status: answer.status });
 }
 
-// Fetches a page, or a piece of one that has an element of the kind `sign`.
+// Fetches a page or a fragment, which must contain an element that matches the selector `sign`.
 async function page(url, sign) {
   const { text } = await request(url, { headers: { Accept: "text/html" } });
   const read = new DOMParser().parseFromString(text, "text/html");
@@ -77,7 +77,7 @@ async function json(method, path, body = null) {
   return text ? JSON.parse(text) : null;
 }
 
-// Asks in a dialog. Comes to what was typed, to true where nothing is to be typed, or to null.
+// Shows a dialog. Resolves to the entered text, to true if there is no input field, or to null if cancelled.
 function ask(title, ok, field = "") {
   const input = field && make("input", { name: "answer", className: "in", required: true, autocomplete: "name" });
   const cancel = make("button", { type: "button", textContent: "Cancel" });
@@ -105,7 +105,7 @@ function ask(title, ok, field = "") {
   });
 }
 
-// Asks for the reader's name, once.
+// Returns the user's name, and prompts for it the first time.
 async function myName(title, ok) {
   const name = recall("defaultCreator", "") || (await ask(title, ok, "Your name"));
   if (name) remember("defaultCreator", name);
@@ -114,7 +114,7 @@ async function myName(title, ok) {
 
 const two = (number) => String(number).padStart(2, "0");
 
-// The fields of a time in the zone of the reader's choice.
+// Returns the date, time of day and weekday in the user's chosen time zone.
 function fieldsOf(at) {
   const local = isLocal() ? new Date(at.getTime() - at.getTimezoneOffset() * 60000) : at;
   const [day, clock] = local.toISOString().split("T");
@@ -137,7 +137,7 @@ const MONTHS = [
   "December",
 ];
 
-// Says a time as people do: the clock today, with the weekday within six days, else with the date.
+// Formats a time: the time of day for today, with the weekday within six days, and with the date otherwise.
 function sayTime(at, isBrief = false) {
   const now = new Date(Date.now() + skew);
   const [then, today] = [fieldsOf(at), fieldsOf(now)];
@@ -160,7 +160,7 @@ function showTimes(within) {
 
 const SPANS = { w: 604800, d: 86400, h: 3600, m: 60, s: 1 };
 
-// Reads `1d 2.5h`, in milliseconds; null when it cannot.
+// Parses a duration such as `1d 2.5h` into milliseconds; null if it is invalid.
 function readSpan(text) {
   let rest = text.replace(/\s/g, "");
   let total = 0;
@@ -188,7 +188,7 @@ function writeSpan(ms) {
   return out.trim() || "0s";
 }
 
-// Says a span in words, roughly: `2 hours`.
+// Formats an approximate duration in words, such as `2 hours`.
 function saySpan(ms) {
   const count = (number, what) => `${number} ${what}${number === 1 ? "" : "s"}`;
   const minutes = Math.round(ms / 60000);

@@ -1,4 +1,4 @@
-// Puts life into the page as soon as it is there.
+// Initializes the page once the DOM is loaded.
 
 function dress(within) {
   showTimes(within);
@@ -22,7 +22,7 @@ function nameZone() {
   showTimes(document);
 }
 
-// The form of What if: takes a file, and says what is wrong with it before the page goes.
+// Sets up the what-if form: loads a chosen file, and shows errors without leaving the page.
 function dressWhatIf(form) {
   const { config, since, file } = form.elements;
   const problem = one("#problem");
@@ -45,14 +45,14 @@ function dressWhatIf(form) {
   });
 }
 
-// The last days of an alert are brought when the rest is there.
+// Loads an alert's recent history after the rest of the page.
 async function bringDays(link) {
   try {
     const fresh = one("#days", await page(link.href, "#days"));
     one("#days").replaceChildren(...fresh.childNodes);
     showTimes(one("#days"));
   } catch {
-    /* the link stays */
+    /* keep the link as a fallback */
   }
 }
 
@@ -96,10 +96,10 @@ function begin() {
       event.preventDefault();
       showKeys().catch((error) => notice(`${error.message}.`));
     }
-    // What was clicked may be gone already.
+    // The clicked element may already have been removed.
     for (const menu of every("details.menu[open]")) if (!event.composedPath().includes(menu)) menu.open = false;
   });
-  // Addresses hold what was asked for, and no empty fields.
+  // Omit empty and default fields from the search URL.
   document.addEventListener("formdata", (event) => {
     if (/** @type {any} */ (event.target).id !== "search") return;
     for (const [name, value] of [...event.formData])

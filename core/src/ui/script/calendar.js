@@ -1,8 +1,8 @@
-// A dialog in which the first and the last day of a silence are picked, with their times.
+// A calendar dialog for picking the start and end of a silence.
 
 const DAYS = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
-// Days are counted in UTC here; in local mode they are the local ones, shifted by the offset.
+// The calendar computes in UTC. In local mode, times are first shifted by the UTC offset.
 function shifted(at) {
   return new Date(isLocal() ? at.getTime() - at.getTimezoneOffset() * 60000 : at.getTime());
 }
@@ -11,7 +11,7 @@ function unshifted(at) {
   return new Date(at.getUTCFullYear(), at.getUTCMonth(), at.getUTCDate(), at.getUTCHours(), at.getUTCMinutes());
 }
 
-// Calls `done` with the two times when they are set.
+// Opens the dialog and calls `done` with the start and end times when the user confirms.
 function calendar(from, to, done) {
   let [first, last] = [shifted(from), shifted(to)];
   let month = new Date(Date.UTC(first.getUTCFullYear(), first.getUTCMonth(), 1));

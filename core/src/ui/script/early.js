@@ -1,12 +1,12 @@
-// Runs before the page is painted: the reader's colours and zone, and links of the form /#/alerts?...
+// Runs before the first paint: applies the user's theme and time zone, and redirects links of the form /#/alerts?...
 
 const root = document.documentElement;
 root.classList.add("script");
 const prefix = root.dataset.prefix;
-// How far the server's clock is ahead of this one: what it said when it made the page.
+// How far the server's clock is ahead of the browser's, based on the time at which the page was rendered.
 const skew = new Date(root.dataset.now).getTime() - Date.now();
 
-// What the reader chose; storage may be closed to us. Alertmanager's pages wrote JSON texts.
+// Reads a user setting. Local storage may be unavailable, and Alertmanager's UI stored JSON strings.
 function recall(key, otherwise) {
   try {
     return localStorage.getItem(key)?.replace(/^"(.*)"$/, "$1") ?? otherwise;
@@ -18,7 +18,7 @@ function remember(key, value) {
   try {
     localStorage.setItem(key, value);
   } catch {
-    /* then it holds for this page only */
+    /* storage is unavailable, so the setting is not saved */
   }
 }
 const isLocal = () => recall("zone", "local") === "local";
@@ -27,7 +27,7 @@ function paint() {
   const theme = recall("theme", "auto");
   if (theme === "light" || theme === "dark") root.dataset.theme = theme;
   else delete root.dataset.theme;
-  // The server writes times in the reader's zone as well.
+  // The cookie lets the server render times in the user's time zone too.
   const offset = isLocal() ? -new Date().getTimezoneOffset() : 0;
   document.cookie = `campana-offset=${offset}; path=${prefix || "/"}; max-age=31536000; samesite=strict`;
 }
@@ -41,8 +41,8 @@ function decode(text) {
   }
 }
 
-// Such a link leads to the page that shows the same. A `+` is a blank where the producer of the link
-// encoded queries so, which shows in that there is no other kind of blank.
+// Redirects an old link to the equivalent page. A `+` is treated as a space only if the value has no other kind of
+// space, which suggests that the link uses form encoding.
 function followOldLink() {
   if (!location.hash.startsWith("#/")) return;
   const [path, query = ""] = location.hash.slice(1).split(/\?(.*)/s);

@@ -1,4 +1,4 @@
-// Fields that say what could be meant and what is wrong while one types. The server decides both.
+// Input fields with suggestions and validation while typing. The server provides both.
 
 let combos = 0;
 
@@ -38,7 +38,7 @@ function combo(input) {
     options()[at].scrollIntoView({ block: "nearest" });
   }
   function show(words) {
-    // New suggestions may come while one is being chosen.
+    // New suggestions may arrive while one is highlighted.
     const marked = options()[active]?.dataset.word;
     list.replaceChildren(
       ...words.map((word, at) => {
@@ -68,7 +68,7 @@ function combo(input) {
     try {
       const { error, words } = await json("GET", `/complete?of=${of}&text=${encodeURIComponent(text)}`);
       if (turn !== asked) return;
-      // A word that is still being typed is no mistake yet.
+      // Do not report an error for a word that is still being typed.
       complain(text.trim() && !words.some((word) => word !== text) ? error : null);
       if (document.activeElement === input) show(words.filter((word) => word !== text));
     } catch (error) {

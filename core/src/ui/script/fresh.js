@@ -1,6 +1,6 @@
-// Keeps pages fresh. Texts change in place; new rows wait while somebody reads, chooses or has a row open.
+// Auto-refresh. Text is updated in place; new rows are deferred while the user reads, selects or has a row expanded.
 
-// What is selected, or being done, must not vanish under the reader's hands.
+// A refresh must not discard a selection or an interaction in progress.
 const isAway = () =>
   document.hidden || Boolean(one("dialog[open], #silence, #settings, #what-if :focus, details.menu[open]"));
 
@@ -43,7 +43,7 @@ async function refresh(force = false) {
   else replace(news);
 }
 
-// Changes texts where they stand.
+// Updates the text of existing rows in place.
 function renew(news) {
   for (const selector of ["#tabs", ".trouble"]) {
     const [old, other] = [one(selector), one(selector, news)];
@@ -65,7 +65,7 @@ function renew(news) {
   one("#list")?.before(make("div", { className: "news" }, button));
 }
 
-// Puts new content into the page: open rows, what is chosen, the focus and what is typed stay.
+// Replaces the page content, preserving expanded rows, the selection, the focus and typed text.
 function replace(news) {
   const main = one("#main");
   const open = new Set(every("li.row > details[open]", main).map((it) => it.parentElement.dataset.key));
@@ -97,7 +97,7 @@ function stamp() {
   place.dataset.at = time.textContent;
 }
 
-// A row whose alerts were left out of the page brings them when it is opened.
+// Loads a row's alerts when it is expanded, if they were omitted from the page.
 async function fill(details) {
   const more = one("[data-more]", details);
   const row = details.closest("li.row");

@@ -1,4 +1,4 @@
-// Keys for those who do not want to reach for the mouse. They do nothing while one types.
+// Keyboard shortcuts. They are disabled while the user types in a field.
 
 let began = "";
 let lastChosen = null;
@@ -31,7 +31,7 @@ function onKey(event) {
   const target = event.target;
   if (event.ctrlKey || event.metaKey || event.altKey || one("dialog[open]")) return;
   if (/^(INPUT|TEXTAREA|SELECT)$/.test(target.tagName) && target.type !== "checkbox") {
-    // In an empty field, Backspace takes the last condition back, unless the key is held.
+    // In an empty field, Backspace reopens the last filter for editing, unless the key is held down.
     if (event.key === "Backspace" && target.id === "filter" && !target.value && !event.repeat)
       every("#search .chip .edit").pop()?.click();
     return;

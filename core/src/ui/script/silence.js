@@ -1,8 +1,8 @@
-// The form for silences: conditions that the server reads, times that follow each other, and sending.
+// The silence form: matchers (parsed by the server), linked time fields, and submission.
 
 const MANY_MS = 365 * 86400e3;
 
-// Writes and reads times for the browser's own fields, in the zone of the reader's choice.
+// Convert times to and from `datetime-local` values, in the user's chosen time zone.
 function toField(at) {
   const { day, clock } = fieldsOf(at);
   return `${day}T${clock}`;
@@ -21,7 +21,7 @@ function dressSilenceForm(form) {
     problem.hidden = !text;
   };
 
-  // Times: what is chosen in words gives the end, unless an end was set.
+  // Times: the selected duration determines the end, unless the end was set explicitly.
   const span = { from: new Date(times.dataset.starts), to: new Date(times.dataset.ends) };
   let isNow = !form.dataset.id;
   const chosen = () => form.elements.for.value;
@@ -81,7 +81,7 @@ function dressSilenceForm(form) {
     settle();
   });
 
-  // Conditions: the server reads them, and says what they hit.
+  // Matchers: the server parses them and returns the affected alerts.
   let asked = 0;
   async function read(submitter = null) {
     asked += 1;
@@ -90,7 +90,7 @@ function dressSilenceForm(form) {
     for (const name of ["comment", "creator", "annotations", "for"]) data.delete(name);
     const fresh = await page(`${prefix}/silences/preview?${data}`, "#hits");
     if (turn !== asked) return;
-    // What is being typed stays.
+    // Keep the input that is being typed.
     const typing = one("#must").contains(document.activeElement) && !submitter;
     if (!typing) {
       one("#must").replaceChildren(...one("#must", fresh).childNodes);
@@ -102,7 +102,7 @@ function dressSilenceForm(form) {
     name();
     lookBack(turn);
   }
-  // Says what it would have silenced of late.
+  // Shows how many alerts the silence would have muted in the last 7 days.
   async function lookBack(turn) {
     const { past } = one("[data-sets], [data-count]", one("#hits"))?.dataset ?? {};
     if (!past) return;
@@ -115,7 +115,7 @@ function dressSilenceForm(form) {
       place.textContent = `In the last 7 days it would have silenced ${problems.length >= 1000 ? "over 1,000 alerts" : problems.length === 1 ? "1 alert" : `${problems.length} alerts`}${of}.`;
       place.hidden = false;
     } catch {
-      /* the past is no reason to complain */
+      /* history is optional, so errors are ignored */
     }
   }
   async function readSafely(submitter = null) {

@@ -38,7 +38,7 @@ impl Row {
         ]
     }
 
-    /// Returns the receiver for people.
+    /// Returns the display name of the receiver.
     pub(crate) fn receiver_name(&self) -> &str {
         if self.receiver.is_empty() { "(none recorded)" } else { &self.receiver }
     }
@@ -51,7 +51,7 @@ impl Report {
         format!("{} by {}", matchers.collect::<Vec<_>>().join(" "), silence.created_by)
     }
 
-    /// Returns the change of a row for people.
+    /// Formats a row's change from the previous period.
     pub(crate) fn change_text(&self, row: &Row) -> String {
         self.change(row).map_or_else(|| "unknown".into(), |change| format!("{change:+}"))
     }
@@ -63,7 +63,7 @@ impl Report {
         }
     }
 
-    /// Returns what the counts cannot know, apart from the gaps.
+    /// Returns caveats about the counts, other than the gaps in history.
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = self.unread.clone();
         if !self.is_comparable() {
@@ -180,7 +180,7 @@ impl Report {
         json.text
     }
 
-    /// Returns the report as one CSV table. The first column says what a row is.
+    /// Returns the report as one CSV table. The first column holds the kind of row.
     pub fn csv(&self) -> String {
         let mut out =
             format!("kind,receiver,alertname,{},change,detail\r\n", Row::FIELDS.join(","));
