@@ -16,11 +16,10 @@
 //! holds the version that campana is compatible with. `branch` is `campana`, and `revision` holds
 //! campana's own version.
 
-mod ahead;
-mod answer;
 mod call;
 mod decode;
-mod drill;
+mod eviction;
+mod forecast;
 pub mod frame;
 mod guard;
 mod head;
@@ -30,12 +29,13 @@ mod json;
 mod mount;
 mod origin;
 mod page;
-mod places;
 mod query;
+mod receiver_test;
 mod refusals;
+mod respond;
 mod response;
-mod rest;
 mod route;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod uri;
@@ -54,22 +54,22 @@ use core::time::Duration;
 
 pub use self::{
     call::{Call, Reply},
-    drill::{Drill, Drilled, NoDrill, Tried},
+    eviction::{Place, Places},
     guard::{Checked, Guard, Proof},
     head::Head,
-    places::{Place, Places},
     query::Query,
+    receiver_test::{Drill, Drilled, NoDrill, Tried},
     refusals::RefusalLog,
     response::{PLAIN_ON_TLS, Response},
-    rest::Rest,
+    stream::Rest,
     what_if::WhatIfAsk,
 };
 use self::{
     decode::Refusal,
-    history::Question,
+    history::HistoryQuery,
     mount::Mount,
     origin::Origins,
-    query::{Ask, Params},
+    query::{Params, QueryKind},
     route::{Endpoint, Operation, Target, route},
 };
 use crate::{
@@ -224,7 +224,7 @@ impl Site {
             }
             _ => return Admit::Read { body_max },
         };
-        Admit::Respond(self.dress(response.handler(target.handler), head))
+        Admit::Respond(self.add_api_headers(response.handler(target.handler), head))
     }
 
     /// Decodes and validates a request. Has no side effects; the cost is proportional to the body
@@ -235,15 +235,15 @@ impl Site {
             Ok(target) => target,
             Err(response) => return respond(response),
         };
-        let query = |ask| {
+        let query = |kind| {
             let handler = target.handler;
             let allowed = self.origins.allowed(head);
-            let action = Action::Query(Query { ask, handler, allowed, past: None });
+            let action = Action::Query(Query { kind, handler, allowed, history: None });
             Handled { action, events: Vec::new() }
         };
         match target.endpoint {
             Endpoint::Page => match page::find(self, head) {
-                Some(page) => query(Ask::Page(
+                Some(page) => query(QueryKind::Page(
                     Box::new(page),
                     page::offset(head),
                     self.mount.link_prefix(head),
@@ -252,24 +252,26 @@ impl Site {
             },
             Endpoint::AskWhatIf => {
                 let action = match page::what_if(body) {
-                    Ok(ask) => Action::Call(Call::WhatIf(ask)),
+                    Ok(request) => Action::Call(Call::WhatIf(request)),
                     Err(response) => Action::Respond(response.handler(target.handler)),
                 };
                 Handled { action, events: Vec::new() }
             }
             Endpoint::Description => {
                 let response = page::description(self, head).handler(target.handler);
-                respond(self.dress(response, head))
+                respond(self.add_api_headers(response, head))
             }
-            Endpoint::Asset(asset) if page::is_known(head, asset) => {
-                respond(page::unchanged(asset).handler(target.handler))
+            Endpoint::Asset(asset) if page::is_cached(head, asset) => {
+                respond(page::not_modified(asset).handler(target.handler))
             }
-            Endpoint::Asset(asset) => query(Ask::Asset(asset)),
-            Endpoint::Healthy => respond(fine(head.method != "HEAD").handler(target.handler)),
-            Endpoint::Ready => query(Ask::Ready { has_body: head.method != "HEAD" }),
+            Endpoint::Asset(asset) => query(QueryKind::Asset(asset)),
+            Endpoint::Healthy => {
+                respond(ok_response(head.method != "HEAD").handler(target.handler))
+            }
+            Endpoint::Ready => query(QueryKind::Ready { has_body: head.method != "HEAD" }),
             Endpoint::Metrics => {
                 let params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
-                query(Ask::Metrics(params.all("name[]").map(String::from).collect()))
+                query(QueryKind::Metrics(params.all("name[]").map(String::from).collect()))
             }
             Endpoint::Reload => {
                 let params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
@@ -286,7 +288,7 @@ impl Site {
                     self.operate(head, body, operation, &target, &mut events)
                 };
                 let action = done.unwrap_or_else(|response| {
-                    Action::Respond(self.dress(response.handler(target.handler), head))
+                    Action::Respond(self.add_api_headers(response.handler(target.handler), head))
                 });
                 if let Action::Respond(response) = &action {
                     events.push(refused(head, response));
@@ -300,7 +302,7 @@ impl Site {
     pub fn reply(&self, head: &Head<'_>, reply: Reply) -> Response {
         let (response, is_v2) = match reply {
             Reply::AlertsPosted(errors) if errors.is_empty() => (Response::empty(200), true),
-            Reply::Drilled(result) => (drill::answer(&result), true),
+            Reply::Drilled(result) => (receiver_test::to_response(&result), true),
             Reply::AlertsPosted(errors) => (Response::message(400, &errors.join("\n")), true),
             Reply::NotStored(text) => (Response::message(503, &text), true),
             Reply::SilenceExpired(Ok(())) => (Response::empty(200), true),
@@ -314,7 +316,7 @@ impl Site {
                 let status = if error == SetError::NotFound { 404 } else { 400 };
                 (Response::message(status, &error.to_string()), true)
             }
-            Reply::SilencesPut(results) => (Response::json(200, imported(&results)), true),
+            Reply::SilencesPut(results) => (Response::json(200, import_results(&results)), true),
             Reply::Rehearsed(Ok(report)) => (Response::json(200, report), false),
             Reply::Reloaded(Ok(())) => (Response::empty(200), false),
             Reply::ReloadedWithWarnings(warnings) => {
@@ -325,14 +327,14 @@ impl Site {
                 (Response::text(500, format!("failed to reload config: {error}\n")), false)
             }
             Reply::WhatIf(result) => match self.target(head).map(|target| target.endpoint) {
-                Ok(Endpoint::AskWhatIf) => (page::asked(self, head, &result), false),
-                _ => (what_if::answer(&result), true),
+                Ok(Endpoint::AskWhatIf) => (page::what_if_redirect(self, head, &result), false),
+                _ => (what_if::to_response(&result), true),
             },
             Reply::Stopping => (Response::text(503, "The server is shutting down.\n"), false),
         };
         let handler = self.target(head).map_or("", |target| target.handler);
         let response = response.handler(handler);
-        if is_v2 { self.dress(response, head) } else { response }
+        if is_v2 { self.add_api_headers(response, head) } else { response }
     }
 
     /// Returns the response for a GET request that exceeds the concurrency limit.
@@ -375,14 +377,14 @@ impl Site {
                 let text = "cross-origin request denied; allow the origin with --web.cors.origin\n";
                 Err(Response { handler, ..Response::text(403, text) })
             }
-            Err(response) if is_v2 => Err(self.dress(response, head)),
+            Err(response) if is_v2 => Err(self.add_api_headers(response, head)),
             found => found,
         }
     }
 
     /// Adds the headers that every API v2 response carries.
-    fn dress(&self, response: Response, head: &Head<'_>) -> Response {
-        self.origins.dress(response, self.origins.allowed(head))
+    fn add_api_headers(&self, response: Response, head: &Head<'_>) -> Response {
+        self.origins.add_api_headers(response, self.origins.allowed(head))
     }
 
     fn operate(
@@ -394,7 +396,7 @@ impl Site {
         events: &mut Vec<Event>,
     ) -> Result<Action, Response> {
         let mut params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
-        let ask = match operation {
+        let kind = match operation {
             Operation::PostAlerts => {
                 let batch = decode::alerts(body, self.mode).map_err(refuse)?;
                 return Ok(Action::Call(Call::PostAlerts(batch)));
@@ -415,44 +417,46 @@ impl Site {
                 return Ok(Action::Call(Call::WhatIf(what_if::read(&params, body)?)));
             }
             Operation::WhatIf => {
-                let ask = WhatIfAsk::Look(what_if::number(&target.id)?);
-                return Ok(Action::Call(Call::WhatIf(ask)));
+                let request = WhatIfAsk::Look(what_if::number(&target.id)?);
+                return Ok(Action::Call(Call::WhatIf(request)));
             }
             Operation::CancelWhatIf => {
-                let ask = WhatIfAsk::Cancel(what_if::number(&target.id)?);
-                return Ok(Action::Call(Call::WhatIf(ask)));
+                let request = WhatIfAsk::Cancel(what_if::number(&target.id)?);
+                return Ok(Action::Call(Call::WhatIf(request)));
             }
-            Operation::Forecast => Ask::Forecast(Box::new(decode::silence(body).map_err(refuse)?)),
+            Operation::Forecast => {
+                QueryKind::Forecast(Box::new(decode::silence(body).map_err(refuse)?))
+            }
             Operation::ExpireSilence => {
                 let id = silence_id(&target.id)?;
                 return Ok(Action::Call(Call::ExpireSilence(Id::from(id))));
             }
-            Operation::Silence => Ask::Silence(silence_id(&target.id)?.to_string()),
-            Operation::Explain => Ask::Explain(target.id.to_string()),
-            Operation::Status => Ask::Status,
-            Operation::Health => Ask::Health,
-            Operation::History(form) if !self.storage.is_empty() => {
-                Ask::History(Box::new(Question::read(&mut params, form)?))
+            Operation::Silence => QueryKind::Silence(silence_id(&target.id)?.to_string()),
+            Operation::Explain => QueryKind::Explain(target.id.to_string()),
+            Operation::Status => QueryKind::Status,
+            Operation::Health => QueryKind::Health,
+            Operation::History(resource) if !self.storage.is_empty() => {
+                QueryKind::History(Box::new(HistoryQuery::read(&mut params, resource)?))
             }
             Operation::History(_) => return Err(no_history()),
-            Operation::Receivers => Ask::Receivers(params.receiver_matchers()?),
-            Operation::Alerts => Ask::Alerts(params.alert_filter()?),
-            Operation::Groups => Ask::Groups(params.alert_filter()?),
+            Operation::Receivers => QueryKind::Receivers(params.receiver_matchers()?),
+            Operation::Alerts => QueryKind::Alerts(params.alert_filter()?),
+            Operation::Groups => QueryKind::Groups(params.alert_filter()?),
             Operation::Silences => {
                 let (states, filter) = params.silences()?;
-                Ask::Silences(states, filter)
+                QueryKind::Silences(states, filter)
             }
         };
         events.append(&mut params.events);
         let handler = target.handler;
         let allowed = self.origins.allowed(head);
-        Ok(Action::Query(Query { ask, handler, allowed, past: None }))
+        Ok(Action::Query(Query { kind, handler, allowed, history: None }))
     }
 }
 
 /// Returns the result of a silence import as JSON: the IDs in request order, and the errors of the
 /// rejected silences.
-fn imported(results: &[Result<Id, String>]) -> String {
+fn import_results(results: &[Result<Id, String>]) -> String {
     let mut json = Json::new(Escape::Separators);
     json.object(|json| {
         let ids = results.iter().map(|result| result.as_ref().map_or("", |id| &*id.0));
@@ -524,7 +528,7 @@ fn refused(head: &Head<'_>, response: &Response) -> Event {
 }
 
 /// Returns the response for a successful health or readiness check.
-fn fine(has_body: bool) -> Response {
+fn ok_response(has_body: bool) -> Response {
     let body = if has_body { "OK" } else { "" };
     Response::empty(200).header("Content-Type", "text/plain; charset=utf-8").body(body.into())
 }

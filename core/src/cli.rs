@@ -3,9 +3,9 @@
 //! [`parse`] turns the arguments into [`Options`] or into text to print. It does no I/O: the caller
 //! reads the files of `@file` arguments. Both runtimes use it, so they accept the same flags.
 
+mod activation;
 mod command;
 mod flags;
-mod handed;
 mod help;
 pub mod manual;
 mod parse;
@@ -23,9 +23,9 @@ use core::time::Duration;
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    activation::handed_over,
     command::{Command, Flag, Kind, Values},
     flags::FEATURES,
-    handed::handed_over,
     help::version,
     parse::{parse, parse_integer},
     scan::{Given, ReadFile, Scanned, scan},

@@ -10,19 +10,19 @@ mod complete;
 mod conditions;
 mod filter;
 mod form;
+mod formatting;
+mod history;
 mod layout;
+mod notified;
 mod paging;
-mod past;
 mod problems;
 mod settings;
 mod silences;
 mod status;
 #[cfg(test)]
 mod tests;
-mod told;
-mod trouble;
+mod warnings;
 mod what_if;
-mod words;
 
 use alloc::{
     borrow::ToOwned as _,
@@ -34,7 +34,7 @@ use core::{fmt, time::Duration};
 
 use self::filter::Filters;
 pub use self::{
-    alerts::Choice as AlertsChoice, form::Prefill, past::Choice as PastChoice,
+    alerts::Choice as AlertsChoice, form::Prefill, history::Choice as PastChoice,
     silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
 };
 use crate::{
@@ -135,8 +135,8 @@ struct Context<'a> {
     view: &'a View,
     now: Timestamp,
     offset: i16,
-    remembers: bool,
-    foresee: Option<&'a dyn Fn(AlertId) -> Forecast>,
+    has_history: bool,
+    forecast: Option<&'a dyn Fn(AlertId) -> Forecast>,
 }
 
 impl Context<'_> {
@@ -256,12 +256,12 @@ impl Page {
         beside: Beside<'_>,
     ) -> Rendered {
         let Beside { offset, remembers, files, foresee } = beside;
-        let cx = Context { about, view, now, offset, remembers, foresee };
+        let cx = Context { about, view, now, offset, has_history: remembers, forecast: foresee };
         match self {
             Self::Alerts(choice) => Rendered::html(200, alerts::page(cx, choice)),
             Self::Silences(choice) => Rendered::html(200, silences::list(cx, choice)),
             Self::Silence(id) => {
-                let status = if silences::is_there(view, id) { 200 } else { 404 };
+                let status = if silences::exists(view, id) { 200 } else { 404 };
                 Rendered::html(status, silences::one(cx, id))
             }
             Self::Form(prefill) => form::page(cx, prefill),
@@ -271,16 +271,20 @@ impl Page {
                 content_type: "application/json",
                 body: complete::complete(about.mode, view, of, text),
             },
-            Self::Icon(count) => {
-                Rendered { status: 200, content_type: "image/svg+xml", body: layout::icon(count) }
-            }
+            Self::Icon(count) => Rendered {
+                status: 200,
+                content_type: "image/svg+xml",
+                body: layout::favicon(count),
+            },
             Self::Status(labels) => Rendered::html(200, status::page(cx, labels.as_deref())),
             Self::Settings => Rendered::html(200, settings::page(cx)),
-            Self::Why(print) => alert::page(cx, print, past_of(print, files).as_ref(), None),
-            Self::Days(print, days) => {
-                alert::page(cx, print, past_of(print, files).as_ref(), Some(*days))
+            Self::Why(fingerprint) => {
+                alert::page(cx, fingerprint, history_of(fingerprint, files).as_ref(), None)
             }
-            Self::Past(choice) => Rendered::html(200, past::page(cx, choice, files)),
+            Self::Days(fingerprint, days) => {
+                alert::page(cx, fingerprint, history_of(fingerprint, files).as_ref(), Some(*days))
+            }
+            Self::Past(choice) => Rendered::html(200, history::page(cx, choice, files)),
             Self::WhatIf(choice) => Rendered::html(200, what_if::page(cx, choice)),
         }
     }
@@ -295,7 +299,7 @@ pub fn explain(view: &View, now: Timestamp, fingerprint: &str) -> Option<String>
 }
 
 /// Reads the history of one alert.
-fn past_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<Past> {
+fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<Past> {
     let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
     let asked = Asked { fingerprint, ..Asked::default() };
     (!files.is_empty() && fingerprint.is_some()).then(|| Past::read_about(files, &asked))

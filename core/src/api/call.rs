@@ -3,7 +3,7 @@
 use alloc::{boxed::Box, string::String, vec::Vec};
 
 use super::{
-    drill::{Drill, Drilled, NoDrill},
+    receiver_test::{Drill, Drilled, NoDrill},
     what_if::WhatIfAsk,
 };
 use crate::{alert::AlertBatch, silence, view::compared::Question};

@@ -15,7 +15,7 @@ pub(super) use self::{
     alerts::alerts,
     silence::{silence, silences},
 };
-use super::json::{Fault, Parser};
+use super::json::{ParseError, Parser};
 use crate::time::{Stamp, rfc3339::parse_api};
 
 /// The reason why a request body is rejected.
@@ -54,20 +54,20 @@ fn required(field: &str) -> Refusal {
     Refusal::Invalid(REQUIRED, format!("{field} in body is required"))
 }
 
-fn malformed(body: &str, fault: &Fault) -> Refusal {
-    Refusal::Malformed(format!("parsing {body} body from \"\" failed, because {}", fault.0))
+fn malformed(body: &str, error: &ParseError) -> Refusal {
+    Refusal::Malformed(format!("parsing {body} body from \"\" failed, because {}", error.0))
 }
 
 /// Reads a timestamp; `None` for `null`.
-fn time(parser: &mut Parser<'_>) -> Result<Option<Stamp>, Fault> {
+fn time(parser: &mut Parser<'_>) -> Result<Option<Stamp>, ParseError> {
     match parser.text("value of type string")? {
         Some(text) => stamp(&text).map(Some),
         None => Ok(None),
     }
 }
 
-fn stamp(text: &str) -> Result<Stamp, Fault> {
-    parse_api(text).map_err(|e| Fault(format!("{e}")))
+fn stamp(text: &str) -> Result<Stamp, ParseError> {
+    parse_api(text).map_err(|e| ParseError(format!("{e}")))
 }
 
 /// Reads a string into `field`; `null` leaves the field unchanged.
@@ -75,7 +75,7 @@ fn text_or_keep<'a>(
     parser: &mut Parser<'a>,
     target: &str,
     field: &mut Cow<'a, str>,
-) -> Result<(), Fault> {
+) -> Result<(), ParseError> {
     if let Some(text) = parser.text(target)? {
         *field = text;
     }

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_head_is_built_anew() {
+    fn a_head_is_rebuilt() {
         let given = "POST /a?b=\u{fc} HTTP/1.1\r\nhost: x\r\nX-A:  b\u{fc} \r\nTE: chunked\r\n\
                      Transfer-Encoding: Chunked\r\nConnection: close, x\r\n\
                      Expect: 100-continue\r\n\r\n";
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_can_be_read_in_two_ways_is_refused() {
+    fn ambiguous_heads_are_rejected() {
         let with = |headers: &str| status(&format!("POST / HTTP/1.1\r\nHost: x\r\n{headers}\r\n"));
         assert_eq!(with("Content-Length: 4\r\nTransfer-Encoding: chunked\r\n"), 400);
         assert_eq!(with("Content-Length: 4\r\nContent-Length: 5\r\n"), 400);

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The salt and digest of a bcrypt hash whose password is unknown. Used for nonexistent users.
-const NOBODY: &str = "$Dz0kVYQvK1rq3oT8b5nJYuQ7wXh2mCfE9aLsGiR4tUyPpOlKjHgSe";
+const DUMMY_HASH: &str = "$Dz0kVYQvK1rq3oT8b5nJYuQ7wXh2mCfE9aLsGiR4tUyPpOlKjHgSe";
 
 /// The authentication and rate limit state of the HTTP server.
 #[derive(Debug)]
@@ -27,14 +27,14 @@ pub struct Guard {
     web: Arc<Web>,
     /// The secret key that makes the cached digests useless outside this process.
     key: [u8; 32],
-    proven: VecDeque<[u8; 32]>,
+    verified: VecDeque<[u8; 32]>,
     /// The number of password checks in progress.
     open: usize,
-    tokens: Option<Tokens>,
+    tokens: Option<TokenBucket>,
 }
 
 #[derive(Debug)]
-struct Tokens {
+struct TokenBucket {
     /// The fill level in nanoseconds; one token equals the rate limit's interval.
     level: u128,
     at: Instant,
@@ -69,7 +69,7 @@ impl Proof {
     /// result; the others make all checks take the same time.
     pub fn hashes(&self) -> impl Iterator<Item = Secret> {
         // Each cost step doubles the time, so these add up to the difference from the maximum.
-        let rest = (cost(&self.hash)..self.cost_max).map(nobody);
+        let rest = (cost(&self.hash)..self.cost_max).map(dummy_hash);
         iter::once(self.hash.clone()).chain(rest)
     }
 }
@@ -77,7 +77,7 @@ impl Proof {
 impl Guard {
     /// Creates a guard. `key` must be 32 random bytes.
     pub fn new(web: Arc<Web>, key: [u8; 32]) -> Self {
-        Self { web, key, proven: VecDeque::new(), open: 0, tokens: None }
+        Self { web, key, verified: VecDeque::new(), open: 0, tokens: None }
     }
 
     /// Applies new settings. As in Alertmanager, the rate limit keeps its value from startup.
@@ -85,7 +85,7 @@ impl Guard {
         if *self.web != *web {
             let rate = self.web.rate;
             self.web = Arc::new(Web { rate, ..(*web).clone() });
-            self.proven.clear();
+            self.verified.clear();
         }
     }
 
@@ -102,9 +102,9 @@ impl Guard {
         };
         let known = self.web.users.get(&user);
         let cost_max = self.web.users.values().map(cost).max().unwrap_or_default();
-        let hash = known.cloned().unwrap_or_else(|| nobody(cost_max));
+        let hash = known.cloned().unwrap_or_else(|| dummy_hash(cost_max));
         let digest = self.digest(&[&user, hash.expose(), &password]);
-        if known.is_some() && self.proven.contains(&digest) {
+        if known.is_some() && self.verified.contains(&digest) {
             return Checked::Pass;
         }
         let is_user = known.is_some();
@@ -127,10 +127,10 @@ impl Guard {
         if !is_right || !proof.is_user {
             return Err(self.unauthorized());
         }
-        if self.proven.len() >= WEB_PROOFS_MAX {
-            self.proven.pop_front();
+        if self.verified.len() >= WEB_PROOFS_MAX {
+            self.verified.pop_front();
         }
-        self.proven.push_back(proof.digest);
+        self.verified.push_back(proof.digest);
         Ok(())
     }
 
@@ -149,7 +149,7 @@ impl Guard {
         let interval = rate.interval.as_nanos();
         let full = u128::from(rate.burst);
         let full = full.saturating_mul(interval);
-        let tokens = self.tokens.get_or_insert(Tokens { level: full, at: now });
+        let tokens = self.tokens.get_or_insert(TokenBucket { level: full, at: now });
         let gained = now.since(tokens.at).as_nanos();
         tokens.level = tokens.level.saturating_add(gained).min(full);
         tokens.at = now;
@@ -184,8 +184,8 @@ fn cost(hash: &Secret) -> u8 {
 }
 
 /// Returns a hash with the given cost that matches no known password.
-fn nobody(cost: u8) -> Secret {
-    Secret::new(format!("$2b${cost:02}{NOBODY}"))
+fn dummy_hash(cost: u8) -> Secret {
+    Secret::new(format!("$2b${cost:02}{DUMMY_HASH}"))
 }
 
 /// Parses the user name and password from `Authorization: Basic`.
@@ -237,10 +237,12 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_proven_once() {
+    fn a_verified_password_is_cached() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("ann:pass:word"));
-        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else { panic!("unproven") };
+        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else {
+            panic!("expected a password check")
+        };
         assert_eq!(proof.password.expose(), "pass:word");
         assert!(guard.settle(&proof, false).is_err());
         assert!(matches!(check(&mut guard, Some(&value)), Checked::Verify(_)));
@@ -251,16 +253,20 @@ mod tests {
     }
 
     #[test]
-    fn nobody_costs_as_much_as_somebody_and_never_passes() {
+    fn an_unknown_user_costs_the_same_and_is_rejected() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("eve:x"));
-        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else { panic!("unproven") };
+        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else {
+            panic!("expected a password check")
+        };
         let costs = |proof: &Proof| proof.hashes().map(|hash| cost(&hash)).collect::<Vec<_>>();
         assert_eq!(costs(&proof), [8]);
         assert!(proof.hashes().all(|hash| hash.expose().len() == 60));
         let value = format!("Basic {}", STANDARD.encode("ann:x"));
-        let Checked::Verify(cheap) = check(&mut guard, Some(&value)) else { panic!("unproven") };
-        assert_eq!(costs(&cheap), [5, 5, 6, 7], "together as dear as 8");
+        let Checked::Verify(cheap) = check(&mut guard, Some(&value)) else {
+            panic!("expected a password check")
+        };
+        assert_eq!(costs(&cheap), [5, 5, 6, 7], "the total equals cost 8");
         let refused = guard.settle(&proof, true).expect_err("there is no eve");
         assert_eq!(refused.status, 401);
         assert!(refused.headers.iter().any(|(name, _)| *name == "WWW-Authenticate"));
@@ -268,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn proofs_are_bounded() {
+    fn concurrent_password_checks_are_bounded() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("eve:x"));
         let proofs: Vec<_> = (0..WEB_PROOFS_OPEN_MAX)
@@ -286,12 +292,12 @@ mod tests {
     fn configured_headers_replace_others() {
         let guard = guard(USERS);
         let response = Response::empty(200).header("x-frame-options", "sameorigin");
-        let dressed = guard.dress(response);
-        assert_eq!(dressed.headers, [("X-Frame-Options", "deny".into())]);
+        let updated = guard.dress(response);
+        assert_eq!(updated.headers, [("X-Frame-Options", "deny".into())]);
     }
 
     #[test]
-    fn what_is_no_password_is_refused() {
+    fn missing_or_malformed_credentials_are_rejected() {
         let mut guard = guard(USERS);
         for value in [None, Some("Basic"), Some("Basic !"), Some("Bearer YTpi"), Some("Basic YQ==")]
         {
@@ -301,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_fills_with_time() {
+    fn the_token_bucket_refills_over_time() {
         let mut guard = guard("");
         let rate = Rate { interval: Duration::from_secs(1), burst: 2 };
         guard.web = Arc::new(Web { rate: Some(rate), ..Web::default() });

@@ -21,14 +21,14 @@ use crate::{
 
 /// An absolute time, or a duration before now.
 #[derive(Clone, Copy, Debug)]
-enum Moment {
+enum TimeSpec {
     At(Timestamp),
     Ago(Duration),
 }
 
 /// The kind of result that a history query requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum Resource {
     Events,
     Problems,
     /// The raw history files.
@@ -38,17 +38,17 @@ pub(super) enum Form {
 
 /// A history query.
 #[derive(Clone, Debug)]
-pub(super) struct Question {
-    form: Form,
-    since: Moment,
-    until: Option<Moment>,
+pub(super) struct HistoryQuery {
+    resource: Resource,
+    since: TimeSpec,
+    until: Option<TimeSpec>,
     asked: Asked,
     /// The time zone that defines night hours in a report.
     zone: LocalZone,
     is_csv: bool,
 }
 
-impl Moment {
+impl TimeSpec {
     fn read(name: &str, text: &str) -> Result<Self, Response> {
         if let Ok(at) = parse_api(text) {
             return Ok(Self::At(at.at));
@@ -144,21 +144,21 @@ fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Prob
     }
 }
 
-impl Question {
+impl HistoryQuery {
     /// Parses the query parameters.
-    pub(super) fn read(params: &mut Params, form: Form) -> Result<Self, Response> {
+    pub(super) fn read(params: &mut Params, resource: Resource) -> Result<Self, Response> {
         let last = |params: &Params, name: &str| {
             params.all(name).last().filter(|text| !text.is_empty()).map(String::from)
         };
-        let number = |params: &Params, name: &str, usual: usize| match last(params, name) {
-            None => Ok(usual),
+        let number = |params: &Params, name: &str, default: usize| match last(params, name) {
+            None => Ok(default),
             Some(text) => text.parse().map_err(|_| {
                 let text = format!("{name} in query must be a number: {}", quote(&text));
                 Response::error(422, 601, &text)
             }),
         };
         let since = last(params, "since")
-            .unwrap_or_else(|| if form == Form::Report { "7d" } else { "24h" }.into());
+            .unwrap_or_else(|| if resource == Resource::Report { "7d" } else { "24h" }.into());
         let until = last(params, "until");
         let receiver = last(params, "receiver").map(|pattern| {
             Regex::anchored(&pattern).map_err(|e| {
@@ -181,7 +181,7 @@ impl Question {
             })
         });
         let words = last(params, "q").unwrap_or_default().to_lowercase();
-        let of_report = |name| last(params, name).filter(|_| form == Form::Report);
+        let of_report = |name| last(params, name).filter(|_| resource == Resource::Report);
         let zone = of_report("timezone").unwrap_or_default();
         let zone = LocalZone::parse(&zone).ok_or_else(|| {
             let text =
@@ -197,11 +197,11 @@ impl Question {
             }
         };
         Ok(Self {
-            form,
+            resource,
             zone,
             is_csv,
-            since: Moment::read("since", &since)?,
-            until: until.map(|text| Moment::read("until", &text)).transpose()?,
+            since: TimeSpec::read("since", &since)?,
+            until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
             asked: Asked {
                 receiver: receiver.transpose()?,
                 words: words.split_whitespace().map(String::from).collect(),
@@ -218,7 +218,7 @@ impl Question {
     /// Returns the earliest time for which history files are needed.
     pub(super) fn since(&self, now: Timestamp) -> Timestamp {
         let (since, until) = (self.since.resolve(now), self.end(now));
-        if self.form == Form::Report { noise::needed_since(since, until) } else { since }
+        if self.resource == Resource::Report { noise::needed_since(since, until) } else { since }
     }
 
     /// Returns the end of the period, which is never in the future.
@@ -248,16 +248,16 @@ impl Question {
     }
 
     /// Builds the response from the history files of the period.
-    pub(super) fn answer(
+    pub(super) fn respond(
         &self,
         files: Vec<(String, Vec<u8>)>,
         view: &View,
         now: Timestamp,
     ) -> Response {
-        if self.form == Form::Report {
+        if self.resource == Resource::Report {
             return self.report(files, view, now);
         }
-        if self.form == Form::Files {
+        if self.resource == Resource::Files {
             let response = Response::empty(200).header("Content-Type", "application/octet-stream");
             return Response { body: bundle::pack(&files), compressible: true, ..response };
         }
@@ -265,7 +265,7 @@ impl Question {
         let until = self.until.map(|until| until.resolve(now));
         let asked = Asked { since, until, ..self.asked.clone() };
         let mut json = Json::new(Escape::Separators);
-        if self.form == Form::Problems {
+        if self.resource == Resource::Problems {
             let (past, problems, is_all) = problems(files, &asked);
             json.object(|json| {
                 json.key("problems");

@@ -11,7 +11,7 @@ use crate::{label::quote::quote, limits::JSON_DEPTH_MAX, word};
 
 /// A parse error, worded as in Go.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Fault(pub(super) String);
+pub(super) struct ParseError(pub(super) String);
 
 /// The type of a JSON value, determined by its first byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub(super) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
 
 /// Returns whether a key matches a field name, ignoring case. This includes the two non-ASCII
 /// letters that Unicode folds to ASCII.
-pub(super) fn names(key: &str, field: &str) -> bool {
+pub(super) fn key_matches(key: &str, field: &str) -> bool {
     let fold = |c: char| match c {
         '\u{17f}' => 's',
         '\u{212a}' => 'k',
@@ -91,7 +91,7 @@ impl<'a> Parser<'a> {
 
     /// Returns the type of the next value without consuming it.
     #[inline]
-    pub(super) fn kind(&mut self) -> Result<Kind, Fault> {
+    pub(super) fn kind(&mut self) -> Result<Kind, ParseError> {
         self.space();
         match self.byte() {
             Some(b'"') => Ok(Kind::String),
@@ -106,7 +106,7 @@ impl<'a> Parser<'a> {
 
     /// Reads a string; `None` for `null`. `target` names the Go type for error messages.
     #[inline]
-    pub(super) fn text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, Fault> {
+    pub(super) fn text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, ParseError> {
         self.space();
         match self.plain() {
             Some(text) => Ok(Some(Cow::Borrowed(text))),
@@ -115,7 +115,7 @@ impl<'a> Parser<'a> {
     }
 
     #[cold]
-    fn any_text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, Fault> {
+    fn any_text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, ParseError> {
         match self.kind()? {
             Kind::String => self.string().map(Some),
             Kind::Null => self.literal("null").map(|()| None),
@@ -124,7 +124,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads a boolean; `None` for `null`.
-    pub(super) fn bool(&mut self, target: &str) -> Result<Option<bool>, Fault> {
+    pub(super) fn bool(&mut self, target: &str) -> Result<Option<bool>, ParseError> {
         match self.kind()? {
             Kind::Bool if self.byte() == Some(b't') => self.literal("true").map(|()| Some(true)),
             Kind::Bool => self.literal("false").map(|()| Some(false)),
@@ -137,8 +137,8 @@ impl<'a> Parser<'a> {
     pub(super) fn object(
         &mut self,
         target: &str,
-        mut member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<(), Fault>,
-    ) -> Result<bool, Fault> {
+        mut member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<(), ParseError>,
+    ) -> Result<bool, ParseError> {
         self.members(target, |this| {
             let key = this.key()?;
             member(this, key)
@@ -152,7 +152,7 @@ impl<'a> Parser<'a> {
         target: &str,
         of: &str,
         mut member: impl FnMut(&str, &str),
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, ParseError> {
         self.members(target, |this| {
             if let Some((name, value)) = this.plain_member() {
                 member(name, value);
@@ -173,8 +173,8 @@ impl<'a> Parser<'a> {
     fn members(
         &mut self,
         target: &str,
-        mut member: impl FnMut(&mut Self) -> Result<(), Fault>,
-    ) -> Result<bool, Fault> {
+        mut member: impl FnMut(&mut Self) -> Result<(), ParseError>,
+    ) -> Result<bool, ParseError> {
         match self.kind()? {
             Kind::Object => {}
             Kind::Null => return self.literal("null").map(|()| false),
@@ -202,7 +202,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads a key and the following colon.
-    fn key(&mut self) -> Result<Cow<'a, str>, Fault> {
+    fn key(&mut self) -> Result<Cow<'a, str>, ParseError> {
         if self.byte() != Some(b'"') {
             return Err(self.unexpected("looking for beginning of object key string"));
         }
@@ -233,8 +233,8 @@ impl<'a> Parser<'a> {
     pub(super) fn array(
         &mut self,
         target: &str,
-        mut element: impl FnMut(&mut Self, usize) -> Result<(), Fault>,
-    ) -> Result<bool, Fault> {
+        mut element: impl FnMut(&mut Self, usize) -> Result<(), ParseError>,
+    ) -> Result<bool, ParseError> {
         match self.kind()? {
             Kind::Array => {}
             Kind::Null => return self.literal("null").map(|()| false),
@@ -260,7 +260,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Skips the next value.
-    pub(super) fn skip(&mut self) -> Result<(), Fault> {
+    pub(super) fn skip(&mut self) -> Result<(), ParseError> {
         match self.kind()? {
             Kind::String => self.string().map(drop),
             Kind::Object => self.object("", |this, _| this.skip()).map(drop),
@@ -283,11 +283,13 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn enter(&mut self) -> Result<(), Fault> {
+    fn enter(&mut self) -> Result<(), ParseError> {
         self.at += 1;
         self.depth += 1;
         if self.depth > JSON_DEPTH_MAX {
-            return Err(Fault(format!("values are nested deeper than {JSON_DEPTH_MAX} levels")));
+            return Err(ParseError(format!(
+                "values are nested deeper than {JSON_DEPTH_MAX} levels"
+            )));
         }
         Ok(())
     }
@@ -297,7 +299,7 @@ impl<'a> Parser<'a> {
         self.depth -= 1;
     }
 
-    fn literal(&mut self, word: &'static str) -> Result<(), Fault> {
+    fn literal(&mut self, word: &'static str) -> Result<(), ParseError> {
         for expected in word.chars() {
             if self.byte() != Some(expected as u8) {
                 let place = format!("in literal {word} (expecting '{expected}')");
@@ -308,7 +310,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn number(&mut self) -> Result<(), Fault> {
+    fn number(&mut self) -> Result<(), ParseError> {
         if self.byte() == Some(b'-') {
             self.at += 1;
         }
@@ -331,7 +333,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn digits(&mut self, place: &str) -> Result<(), Fault> {
+    fn digits(&mut self, place: &str) -> Result<(), ParseError> {
         if !self.byte().is_some_and(|b| b.is_ascii_digit()) {
             return Err(self.unexpected(place));
         }
@@ -343,7 +345,7 @@ impl<'a> Parser<'a> {
 
     /// Reads a string; the opening quote is next.
     #[inline]
-    fn string(&mut self) -> Result<Cow<'a, str>, Fault> {
+    fn string(&mut self) -> Result<Cow<'a, str>, ParseError> {
         match self.plain() {
             Some(text) => Ok(Cow::Borrowed(text)),
             None => self.escaped().map(Cow::Owned),
@@ -361,7 +363,7 @@ impl<'a> Parser<'a> {
 
     /// Reads a string that has escapes or is invalid; the opening quote is next.
     #[cold]
-    fn escaped(&mut self) -> Result<String, Fault> {
+    fn escaped(&mut self) -> Result<String, ParseError> {
         self.at += 1;
         let start = self.at;
         self.plain_run();
@@ -387,7 +389,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads an escape; the backslash is next.
-    fn escape(&mut self) -> Result<char, Fault> {
+    fn escape(&mut self) -> Result<char, ParseError> {
         self.at += 1;
         let c = match self.byte() {
             Some(c @ (b'"' | b'\\' | b'/')) => char::from(c),
@@ -407,7 +409,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads the digits of `\u`, and of a second one that completes a surrogate pair.
-    fn unicode(&mut self) -> Result<char, Fault> {
+    fn unicode(&mut self) -> Result<char, ParseError> {
         let first = self.hex4()?;
         if let Some(c) = char::from_u32(first) {
             return Ok(c);
@@ -426,7 +428,7 @@ impl<'a> Parser<'a> {
         Ok(char::REPLACEMENT_CHARACTER)
     }
 
-    fn hex4(&mut self) -> Result<u32, Fault> {
+    fn hex4(&mut self) -> Result<u32, ParseError> {
         let mut code = 0;
         for _ in 0..4 {
             let digit = self.byte().and_then(|b| char::from(b).to_digit(16));
@@ -440,10 +442,10 @@ impl<'a> Parser<'a> {
     }
 
     /// Returns the error for an unexpected byte.
-    fn unexpected(&self, place: &str) -> Fault {
+    fn unexpected(&self, place: &str) -> ParseError {
         // Go reports the first byte of a character as if it were the whole character.
         let rest = self.text.get(self.at..).unwrap_or_default();
-        let Some(c) = rest.chars().next() else { return Fault("unexpected EOF".into()) };
+        let Some(c) = rest.chars().next() else { return ParseError("unexpected EOF".into()) };
         let shown = match c {
             '\'' => String::from("'\\''"),
             '"' => String::from("'\"'"),
@@ -452,13 +454,13 @@ impl<'a> Parser<'a> {
                 format!("'{}'", &quoted[1..quoted.len() - 1])
             }
         };
-        let advice = match c {
+        let hint = match c {
             '“' | '”' | '„' | '‟' | '«' | '»' | '＂' => {
                 "; JSON strings need straight quotes (\")"
             }
             _ => "",
         };
-        Fault(format!("invalid character {shown} {place}{advice}"))
+        ParseError(format!("invalid character {shown} {place}{hint}"))
     }
 }
 
@@ -485,8 +487,8 @@ const fn run_ends(word: u64) -> u64 {
 }
 
 /// Returns the error for a value of the wrong type.
-pub(super) fn mismatch(kind: Kind, target: &str) -> Fault {
-    Fault(format!("json: cannot unmarshal {} into Go {target}", kind.as_str()))
+pub(super) fn mismatch(kind: Kind, target: &str) -> ParseError {
+    ParseError(format!("json: cannot unmarshal {} into Go {target}", kind.as_str()))
 }
 
 #[cfg(test)]
@@ -499,16 +501,16 @@ mod tests {
 
     fn skip(text: &str) -> Result<usize, String> {
         let mut parser = Parser::new(text);
-        parser.skip().map(|()| parser.at).map_err(|fault| fault.0)
+        parser.skip().map(|()| parser.at).map_err(|error| error.0)
     }
 
     fn string(text: &str) -> String {
-        Parser::new(text).text("").expect("valid").expect("a text").into_owned()
+        Parser::new(text).text("").expect("valid").expect("a string").into_owned()
     }
 
     #[test]
-    fn faults_are_worded_as_gos() {
-        for (text, fault) in [
+    fn error_messages_match_go() {
+        for (text, error) in [
             ("", "unexpected EOF"),
             ("[", "unexpected EOF"),
             ("x", "invalid character 'x' looking for beginning of value"),
@@ -526,10 +528,10 @@ mod tests {
             ("1e+", "unexpected EOF"),
             ("1ex", "invalid character 'x' in exponent of numeric literal"),
         ] {
-            assert_eq!(skip(text), Err(fault.to_string()), "{text}");
+            assert_eq!(skip(text), Err(error.to_string()), "{text}");
         }
         let deep = "[".repeat(JSON_DEPTH_MAX + 1);
-        assert!(skip(&deep).is_err_and(|fault| fault.starts_with("values are nested deeper")));
+        assert!(skip(&deep).is_err_and(|error| error.starts_with("values are nested deeper")));
         let allowed = "[".repeat(JSON_DEPTH_MAX) + &"]".repeat(JSON_DEPTH_MAX);
         assert_eq!(skip(&allowed), Ok(2 * JSON_DEPTH_MAX));
     }
@@ -540,8 +542,8 @@ mod tests {
         assert_eq!(string(r#""\ud800x\udc00\ud800\ud83d\ude00""#), "\u{fffd}x\u{fffd}\u{fffd}😀");
         assert_eq!(string(r#""\ud800\u0041""#), "\u{fffd}A");
         assert_eq!(lossy(b"a\xff\xed\xa0\x80\xc3"), "a\u{fffd}\u{fffd}\u{fffd}\u{fffd}\u{fffd}");
-        assert!(names("StartsAt", "startsAt") && names("label\u{17f}", "labels"));
-        assert!(!names("label", "labels") && !names("labelsx", "labels"));
+        assert!(key_matches("StartsAt", "startsAt") && key_matches("label\u{17f}", "labels"));
+        assert!(!key_matches("label", "labels") && !key_matches("labelsx", "labels"));
     }
 
     proptest! {

@@ -42,7 +42,7 @@ impl Origins {
     }
 
     /// Adds the headers of every API v2 response. `allowed` is the origin that may read it.
-    pub(super) fn dress(&self, response: Response, allowed: Option<String>) -> Response {
+    pub(super) fn add_api_headers(&self, response: Response, allowed: Option<String>) -> Response {
         let mut response = response.header("Cache-Control", "no-store");
         if self.allowed.is_some() {
             response = response.header("Vary", "Origin");
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_origin_matches_whole() {
+    fn the_pattern_must_match_the_whole_origin() {
         let allowed = |expression: &str, origin: &str| {
             let origins = Origins::new(Some(expression), "http://own:9093");
             origins.allowed(&head(&[("Origin", origin)])).is_some()
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn foreign_pages_are_known_by_what_browsers_say() {
+    fn foreign_origins_are_detected_from_browser_headers() {
         let origins = Origins::new(Some("https://friend"), "https://me:pw@alerts.example/am");
         let host = ("Host", "10.0.0.1:9093");
         for (headers, is_foreign) in [

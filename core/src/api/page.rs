@@ -72,15 +72,15 @@ pub(super) fn what_if(body: &[u8]) -> Result<WhatIfAsk, Response> {
 }
 
 /// Redirects to the page of a submitted what-if job, or reports the error.
-pub(super) fn asked(
+pub(super) fn what_if_redirect(
     site: &Site,
     head: &Head<'_>,
     result: &Result<Option<Question>, String>,
 ) -> Response {
     let prefix = site.mount.link_prefix(head);
     match result {
-        Ok(question) => {
-            let number = question.as_ref().map_or(0, |question| question.number);
+        Ok(job) => {
+            let number = job.as_ref().map_or(0, |job| job.number);
             Response::redirect(303, format!("{prefix}/what-if?id={number}"), false)
         }
         Err(error) => Response::text(400, format!("{error}\n")),
@@ -93,21 +93,21 @@ pub(super) fn asset(asset: Asset) -> Response {
     let response = Response::empty(200)
         .header("Content-Type", asset.content_type)
         .header("Vary", "Accept-Encoding");
-    Response { compressible: true, ..kept(response, asset).body(asset.body.into()) }
+    Response { compressible: true, ..with_cache_headers(response, asset).body(asset.body.into()) }
 }
 
 /// Returns whether the client's cached copy of an asset is current.
-pub(super) fn is_known(head: &Head<'_>, asset: Asset) -> bool {
+pub(super) fn is_cached(head: &Head<'_>, asset: Asset) -> bool {
     let known = head.header("if-none-match").unwrap_or_default();
     known.split(',').any(|tag| tag.trim().trim_start_matches("W/") == tag_of(asset))
 }
 
 /// Returns the 304 response for an asset.
-pub(super) fn unchanged(asset: Asset) -> Response {
-    kept(Response::empty(304), asset)
+pub(super) fn not_modified(asset: Asset) -> Response {
+    with_cache_headers(Response::empty(304), asset)
 }
 
-fn kept(response: Response, asset: Asset) -> Response {
+fn with_cache_headers(response: Response, asset: Asset) -> Response {
     response
         .header("X-Content-Type-Options", "nosniff")
         .header("Cache-Control", "no-cache")

@@ -7,7 +7,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Site, head::parse_query, history::Question, response::Response};
+use super::{Site, head::parse_query, history::HistoryQuery, response::Response};
 use crate::{
     event::Event,
     history::detail::mark_live,
@@ -22,12 +22,12 @@ use crate::{
 /// A read of the node's state, evaluated on a view.
 #[derive(Clone, Debug)]
 pub struct Query {
-    pub(super) ask: Ask,
+    pub(super) kind: QueryKind,
     pub(super) handler: &'static str,
     /// The foreign origin that may read the response, if any.
     pub(super) allowed: Option<String>,
     /// The history files that the query needs.
-    pub(super) past: Option<Vec<(String, Vec<u8>)>>,
+    pub(super) history: Option<Vec<(String, Vec<u8>)>>,
 }
 
 impl Query {
@@ -38,9 +38,9 @@ impl Query {
         site: &'a Site,
         now: Timestamp,
     ) -> Option<(&'a str, Timestamp)> {
-        match &self.ask {
-            Ask::History(question) => Some((&site.storage, question.since(now))),
-            Ask::Page(page, offset, _) if !site.storage.is_empty() => {
+        match &self.kind {
+            QueryKind::History(query) => Some((&site.storage, query.since(now))),
+            QueryKind::Page(page, offset, _) if !site.storage.is_empty() => {
                 Some((&site.storage, page.wants_history(now, *offset)?))
             }
             _ => None,
@@ -50,13 +50,13 @@ impl Query {
     /// Attaches history files, as names and contents in the order of their numbers.
     #[must_use]
     pub fn with_history(mut self, files: Vec<(String, Vec<u8>)>) -> Self {
-        self.past = Some(files);
+        self.history = Some(files);
         self
     }
 
     /// Returns the history files, marked as current if the server is recording.
     pub(super) fn history_files(&self, view: &View, now: Timestamp) -> Vec<(String, Vec<u8>)> {
-        let mut files = self.past.clone().unwrap_or_default();
+        let mut files = self.history.clone().unwrap_or_default();
         if view.trail.outlook.is_recording {
             mark_live(&mut files, now);
         }
@@ -66,7 +66,7 @@ impl Query {
 
 /// The resource that a query reads.
 #[derive(Clone, Debug)]
-pub(super) enum Ask {
+pub(super) enum QueryKind {
     Alerts(AlertFilter),
     Groups(AlertFilter),
     /// The metric families to return; all of them if the list is empty.
@@ -76,7 +76,7 @@ pub(super) enum Ask {
         has_body: bool,
     },
     Health,
-    History(Box<Question>),
+    History(Box<HistoryQuery>),
     Receivers(Vec<Matcher>),
     Silence(String),
     Silences(States, Vec<Matcher>),

@@ -4,7 +4,7 @@ use alloc::{borrow::Cow, format, string::String, vec::Vec};
 
 use super::{
     head::{Head, clean_path, escape_path, unescape_path},
-    history::Form,
+    history::Resource,
     mount::Mount,
     response::{Response, allow},
 };
@@ -50,7 +50,7 @@ pub(super) enum Operation {
     ExpireSilence,
     Explain,
     Health,
-    History(Form),
+    History(Resource),
     TestReceiver,
     Forecast,
     AskWhatIf,
@@ -227,15 +227,15 @@ fn route_v2<'a>(head: &Head<'a>, inside: &str, shown: &str) -> Result<Target<'a>
     let (handler, operations): (_, &[(&str, Operation)]) = match path {
         // Only used to report the allowed method; GET was handled above.
         DESCRIPTION => (DESCRIPTION, &[("GET", Operation::Status)]),
-        "/api/v2/history" => ("/api/v2/history", &[("GET", Operation::History(Form::Events))]),
+        "/api/v2/history" => ("/api/v2/history", &[("GET", Operation::History(Resource::Events))]),
         "/api/v2/history/problems" => {
-            ("/api/v2/history/problems", &[("GET", Operation::History(Form::Problems))])
+            ("/api/v2/history/problems", &[("GET", Operation::History(Resource::Problems))])
         }
         "/api/v2/history/files" => {
-            ("/api/v2/history/files", &[("GET", Operation::History(Form::Files))])
+            ("/api/v2/history/files", &[("GET", Operation::History(Resource::Files))])
         }
         "/api/v2/history/report" => {
-            ("/api/v2/history/report", &[("GET", Operation::History(Form::Report))])
+            ("/api/v2/history/report", &[("GET", Operation::History(Resource::Report))])
         }
         HEALTH => (HEALTH, &[("GET", Operation::Health)]),
         TEST => (TEST, &[("POST", Operation::TestReceiver)]),

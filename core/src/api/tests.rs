@@ -7,7 +7,7 @@ use alloc::{
 
 use proptest::prelude::*;
 
-use super::{history::Form, *};
+use super::{history::Resource, *};
 use crate::{
     cli::{Features, resolve_external_url},
     silence::NotFound,
@@ -157,7 +157,7 @@ fn posts_are_refused_with_alertmanagers_bodies() {
 }
 
 #[test]
-fn files_of_pages_are_sent_when_they_changed() {
+fn assets_are_resent_only_if_changed() {
     let asset = crate::ui::asset("app.js").expect("it is there");
     let whole = page::asset(asset);
     assert!(whole.status == 200 && whole.body.starts_with(b"//"));
@@ -315,7 +315,7 @@ fn other_origins_get_no_permission() {
 }
 
 #[test]
-fn what_browsers_send_unasked_changes_nothing() {
+fn requests_without_a_preflight_change_nothing() {
     let site = site();
     let length = ("Content-Length", "2");
     let kinds = ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data", ""];
@@ -399,44 +399,44 @@ fn redirects_lead_to_the_canonical_path() {
 }
 
 #[test]
-fn answers_of_calls() {
+fn replies_are_converted_to_responses() {
     let site = site();
     let alerts = head("POST", "/api/v2/alerts", &[]);
-    let answer = |reply| {
+    let respond = |reply| {
         let response = site.reply(&alerts, reply);
         (response.status, text(&response).to_owned())
     };
-    assert_eq!(answer(Reply::AlertsPosted(Vec::new())), (200, String::new()));
+    assert_eq!(respond(Reply::AlertsPosted(Vec::new())), (200, String::new()));
     let errors = ["a<b".to_string(), "c\"".to_string()].to_vec();
-    assert_eq!(answer(Reply::AlertsPosted(errors)), (400, "\"a<b\\nc\\\"\"\n".to_owned()));
+    assert_eq!(respond(Reply::AlertsPosted(errors)), (400, "\"a<b\\nc\\\"\"\n".to_owned()));
     assert_eq!(
-        answer(Reply::SilencePut(Ok(Id::from("x-1")))),
+        respond(Reply::SilencePut(Ok(Id::from("x-1")))),
         (200, "{\"silenceID\":\"x-1\"}\n".to_owned())
     );
     assert_eq!(
-        answer(Reply::SilencePut(Err(SetError::NotFound))),
+        respond(Reply::SilencePut(Err(SetError::NotFound))),
         (404, "\"silence not found\"\n".to_owned())
     );
     assert_eq!(
-        answer(Reply::SilencePut(Err(SetError::TooMany { count: 3, limit: 2 }))),
+        respond(Reply::SilencePut(Err(SetError::TooMany { count: 3, limit: 2 }))),
         (400, "\"exceeded maximum number of silences: 3 (limit: 2)\"\n".to_owned())
     );
     assert_eq!(
-        answer(Reply::SilencesPut([Ok(Id::from("x")), Err("a<b".to_owned())].to_vec())),
+        respond(Reply::SilencesPut([Ok(Id::from("x")), Err("a<b".to_owned())].to_vec())),
         (
             200,
             "{\"silenceIDs\":[\"x\",\"\"],\"errors\":[{\"index\":1,\"message\":\"a<b\"}]}\n"
                 .to_owned()
         )
     );
-    assert_eq!(answer(Reply::SilenceExpired(Err(NotFound))), (404, String::new()));
-    assert_eq!(answer(Reply::Reloaded(Ok(()))), (200, String::new()));
+    assert_eq!(respond(Reply::SilenceExpired(Err(NotFound))), (404, String::new()));
+    assert_eq!(respond(Reply::Reloaded(Ok(()))), (200, String::new()));
     assert_eq!(
-        answer(Reply::ReloadedWithWarnings("f:1:1: a\nf:2:1: b".to_owned())),
+        respond(Reply::ReloadedWithWarnings("f:1:1: a\nf:2:1: b".to_owned())),
         (200, "The new configuration is active. Warnings:\nf:1:1: a\nf:2:1: b\n".to_owned())
     );
     assert_eq!(
-        answer(Reply::Reloaded(Err("x".to_owned()))),
+        respond(Reply::Reloaded(Err("x".to_owned()))),
         (500, "failed to reload config: x\n".to_owned())
     );
     let timed = Site { timeout: Some(Duration::from_secs(5)), ..site.clone() };
@@ -448,7 +448,7 @@ fn answers_of_calls() {
 }
 
 #[test]
-fn what_deserves_a_line_in_the_log() {
+fn warnings_and_rejections_are_logged() {
     let handled = site().handle(&head("GET", "/api/v2/alerts?filter=a%3Db+c", &[]), b"");
     assert!(matches!(&*handled.events, [Event::MatcherWarning { input, .. }] if input == "a=b c"));
     let handled = site().handle(&head("GET", "/api/v1/status", &[]), b"");
@@ -549,10 +549,10 @@ fn the_description_has_every_operation_and_no_other() {
         Operation::Silence => ("/api/v2/silence/{silenceID}", "GET"),
         Operation::ExpireSilence => ("/api/v2/silence/{silenceID}", "DELETE"),
         Operation::Explain => ("/api/v2/alerts/{fingerprint}/explain", "GET"),
-        Operation::History(Form::Events) => ("/api/v2/history", "GET"),
-        Operation::History(Form::Problems) => ("/api/v2/history/problems", "GET"),
-        Operation::History(Form::Files) => ("/api/v2/history/files", "GET"),
-        Operation::History(Form::Report) => ("/api/v2/history/report", "GET"),
+        Operation::History(Resource::Events) => ("/api/v2/history", "GET"),
+        Operation::History(Resource::Problems) => ("/api/v2/history/problems", "GET"),
+        Operation::History(Resource::Files) => ("/api/v2/history/files", "GET"),
+        Operation::History(Resource::Report) => ("/api/v2/history/report", "GET"),
         Operation::Forecast => ("/api/v2/silences/forecast", "POST"),
         Operation::AskWhatIf => ("/api/v2/what-if", "POST"),
         Operation::WhatIf => ("/api/v2/what-if/{id}", "GET"),
@@ -572,10 +572,10 @@ fn the_description_has_every_operation_and_no_other() {
         Operation::Silence,
         Operation::ExpireSilence,
         Operation::Explain,
-        Operation::History(Form::Events),
-        Operation::History(Form::Problems),
-        Operation::History(Form::Files),
-        Operation::History(Form::Report),
+        Operation::History(Resource::Events),
+        Operation::History(Resource::Problems),
+        Operation::History(Resource::Files),
+        Operation::History(Resource::Report),
         Operation::Forecast,
         Operation::AskWhatIf,
         Operation::WhatIf,
@@ -593,15 +593,15 @@ fn the_description_has_every_operation_and_no_other() {
             .replace("{silenceID}", "00000000-0000-4000-8000-000000000000")
             .replace("{fingerprint}", "0011223344556677")
             .replace("{id}", "1");
-        let answer = |method: &str| {
+        let respond = |method: &str| {
             route(&Mount::default(), &head(method, &target, &[])).map(|it| it.handler)
         };
-        assert_eq!(answer(method).ok(), Some(&**path), "{method}");
+        assert_eq!(respond(method).ok(), Some(&**path), "{method}");
         // Every undocumented method is rejected.
         let others = ["GET", "POST", "PUT", "DELETE", "HEAD"].into_iter();
         let has = |it: &&str| described.contains(&(path.clone(), (*it).to_owned()));
         for other in others.filter(|it| !has(it)) {
-            assert_eq!(answer(other).map_err(|it| it.status), Err(405), "{other} {target}");
+            assert_eq!(respond(other).map_err(|it| it.status), Err(405), "{other} {target}");
         }
     }
 }

@@ -8,7 +8,7 @@ use core::time::Duration;
 
 use super::{
     decode::Refusal,
-    json::{Parser, lossy, names},
+    json::{Parser, key_matches, lossy},
     query::Params,
     response::Response,
 };
@@ -56,17 +56,17 @@ fn config(body: &[u8]) -> Result<String, Refusal> {
     let mut config = None;
     if !parser.is_blank() {
         let read = parser.object("value of type object", |parser, key| {
-            if names(&key, "config") {
+            if key_matches(&key, "config") {
                 config = parser.text("value of type string")?;
                 Ok(())
             } else {
                 parser.skip()
             }
         });
-        let malformed = |fault: super::json::Fault| {
+        let malformed = |error: super::json::ParseError| {
             Refusal::Malformed(format!(
                 "parsing what-if body from \"\" failed, because {}",
-                fault.0
+                error.0
             ))
         };
         read.map_err(malformed)?;
@@ -84,7 +84,7 @@ pub(super) fn number(id: &str) -> Result<u64, Response> {
 }
 
 /// Builds the response with the status of a job.
-pub(super) fn answer(result: &Result<Option<Question>, String>) -> Response {
+pub(super) fn to_response(result: &Result<Option<Question>, String>) -> Response {
     let state = match result {
         Ok(Some(state)) => state,
         Ok(None) => {

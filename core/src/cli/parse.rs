@@ -159,7 +159,7 @@ impl Values<'_> {
     }
 
     /// Reads a duration that may be zero but not negative.
-    fn span(&self, name: &'static str) -> Result<Duration, String> {
+    fn non_negative_duration(&self, name: &'static str) -> Result<Duration, String> {
         let text = self.text(name);
         let is_negative = parse_flag(text).is_ok_and(|nanos| nanos < 0);
         if is_negative {
@@ -171,8 +171,12 @@ impl Values<'_> {
 
     /// Reads a duration that must be longer than zero.
     fn interval(&self, name: &'static str) -> Result<Duration, String> {
-        let span = self.duration(name)?;
-        if span.is_zero() { Err(format!("--{name} must be greater than 0")) } else { Ok(span) }
+        let duration = self.duration(name)?;
+        if duration.is_zero() {
+            Err(format!("--{name} must be greater than 0"))
+        } else {
+            Ok(duration)
+        }
     }
 
     /// Reads a timeout. Zero or less would fail every operation, so it means the default.
@@ -253,7 +257,7 @@ fn refuse_missing(given: &Given) -> Result<(), String> {
 fn options(program: &str, given: &Given) -> Result<Options, String> {
     refuse_missing(given)?;
     let v = Values { program, given };
-    v.span("auto-gomemlimit.refresh-interval")?;
+    v.non_negative_duration("auto-gomemlimit.refresh-interval")?;
     let web_listen_addresses = v.list("web.listen-address");
     if !v.switch("web.systemd-socket") {
         web_listen_addresses.iter().try_for_each(|address| listen_address(address))?;
@@ -280,12 +284,12 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
             Duration::ZERO => RETENTION_OF_ZERO,
             retention => retention,
         },
-        maintenance_interval: match v.span("data.maintenance-interval")? {
+        maintenance_interval: match v.non_negative_duration("data.maintenance-interval")? {
             // With zero, Alertmanager saves its state only at shutdown.
             Duration::ZERO => MAINTENANCE_INTERVAL,
             interval => interval,
         },
-        history_retention: v.span("history.retention")?,
+        history_retention: v.non_negative_duration("history.retention")?,
         history_size_max: v.size("history.size-max")?,
         silences_max: v.limit("silences.max-silences")?,
         silence_size_max: v.limit("silences.max-silence-size-bytes")?,
@@ -306,7 +310,7 @@ fn options(program: &str, given: &Given) -> Result<Options, String> {
             ..1 => None,
             n => Some(u32::try_from(n).unwrap_or(u32::MAX)),
         },
-        web_timeout: Some(v.duration("web.timeout")?).filter(|span| !span.is_zero()),
+        web_timeout: Some(v.duration("web.timeout")?).filter(|duration| !duration.is_zero()),
         egress: egress(&v)?,
         auto_gomemlimit_ratio: ratio(&v, auto_gomemlimit)?,
         cluster: cluster(&v)?,

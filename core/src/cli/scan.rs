@@ -65,7 +65,7 @@ pub fn scan(
     read_file: ReadFile<'_>,
     scanned: &mut Scanned,
 ) -> Result<(), String> {
-    let mut line = Line {
+    let mut line = Scanner {
         program,
         arguments: words.iter().cloned().collect(),
         read: 0,
@@ -76,7 +76,7 @@ pub fn scan(
 }
 
 /// The state of scanning a command line.
-struct Line<'a> {
+struct Scanner<'a> {
     program: &'a Command,
     arguments: VecDeque<String>,
     /// The number of arguments read so far, including those from files.
@@ -87,20 +87,20 @@ struct Line<'a> {
 }
 
 /// One command-line token.
-enum Word {
+enum Token {
     Flag(String, Option<String>),
     /// A short flag, and the rest of the same argument.
     Short(char, String),
     Value(String),
 }
 
-impl Line<'_> {
+impl Scanner<'_> {
     fn scan(&mut self, read_file: ReadFile<'_>) -> Result<(), String> {
         while let Some(word) = self.next(read_file)? {
             match word {
-                Word::Flag(name, value) => self.flag(&name, value, read_file)?,
-                Word::Short(letter, rest) => self.short(letter, rest, read_file)?,
-                Word::Value(text) => self.value(text)?,
+                Token::Flag(name, value) => self.flag(&name, value, read_file)?,
+                Token::Short(letter, rest) => self.short(letter, rest, read_file)?,
+                Token::Value(text) => self.value(text)?,
             }
         }
         if !self.scanned.help {
@@ -159,14 +159,14 @@ impl Line<'_> {
     }
 
     /// Returns the next token, expanding an `@file` argument to the lines of the file.
-    fn next(&mut self, read_file: ReadFile<'_>) -> Result<Option<Word>, String> {
+    fn next(&mut self, read_file: ReadFile<'_>) -> Result<Option<Token>, String> {
         while let Some(argument) = self.arguments.pop_front() {
             self.read += 1;
             if self.read > CLI_ARGUMENTS_MAX {
                 return Err(format!("more than {CLI_ARGUMENTS_MAX} arguments"));
             }
             if self.only_values {
-                return Ok(Some(Word::Value(argument)));
+                return Ok(Some(Token::Value(argument)));
             }
             if let Some(path) = argument.strip_prefix('@') {
                 let text = read_file(path).map_err(|err| format!("open {path}: {err}"))?;
@@ -179,16 +179,16 @@ impl Line<'_> {
                 self.only_values = true;
             } else if let Some(flag) = argument.strip_prefix("--") {
                 return Ok(Some(match flag.split_once('=') {
-                    Some((name, value)) => Word::Flag(name.to_owned(), Some(value.to_owned())),
-                    None => Word::Flag(flag.to_owned(), None),
+                    Some((name, value)) => Token::Flag(name.to_owned(), Some(value.to_owned())),
+                    None => Token::Flag(flag.to_owned(), None),
                 }));
             } else if let Some(short) = argument.strip_prefix('-')
                 && let Some(letter) = short.chars().next()
             {
                 let rest = short[letter.len_utf8()..].to_owned();
-                return Ok(Some(Word::Short(letter, rest)));
+                return Ok(Some(Token::Short(letter, rest)));
             } else {
-                return Ok(Some(Word::Value(argument)));
+                return Ok(Some(Token::Value(argument)));
             }
         }
         Ok(None)
@@ -263,7 +263,7 @@ impl Line<'_> {
         let value = match value {
             Some(value) => value,
             None => match self.next(read_file)? {
-                Some(Word::Value(value)) => value,
+                Some(Token::Value(value)) => value,
                 _ => return Err(format!("expected argument for flag '{written}'")),
             },
         };

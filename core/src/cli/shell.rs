@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn words_of_a_server_are_completed() {
+    fn server_flags_are_completed() {
         let found = |words: &[&str]| {
             let words: Vec<String> = words.iter().map(|word| String::from(*word)).collect();
             server(&words).lines().map(String::from).collect::<Vec<_>>()

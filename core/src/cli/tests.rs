@@ -79,7 +79,7 @@ fn command_lines_of_the_newest_alertmanager_work() {
 }
 
 #[test]
-fn zero_switches_off_what_can_do_without() {
+fn zero_disables_optional_intervals_or_selects_a_fallback() {
     let o = options(&[
         "--data.retention=0",
         "--data.maintenance-interval=0s",
@@ -180,7 +180,7 @@ fn values_come_in_both_forms() {
 }
 
 #[test]
-fn mistakes_get_the_dialects_texts() {
+fn errors_use_kingpins_messages() {
     for (argv, text) in [
         (
             &["--data.retention=1h", "--data.retention=2h"][..],
@@ -291,13 +291,13 @@ fn help_and_version_print() {
 }
 
 #[test]
-fn the_start_is_told() {
-    let told = |argv: &[&str]| -> Vec<&'static str> {
+fn startup_events_are_logged() {
+    let logged = |argv: &[&str]| -> Vec<&'static str> {
         options(argv).start_events().iter().map(|e| e.record(Timestamp::EPOCH).msg).collect()
     };
-    assert_eq!(told(&["--cluster.listen-address="]), ["Starting campana", "Build context"]);
+    assert_eq!(logged(&["--cluster.listen-address="]), ["Starting campana", "Build context"]);
     assert_eq!(
-        told(&["--enable-feature=classic-mode,auto-gomemlimit"])[2..],
+        logged(&["--enable-feature=classic-mode,auto-gomemlimit"])[2..],
         ["Feature enabled", "Feature enabled", "Setting has no effect"]
     );
     assert!(options(&["--enable-feature=group-key-in-metrics"]).detail().group_keys);

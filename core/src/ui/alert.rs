@@ -13,14 +13,14 @@ use maud::{Markup, html};
 
 use super::{
     Context, Rendered,
-    layout::{self, Head, Tab, severity_sign, sign, sign_for},
-    problems::{Together, headline, which},
-    told::{self, Heard},
-    trouble,
-    words::{
-        all_equal, and, brief, equals, exact, is_link, linked, long, outside, plural, severity_of,
-        short,
+    formatting::{
+        all_equal, and, brief, equals, exact, external_link, is_link, linked, long, plural,
+        severity_of, short,
     },
+    layout::{self, Head, Tab, icon, labelled_icon, severity_icon},
+    notified::{self, DeliveryStatus},
+    problems::{GroupingLabels, headline, short_name},
+    warnings,
 };
 use crate::{
     alert::{Alert, Entry},
@@ -47,7 +47,7 @@ const RECEIVERS_MAX: usize = 4;
 /// One step of the timeline.
 struct Step {
     at: Timestamp,
-    sign: &'static str,
+    icon: &'static str,
     class: &'static str,
     /// The bold part.
     what: String,
@@ -57,8 +57,8 @@ struct Step {
 }
 
 impl Step {
-    fn new(at: Timestamp, sign: &'static str, what: String, more: String) -> Self {
-        Self { at, sign, class: "", what, more, detail: None }
+    fn new(at: Timestamp, icon: &'static str, what: String, more: String) -> Self {
+        Self { at, icon, class: "", what, more, detail: None }
     }
 }
 
@@ -70,28 +70,28 @@ pub(super) fn page(
     days: Option<u32>,
 ) -> Rendered {
     match cx.view.why(cx.now, fingerprint) {
-        Some(why) => Rendered::html(200, there(cx, &why, past, days)),
-        None => gone(cx, fingerprint, past, days),
+        Some(why) => Rendered::html(200, current_alert(cx, &why, past, days)),
+        None => from_history(cx, fingerprint, past, days),
     }
 }
 
-fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>) -> Markup {
+fn current_alert(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>) -> Markup {
     let alert = &why.entry.alert;
     let print = why.entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
     let title = title_of(&alert.labels, &alert.annotations);
-    let marks = told::marks(cx.view, cx.now);
-    let on_it = told::on_it(&marks, alert);
+    let acks = notified::acks(cx.view, cx.now);
+    let ack = notified::find_ack(&acks, alert);
     let id = cx.view.alert_by_print(&print).map_or(AlertId(0), |found| found.0);
-    let forecast = cx.foresee.filter(|_| !why.groups.is_empty()).map(|foresee| foresee(id));
+    let forecast = cx.forecast.filter(|_| !why.groups.is_empty()).map(|simulate| simulate(id));
     let steps = steps(cx, why, id, past, forecast.as_ref());
     let main = html! {
         (crumbs(cx, &alert.labels))
         div.lead {
             h1 { bdi { (short(&title, ANNOTATION_TEXT_MAX)) } }
             p.verdict {
-                (severity_sign(severity_of(&alert.labels))) span {
-                    (verdict(cx, why, on_it.as_ref()))
+                (severity_icon(severity_of(&alert.labels))) span {
+                    (status_line(cx, why, ack.as_ref()))
                 }
             }
             @if let Some(more)
@@ -99,12 +99,12 @@ fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>)
                 p.text { bdi { (linked(more)) } }
             }
         }
-        (actions(cx, (id, why.entry), &print, on_it.as_ref()))
+        (actions(cx, (id, why.entry), &print, ack.as_ref()))
         div.split {
             div {
                 section.card aria-labelledby="told" {
                     h2 #told { "Notifications" }
-                    (who_was_told(cx, why, id, forecast.as_ref()))
+                    (receiver_list(cx, why, id, forecast.as_ref()))
                 }
                 section.card aria-labelledby="what" {
                     h2 #what { "Timeline" }
@@ -115,7 +115,7 @@ fn there(cx: Context<'_>, why: &Why<'_>, past: Option<&Past>, days: Option<u32>)
                 (labels(cx, &alert.labels))
                 (annotations(&alert.annotations))
                 (last_days(cx, &print, &alert.labels, past, days))
-                (why_these(cx, &alert.labels))
+                (routing(cx, &alert.labels))
             }
         }
     };
@@ -140,13 +140,15 @@ fn crumbs(cx: Context<'_>, labels: &Labels) -> Markup {
                     bdi { (short(name, CHIP_TEXT_MAX)) }
                 }
             } @else { bdi { (short(name, CHIP_TEXT_MAX)) } }
-            " / " bdi { (short(&which(labels, &Labels::from_pairs([("alertname", name)])), 80)) }
+            " / " bdi {
+                (short(&short_name(labels, &Labels::from_pairs([("alertname", name)])), 80))
+            }
         }
     }
 }
 
 /// Summarizes the alert's status in a sentence.
-fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Markup {
+fn status_line(cx: Context<'_>, why: &Why<'_>, ack: Option<&notified::Ack<'_>>) -> Markup {
     let alert = &why.entry.alert;
     let class = severity_of(&alert.labels);
     let name = match class {
@@ -186,10 +188,10 @@ fn verdict(cx: Context<'_>, why: &Why<'_>, on_it: Option<&told::OnIt<'_>>) -> Ma
             "Notifications are currently muted by "
             (and(&muted.into_iter().cloned().collect::<Vec<_>>())) ". "
         }
-        @match on_it {
-            Some(mark) => {
-                "Acknowledged by " bdi { (short(mark.who, 60)) }
-                " at " (cx.time(mark.silence.starts_at)) "."
+        @match ack {
+            Some(ack) => {
+                "Acknowledged by " bdi { (short(ack.who, 60)) }
+                " at " (cx.time(ack.silence.starts_at)) "."
             },
             None => "Not acknowledged.",
         }
@@ -201,24 +203,24 @@ fn actions(
     cx: Context<'_>,
     (id, entry): (AlertId, &Entry),
     print: &str,
-    on_it: Option<&told::OnIt<'_>>,
+    ack: Option<&notified::Ack<'_>>,
 ) -> Markup {
     let alert = &entry.alert;
     let runbook = alert.annotations.get("runbook_url").filter(|it| is_link(it));
     let graph = Some(&*alert.generator_url).filter(|it| is_link(it));
     let is_over = alert.is_resolved(cx.now);
     let mut packed = Vec::new();
-    Together::default().pack(cx.view, &cx.view.routes(id, entry), &alert.labels, &mut packed);
-    let together = Labels::from_packed(&packed);
+    GroupingLabels::default().pack(cx.view, &cx.view.routes(id, entry), &alert.labels, &mut packed);
+    let grouping = Labels::from_packed(&packed);
     html! {
-        div.acts data-labels=(told::mark_for(&together)) {
+        div.acts data-labels=(notified::ack_json(&grouping)) {
             @if let Some(runbook) = runbook {
-                (outside(runbook, &html! { "Open the runbook" }, "btn main"))
+                (external_link(runbook, &html! { "Open the runbook" }, "btn main"))
             }
             @if !is_over {
                 @let class = if runbook.is_none() { "main only-script" } else { "only-script" };
-                @match on_it {
-                    Some(mark) => button class=(class) type="button" data-leave=(mark.silence.id) {
+                @match ack {
+                    Some(ack) => button class=(class) type="button" data-leave=(ack.silence.id) {
                         "Unacknowledge"
                     },
                     None => button class=(class) type="button" data-take { "Acknowledge" },
@@ -226,13 +228,13 @@ fn actions(
                 button.only-script type="button" data-hush=(print) { "Silence 1h" }
                 a.btn href=(cx.link("/silences/new", &[("alert", print)])) { "Silence…" }
             }
-            @if let Some(graph) = graph { (outside(graph, &html! { "Graph" }, "btn")) }
+            @if let Some(graph) = graph { (external_link(graph, &html! { "Graph" }, "btn")) }
             button.only-script type="button" data-copy="link" { "Copy" }
         }
     }
 }
 
-fn who_was_told(
+fn receiver_list(
     cx: Context<'_>,
     why: &Why<'_>,
     id: AlertId,
@@ -241,13 +243,13 @@ fn who_was_told(
     let mut lines = Vec::new();
     for (group, muted) in &why.groups {
         let route = cx.view.config.tree.route(group.route);
-        let Some(heard) = told::heard(cx, group, &[id]) else {
+        let Some(status) = notified::delivery_status(cx, group, &[id]) else {
             lines.push((route.receiver.clone(), "to", "hush", html! { "has no integrations" }));
             continue;
         };
         let due = cx.view.next_notification(why, group, forecast);
-        let (class, sign, text) = match &heard {
-            Heard::Nothing(since) => {
+        let (class, icon, text) = match &status {
+            DeliveryStatus::Failing(since) => {
                 let health = cx.view.health.iter().find(|(slot, health)| {
                     slot.receiver == route.receiver
                         && matches!(health.state, crate::health::State::Fails { .. })
@@ -263,20 +265,20 @@ fn who_was_told(
                 };
                 ("to bad", "bad", text)
             }
-            Heard::Soon(_) if why.muting.is_muted() => {
+            DeliveryStatus::Pending(_) if why.muting.is_muted() => {
                 ("to", "hush", html! { "not notified while the alert is suppressed" })
             }
-            Heard::Soon(_) => match due {
+            DeliveryStatus::Pending(_) => match due {
                 Some(at) if at <= cx.now.max(cx.view.at.wall) => {
                     ("to", "wait", html! { "being notified" })
                 }
                 Some(at) => ("to", "wait", html! { "will be notified " (cx.wait(at)) }),
                 None => ("to", "hush", html! { "not notified, and no notification is forecast" }),
             },
-            Heard::Muted(_) => {
+            DeliveryStatus::Muted(_) => {
                 ("to", "hush", html! { "not notified: currently muted by " (muted.join(", ")) })
             }
-            Heard::Told(at) => (
+            DeliveryStatus::Notified(at) => (
                 "to",
                 "ok",
                 html! {
@@ -287,7 +289,7 @@ fn who_was_told(
                 },
             ),
         };
-        lines.push((route.receiver.clone(), class, sign, text));
+        lines.push((route.receiver.clone(), class, icon, text));
     }
     html! {
         @if lines.is_empty() {
@@ -298,7 +300,7 @@ fn who_was_told(
         ul.know {
             @for (receiver, class, name, text) in &lines {
                 li {
-                    span class=(*class) { (sign(name)) bdi { (short(receiver, 60)) } }
+                    span class=(*class) { (icon(name)) bdi { (short(receiver, 60)) } }
                     span { (text) }
                 }
             }
@@ -350,10 +352,13 @@ fn steps(
         }
     }
     // History records a delivery only once it has finished, so add the failing ones in progress.
-    for it in trouble::failing(cx) {
+    for it in warnings::failing(cx) {
         let is_its = |(group, _): &(&crate::group::Group, Vec<String>)| {
             cx.view.config.tree.route(group.route).receiver == it.receiver
-                && matches!(told::heard(cx, group, &[id]), Some(Heard::Nothing(_)))
+                && matches!(
+                    notified::delivery_status(cx, group, &[id]),
+                    Some(DeliveryStatus::Failing(_))
+                )
         };
         if why.groups.iter().any(is_its) {
             let what = format!("{} is failing", it.receiver);
@@ -367,7 +372,8 @@ fn steps(
         }
     }
     steps.push(Step { class: "now", ..Step::new(cx.now, "dot", String::new(), "Now".to_owned()) });
-    let known = past.map(|past| happened(cx, past, &why.entry.alert.labels)).unwrap_or_default();
+    let known =
+        past.map(|past| history_steps(cx, past, &why.entry.alert.labels)).unwrap_or_default();
     let mut seen = BTreeSet::new();
     for (record, word) in cx.view.decisions(why) {
         let integration = record.what.integration();
@@ -376,13 +382,13 @@ fn steps(
         if known.is_empty() || is_latest && word == WAITING {
             let who = integration.map_or_else(String::new, |who| format!(" {who}"));
             let what = format!("{}{who}: {word}", record.receiver);
-            let (sign, class) = match word {
+            let (icon, class) = match word {
                 "delivered" => ("ok", ""),
                 "failed" | "retried" => ("bad", "critical"),
                 _ => ("other", ""),
             };
             let more = format!(", {}", record.what.detail());
-            steps.push(Step { class, ..Step::new(record.at, sign, what, more) });
+            steps.push(Step { class, ..Step::new(record.at, icon, what, more) });
         }
     }
     if known.is_empty() {
@@ -397,12 +403,12 @@ fn steps(
 fn fired(at: Timestamp, labels: &Labels) -> Step {
     let class = severity_of(labels);
     let class = if class == "other" { "" } else { class };
-    let sign = if class.is_empty() { "other" } else { class };
-    Step { class, ..Step::new(at, sign, "Started firing".to_owned(), String::new()) }
+    let icon = if class.is_empty() { "other" } else { class };
+    Step { class, ..Step::new(at, icon, "Started firing".to_owned(), String::new()) }
 }
 
 /// Builds the timeline steps of an alert from history.
-fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
+fn history_steps(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
     let at = Timestamp::from_micros;
     let mut steps: Vec<Step> = Vec::new();
     let is_it = |id: u32| past.alerts[id as usize].0 == *labels;
@@ -421,14 +427,14 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                 };
                 steps.push(Step::new(at(ended_at), "ok", "Resolved".to_owned(), more));
             }
-            What::Told(place) => {
-                let told = &past.told[place as usize];
-                let Some((_, has_ended)) = past.told_alerts(told).iter().find(|(id, _)| is_it(*id))
+            What::Told(index) => {
+                let sent = &past.told[index as usize];
+                let Some((_, has_ended)) = past.told_alerts(sent).iter().find(|(id, _)| is_it(*id))
                 else {
                     continue;
                 };
-                let receiver = past.text(told.receiver);
-                let error = past.text(told.error);
+                let receiver = past.text(sent.receiver);
+                let error = past.text(sent.error);
                 if !error.is_empty() {
                     let what = format!("Delivery to {receiver} failed");
                     // Consecutive failures are merged into one step.
@@ -446,23 +452,23 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
                     });
                     continue;
                 }
-                let all = past.told_alerts(told).len();
-                let more = match (has_ended, &*past.text(told.reason), all) {
-                    (true, ..) if told.is_by_peer() => " of the resolution by a peer".to_owned(),
+                let all = past.told_alerts(sent).len();
+                let more = match (has_ended, &*past.text(sent.reason), all) {
+                    (true, ..) if sent.is_by_peer() => " of the resolution by a peer".to_owned(),
                     (true, ..) => " of the resolution".to_owned(),
-                    _ if told.is_by_peer() => " by a peer".to_owned(),
+                    _ if sent.is_by_peer() => " by a peer".to_owned(),
                     (_, "repeat interval elapsed", _) => " again (repeat_interval)".to_owned(),
-                    (_, _, 1) if told.attempts == 1 => " on the first attempt".to_owned(),
-                    (_, _, 1) => format!(" after {} attempts", told.attempts),
+                    (_, _, 1) if sent.attempts == 1 => " on the first attempt".to_owned(),
+                    (_, _, 1) => format!(" after {} attempts", sent.attempts),
                     (_, _, count) => format!(" of {} in one notification", plural(count, "alert")),
                 };
                 steps.push(Step::new(now, "ok", format!("{receiver} was notified"), more));
             }
-            What::Silence(place, false) => {
-                let silence = &past.silences[place as usize];
-                if silence.matches(labels) && !told::is_mark(silence) {
+            What::Silence(index, false) => {
+                let silence = &past.silences[index as usize];
+                if silence.matches(labels) && !notified::is_ack(silence) {
                     steps.push(silenced(cx, now, silence));
-                } else if let Some(who) = took(silence, labels) {
+                } else if let Some(who) = acknowledged_by(silence, labels) {
                     steps.push(Step::new(
                         now,
                         "ok",
@@ -485,8 +491,8 @@ fn happened(cx: Context<'_>, past: &Past, labels: &Labels) -> Vec<Step> {
 }
 
 /// Returns who acknowledged an alert, if `silence` is a new acknowledgement that matches it.
-fn took(silence: &Silence, labels: &Labels) -> Option<String> {
-    let set = silence.matcher_sets.first().filter(|_| told::is_mark(silence))?;
+fn acknowledged_by(silence: &Silence, labels: &Labels) -> Option<String> {
+    let set = silence.matcher_sets.first().filter(|_| notified::is_ack(silence))?;
     let (own, others): (Vec<_>, Vec<_>) = set.iter().partition(|it| it.name() == "campana_on_it");
     let is_set = silence.ends_at > silence.updated_at;
     (is_set && others.iter().all(|it| it.matches(labels)))
@@ -505,12 +511,12 @@ fn silenced(cx: Context<'_>, now: Timestamp, silence: &Silence) -> Step {
     Step::new(now, "hush", format!("Silenced by {who}"), more)
 }
 
-fn timeline(cx: Context<'_>, steps: Vec<Step>, is_there: bool) -> Markup {
+fn timeline(cx: Context<'_>, steps: Vec<Step>, is_current: bool) -> Markup {
     html! {
         ol.steps {
             @for step in &steps {
                 li class=[(!step.class.is_empty()).then_some(step.class)] {
-                    (cx.time(step.at)) (sign(step.sign))
+                    (cx.time(step.at)) (icon(step.icon))
                     div {
                         @if !step.what.is_empty() { b { bdi { (step.what) } } }
                         bdi { (step.more) }
@@ -521,7 +527,7 @@ fn timeline(cx: Context<'_>, steps: Vec<Step>, is_there: bool) -> Markup {
                 }
             }
         }
-        @if is_there && !cx.remembers {
+        @if is_current && !cx.has_history {
             p.soft { "History is disabled, so only recent events since the server started are \
                 shown." }
         }
@@ -578,7 +584,7 @@ fn last_days(
     let link = cx.link(&format!("/alerts/{print}"), &[("days", "7")]);
     let filter = all_equal(labels);
     html! {
-        @if cx.remembers {
+        @if cx.has_history {
             section.card #days aria-labelledby="before" {
                 h2 #before { (last(days.unwrap_or(7))) }
                 @match past.zip(days) {
@@ -610,7 +616,7 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
         .iter()
         .map(|it| (at(it.starts_at), it.ended_at.map_or(cx.now, at)))
         .collect();
-    let place = |at: Timestamp| at.since(from).as_secs_f64() / span.as_secs_f64() * 100.0;
+    let position = |at: Timestamp| at.since(from).as_secs_f64() / span.as_secs_f64() * 100.0;
     let all: Duration = fired.iter().map(|(from, until)| until.since(*from)).sum();
     let mean = all.checked_div(fired.len() as u32).unwrap_or_default();
     let text = match fired.len() {
@@ -623,9 +629,9 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
             svg.t.week role="img" aria-label=(text) {
                 rect.night width="100%" height="20" {}
                 @for (begin, end) in fired.iter().take(500) {
-                    @let x = place((*begin).max(from));
+                    @let x = position((*begin).max(from));
                     rect.crit x=(format!("{x:.2}%"))
-                        width=(format!("{:.2}%", (place(*end) - x).max(0.8)))
+                        width=(format!("{:.2}%", (position(*end) - x).max(0.8)))
                         height="20" {}
                 }
                 text x="0" y="36" { (brief(span)) " ago" }
@@ -633,12 +639,12 @@ fn week(cx: Context<'_>, past: &Past, days: u32) -> Markup {
             }
         }
         p { small { (text) } }
-        (super::past::gap_list(cx, &past.gaps(from, cx.now)))
+        (super::history::gap_list(cx, &past.gaps(from, cx.now)))
     }
 }
 
 /// Describes how a route groups alerts.
-fn told_together(by: &GroupBy) -> String {
+fn describe_grouping(by: &GroupBy) -> String {
     match by {
         GroupBy::All => "not grouped".to_owned(),
         GroupBy::Names(names) if names.is_empty() => {
@@ -652,7 +658,7 @@ fn told_together(by: &GroupBy) -> String {
 }
 
 /// Shows the alert's receivers and the matchers that route it to each.
-fn why_these(cx: Context<'_>, labels: &Labels) -> Markup {
+fn routing(cx: Context<'_>, labels: &Labels) -> Markup {
     let mut ids = Vec::new();
     cx.view.config.tree.matches(labels, &mut ids);
     let routes: Vec<&Route> = ids.iter().map(|id| cx.view.config.tree.route(*id)).collect();
@@ -672,7 +678,7 @@ fn why_these(cx: Context<'_>, labels: &Labels) -> Markup {
                                 @if at > 0 { " and " } code { (short(condition, 200)) }
                             }
                         }
-                        span.soft { ", " (told_together(&route.group_by)) }
+                        span.soft { ", " (describe_grouping(&route.group_by)) }
                     }
                 }
             }
@@ -697,7 +703,12 @@ fn conditions(cx: Context<'_>, route: &Route) -> Vec<String> {
 }
 
 /// Renders an alert that is no longer in memory from history, or a 404 page.
-fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u32>) -> Rendered {
+fn from_history(
+    cx: Context<'_>,
+    fingerprint: &str,
+    past: Option<&Past>,
+    days: Option<u32>,
+) -> Rendered {
     let wanted = u64::from_str_radix(fingerprint, 16).ok();
     let found = past.and_then(|past| {
         let all = past.alerts.iter().zip(0..);
@@ -708,11 +719,11 @@ fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u3
         let main = html! {
             h1 { "Alert not found" }
             p { "There is no alert " code { (fingerprint) } " now"
-                @if cx.remembers {
+                @if cx.has_history {
                     ", and none in the history of the " (last(days.unwrap_or(1)).to_lowercase())
                 }
                 "." }
-            @if cx.remembers && days.is_none() {
+            @if cx.has_history && days.is_none() {
                 p { a href=(cx.link(&format!("/alerts/{fingerprint}"), &[("days", "14")])) {
                     "Search the last 14 days"
                 } }
@@ -738,13 +749,13 @@ fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u3
         timeout: false,
     };
     let title = title_of(&over.labels, &over.annotations);
-    let mut steps = happened(cx, past, known);
+    let mut steps = history_steps(cx, past, known);
     steps.sort_by_key(|step| core::cmp::Reverse(step.at));
     let main = html! {
         (crumbs(cx, known))
         div.lead {
             h1 { bdi { (short(&title, ANNOTATION_TEXT_MAX)) } }
-            p.verdict { (sign_for("ok", "resolved")) span {
+            p.verdict { (labelled_icon("ok", "resolved")) span {
                 "Resolved at " (cx.time(over.ends_at.at)) " after "
                 (long(over.ends_at.at.since(over.starts_at.at)))
                 span.soft title=(exact(over.starts_at.at)) { ". Shown from history." }
@@ -761,7 +772,7 @@ fn gone(cx: Context<'_>, fingerprint: &str, past: Option<&Past>, days: Option<u3
                 (labels(cx, known))
                 (annotations(&over.annotations))
                 (last_days(cx, fingerprint, known, Some(past), days))
-                (why_these(cx, known))
+                (routing(cx, known))
             }
         }
     };

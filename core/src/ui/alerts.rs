@@ -13,15 +13,15 @@ use super::{
     Context,
     filter::Filters,
     filters,
-    layout::{self, Head, Tab, errors, keep, severity_sign, sign},
+    formatting::{all_equal, external_link, is_link, plural, short},
+    layout::{self, Head, Tab, errors, icon, keep, severity_icon},
+    notified::{self, Ack, ReceiverStatus},
     paging::Part,
     problems::{
-        Asked, Gathered, Order, Problem, Rows, States, TABS, WORST, gather, headline, whereabouts,
-        which,
+        Gathered, ListQuery, Order, Problem, Rows, SEVERITIES, States, TABS, gather, headline,
+        location_labels, short_name,
     },
-    told::{self, OnIt, To},
-    trouble,
-    words::{all_equal, is_link, outside, plural, short},
+    warnings,
 };
 use crate::{
     alert::Entry,
@@ -162,16 +162,16 @@ impl Choice {
 }
 
 /// The data for rendering the alert list.
-struct Made<'a> {
+struct ListData<'a> {
     cx: Context<'a>,
     choice: &'a Choice,
     filters: Filters,
     /// The search words as typed.
     words: String,
-    marks: Vec<OnIt<'a>>,
+    acks: Vec<Ack<'a>>,
 }
 
-impl Made<'_> {
+impl ListData<'_> {
     /// Returns a link to this page with its current parameters and `more`.
     fn link(&self, more: &[(&str, &str)]) -> String {
         let own = [self.choice.view_pairs(), self.choice.state_pairs()].concat();
@@ -209,23 +209,23 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     };
     let filter =
         AlertFilter { matchers: filters.matchers.clone(), receiver, ..AlertFilter::default() };
-    let asked =
-        Asked { filter: &filter, filters: &filters, states: choice.states, rows: &choice.rows };
-    let mut gathered = gather(cx, &asked);
-    let marks = told::marks(cx.view, cx.now);
-    let made = Made { cx, choice, filters, words, marks };
+    let query =
+        ListQuery { filter: &filter, filters: &filters, states: choice.states, rows: &choice.rows };
+    let mut gathered = gather(cx, &query);
+    let acks = notified::acks(cx.view, cx.now);
+    let data = ListData { cx, choice, filters, words, acks };
     let main = html! {
         h1.hide { "Alerts" }
-        (trouble::show(cx))
-        (search(&made))
-        (errors(&made.filters.errors))
+        (warnings::show(cx))
+        (search(&data))
+        (errors(&data.filters.errors))
         @if let Some(why) = receiver_error {
             p.error role="alert" {
                 code { (choice.receiver) } " is not a valid receiver regex: " (why)
             }
         }
-        (tabs(&made, &gathered))
-        (list(&made, &mut gathered))
+        (tabs(&data, &gathered))
+        (list(&data, &mut gathered))
     };
     let head = Head {
         count: Some(gathered.tabs[0]),
@@ -235,8 +235,8 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     layout::frame(cx, head, &main)
 }
 
-fn search(made: &Made<'_>) -> Markup {
-    let Made { cx, choice, filters, words, .. } = made;
+fn search(data: &ListData<'_>) -> Markup {
+    let ListData { cx, choice, filters, words, .. } = data;
     let own = [choice.view_pairs(), choice.state_pairs()].concat();
     let kept = choice.state_pairs();
     let kept: Vec<(&str, &str)> = kept
@@ -253,13 +253,13 @@ fn search(made: &Made<'_>) -> Markup {
         form.find #search role="search" method="get" action=(cx.link("/", &[])) {
             (keep(&kept))
             div.box {
-                (sign("find"))
+                (icon("find"))
                 @for (at, text) in filters.shown.iter().enumerate() {
                     @let shown = short(text, CHIP_TEXT_MAX);
                     span.chip {
-                        a.edit href=(made.link_of(&own, Some(at), &[("edit", text)]))
+                        a.edit href=(data.link_of(&own, Some(at), &[("edit", text)]))
                             title="Edit this matcher" { bdi { (shown) } }
-                        a.remove href=(made.link_of(&own, Some(at), &[]))
+                        a.remove href=(data.link_of(&own, Some(at), &[]))
                             aria-label=(format!("Remove {shown}")) { "×" }
                     }
                 }
@@ -269,7 +269,7 @@ fn search(made: &Made<'_>) -> Markup {
                         names.into_iter().zip(flags).filter(|it| it.1).map(|it| it.0).collect();
                     span.chip {
                         i { "state" } (names.join(", ")) " "
-                        a.remove href=(made.link_of(&choice.view_pairs(), None, &[]))
+                        a.remove href=(data.link_of(&choice.view_pairs(), None, &[]))
                             aria-label="Remove the state filter" { "×" }
                     }
                 }
@@ -278,13 +278,13 @@ fn search(made: &Made<'_>) -> Markup {
                     placeholder="Search names, labels, annotations";
                 kbd { "/" }
             }
-            (view_menu(made))
+            (view_menu(data))
         }
     }
 }
 
-fn view_menu(made: &Made<'_>) -> Markup {
-    let Made { cx, choice, .. } = made;
+fn view_menu(data: &ListData<'_>) -> Markup {
+    let ListData { cx, choice, .. } = data;
     let names =
         if let Rows::Labels(names) = &choice.rows { names.join(", ") } else { String::new() };
     let rows = match choice.rows {
@@ -338,9 +338,9 @@ fn view_menu(made: &Made<'_>) -> Markup {
     }
 }
 
-fn tabs(made: &Made<'_>, gathered: &Gathered<'_>) -> Markup {
+fn tabs(data: &ListData<'_>, gathered: &Gathered<'_>) -> Markup {
     let total = gathered.problems.len();
-    let what = match made.choice.rows {
+    let what = match data.choice.rows {
         Rows::Groups => "group",
         Rows::Alerts => "alert",
         _ => "problem",
@@ -348,12 +348,12 @@ fn tabs(made: &Made<'_>, gathered: &Gathered<'_>) -> Markup {
     html! {
         nav.tabs #tabs aria-label="State" {
             @for ((states, word, name), count) in TABS.iter().zip(gathered.tabs) {
-                @let pairs = made.choice.view_pairs();
+                @let pairs = data.choice.view_pairs();
                 @let more = if word.is_empty() { Vec::new() } else {
                     Vec::from([("state", *word)])
                 };
-                a href=(made.link_of(&pairs, None, &more))
-                    aria-current=[(*states == made.choice.states).then_some("page")] {
+                a href=(data.link_of(&pairs, None, &more))
+                    aria-current=[(*states == data.choice.states).then_some("page")] {
                     (name) " " b { (count) }
                 }
             }
@@ -365,14 +365,14 @@ fn tabs(made: &Made<'_>, gathered: &Gathered<'_>) -> Markup {
     }
 }
 
-fn list(made: &Made<'_>, gathered: &mut Gathered<'_>) -> Markup {
-    let Made { cx, choice, .. } = made;
+fn list(data: &ListData<'_>, gathered: &mut Gathered<'_>) -> Markup {
+    let ListData { cx, choice, .. } = data;
     if !choice.open.is_empty() {
         let open = gathered.problems.iter_mut().find(|it| it.id(cx.view) == choice.open);
         return html! {
-            p { a href=(made.link(&[])) { "All problems" } }
+            p { a href=(data.link(&[])) { "All problems" } }
             @match open {
-                Some(problem) => (whole(made, problem)),
+                Some(problem) => (single_problem(data, problem)),
                 None => p.empty {
                     "This problem is resolved or no longer matches the search."
                 },
@@ -385,15 +385,15 @@ fn list(made: &Made<'_>, gathered: &mut Gathered<'_>) -> Markup {
     let is_single = gathered.problems.len() == 1;
     let problems = &mut gathered.problems[first..end];
     if problems.is_empty() {
-        return nothing(made, gathered.tabs);
+        return empty_state(data, gathered.tabs);
     }
-    let rows = rows_of(made, problems, is_single || choice.all_open);
+    let rows = rows_of(data, problems, is_single || choice.all_open);
     let by_rank = choice.order == Order::Worst;
     html! {
         form.pickable #chosen method="get" action=(cx.link("/silences/new", &[])) {
             div.list #list tabindex="-1" {
                 @if by_rank {
-                    @for (rank, class) in WORST.iter().enumerate() {
+                    @for (rank, class) in SEVERITIES.iter().enumerate() {
                         @if rows.iter().any(|row| row.0 == rank) {
                             @let name = match *class {
                                 "critical" => "Critical",
@@ -411,7 +411,7 @@ fn list(made: &Made<'_>, gathered: &mut Gathered<'_>) -> Markup {
             }
             (bulk())
         }
-        (part.nav(&made.link(&[])))
+        (part.nav(&data.link(&[])))
     }
 }
 
@@ -429,15 +429,19 @@ fn bulk() -> Markup {
 }
 
 /// Renders the rows of one page, each with as many alerts as fit into the page's size limit.
-fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<(usize, Markup)> {
+fn rows_of(
+    data: &ListData<'_>,
+    problems: &mut [Problem<'_>],
+    is_open: bool,
+) -> Vec<(usize, Markup)> {
     let alerts: Vec<&[crate::id::AlertId]> = problems.iter().map(|it| &*it.alerts).collect();
-    let to = told::to_whom(made.cx, &alerts);
-    let shared: Vec<Labels> = problems.iter().map(|it| it.shared(made.cx.view)).collect();
+    let to = notified::receiver_statuses(data.cx, &alerts);
+    let shared: Vec<Labels> = problems.iter().map(|it| it.shared(data.cx.view)).collect();
     let heads: Vec<Markup> = problems
         .iter()
         .zip(&to)
         .zip(&shared)
-        .map(|((problem, to), shared)| summary(made, problem, to, shared))
+        .map(|((problem, to), shared)| summary(data, problem, to, shared))
         .collect();
     let taken: usize = heads.iter().map(|head| head.0.len() + 700).sum();
     let mut bytes_left = PAGE_LIST_BYTES_MAX.saturating_sub(taken);
@@ -446,11 +450,11 @@ fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<
     for ((problem, head), shared) in problems.iter_mut().zip(heads).zip(&shared) {
         let most = if is_open { PAGE_ALERTS_MAX } else { PAGE_GROUP_ALERTS_MAX };
         let room = problem.alerts.len().min(most).min(alerts_left);
-        problem.sort(made.cx.view, room);
+        problem.sort(data.cx.view, room);
         let mut shown = Vec::new();
         for id in &problem.alerts[..room] {
-            let Some(entry) = made.cx.view.alerts.get(id.0) else { continue };
-            let line = line(made, entry, shared);
+            let Some(entry) = data.cx.view.alerts.get(id.0) else { continue };
+            let line = line(data, entry, shared);
             if line.0.len() > bytes_left {
                 // The remaining alerts are behind a link, so that the list has no gaps.
                 alerts_left = shown.len();
@@ -463,7 +467,7 @@ fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<
         let rest = problem.alerts.len() - shown.len();
         let more = html! {
             @if rest > 0 {
-                li.do { a data-more href=(made.link(&[("open", &problem.id(made.cx.view))])) {
+                li.do { a data-more href=(data.link(&[("open", &problem.id(data.cx.view))])) {
                     "Show all " (plural(problem.alerts.len(), "alert"))
                 } }
             }
@@ -471,7 +475,7 @@ fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<
         rows.push((
             problem.rank,
             row(
-                made,
+                data,
                 problem,
                 &head,
                 shared,
@@ -484,64 +488,65 @@ fn rows_of(made: &Made<'_>, problems: &mut [Problem<'_>], is_open: bool) -> Vec<
 }
 
 /// Shows one problem with all its alerts, paginated.
-fn whole(made: &Made<'_>, problem: &mut Problem<'_>) -> Markup {
-    let part = Part::new(made.choice.page, problem.alerts.len(), PAGE_ALERTS_MAX);
-    problem.sort(made.cx.view, part.end());
-    let to = told::to_whom(made.cx, &[&problem.alerts]);
-    let shared = problem.shared(made.cx.view);
-    let head = summary(made, problem, &to[0], &shared);
+fn single_problem(data: &ListData<'_>, problem: &mut Problem<'_>) -> Markup {
+    let part = Part::new(data.choice.page, problem.alerts.len(), PAGE_ALERTS_MAX);
+    problem.sort(data.cx.view, part.end());
+    let to = notified::receiver_statuses(data.cx, &[&problem.alerts]);
+    let shared = problem.shared(data.cx.view);
+    let head = summary(data, problem, &to[0], &shared);
     let lines = html! {
         @for id in part.of(&problem.alerts) {
-            @if let Some(entry) = made.cx.view.alerts.get(id.0) {
-                (line(made, entry, &shared))
+            @if let Some(entry) = data.cx.view.alerts.get(id.0) {
+                (line(data, entry, &shared))
             }
         }
     };
-    let id = problem.id(made.cx.view);
+    let id = problem.id(data.cx.view);
     html! {
-        form.pickable #chosen method="get" action=(made.cx.link("/silences/new", &[])) {
+        form.pickable #chosen method="get" action=(data.cx.link("/silences/new", &[])) {
             div.list #list tabindex="-1" {
-                ul { (row(made, problem, &head, &shared, &lines, true)) }
+                ul { (row(data, problem, &head, &shared, &lines, true)) }
             }
             (bulk())
         }
-        (part.nav(&made.link(&[("open", &id)])))
+        (part.nav(&data.link(&[("open", &id)])))
     }
 }
 
 fn row(
-    made: &Made<'_>,
+    data: &ListData<'_>,
     problem: &Problem<'_>,
     head: &Markup,
     shared: &Labels,
     lines: &Markup,
     is_open: bool,
 ) -> Markup {
-    let cx = made.cx;
+    let cx = data.cx;
     let id = problem.id(cx.view);
     let condition = all_equal(&problem.labels);
     let is_short = condition.len() <= CHIP_LINK_MAX;
     let worst = cx.view.alerts.get(problem.worst.0);
     let runbook =
         worst.and_then(|it| it.alert.annotations.get("runbook_url")).filter(|it| is_link(it));
-    let is_on_it = worst.and_then(|entry| told::on_it(&made.marks, &entry.alert));
+    let ack = worst.and_then(|entry| notified::find_ack(&data.acks, &entry.alert));
     html! {
         li.row data-key=(id) {
             // If the matchers are too long for a URL, the alert is silenced from its own page.
             input type="checkbox" name="filter" value=[is_short.then_some(&condition)]
-                disabled[!is_short] data-labels=[is_short.then(|| told::mark_for(&problem.labels))]
-                aria-label=(format!("Select {}", name(made, problem, shared)));
+                disabled[!is_short]
+                data-labels=[is_short.then(|| notified::ack_json(&problem.labels))]
+                aria-label=(format!("Select {}", name(data, problem, shared)));
             details open[is_open] {
                 (head)
                 ul.inner {
                     (lines)
                     li.do {
                         @if let Some(runbook) = runbook {
-                            (outside(runbook, &html! { "Runbook" }, "btn"))
+                            (external_link(runbook, &html! { "Runbook" }, "btn"))
                         }
-                        @match is_on_it {
-                            Some(mark) => button.only-script type="button"
-                                data-leave=(mark.silence.id) {
+                        @match ack {
+                            Some(ack) => button.only-script type="button"
+                                data-leave=(ack.silence.id) {
                                 "Unacknowledge"
                             },
                             None if is_short => button.only-script type="button" data-take {
@@ -553,7 +558,7 @@ fn row(
                             a.btn href=(cx.link("/silences/new", &[("filter", &condition)])) {
                                 "Silence…"
                             }
-                            @if cx.remembers {
+                            @if cx.has_history {
                                 a.btn.wideonly
                                     href=(cx.link("/history", &[("filter", &condition)])) {
                                     "History"
@@ -567,9 +572,9 @@ fn row(
     }
 }
 
-fn name(made: &Made<'_>, problem: &Problem<'_>, shared: &Labels) -> String {
+fn name(data: &ListData<'_>, problem: &Problem<'_>, shared: &Labels) -> String {
     let named = shared.get("alertname").or_else(|| problem.labels.get("alertname"));
-    match named.filter(|_| !matches!(made.choice.rows, Rows::Labels(_))) {
+    match named.filter(|_| !matches!(data.choice.rows, Rows::Labels(_))) {
         Some(name) => short(name, CHIP_TEXT_MAX),
         None if problem.labels.is_empty() => "All alerts".to_owned(),
         None => {
@@ -580,24 +585,29 @@ fn name(made: &Made<'_>, problem: &Problem<'_>, shared: &Labels) -> String {
     }
 }
 
-fn summary(made: &Made<'_>, problem: &Problem<'_>, to: &[To], shared: &Labels) -> Markup {
-    let cx = made.cx;
+fn summary(
+    data: &ListData<'_>,
+    problem: &Problem<'_>,
+    to: &[ReceiverStatus],
+    shared: &Labels,
+) -> Markup {
+    let cx = data.cx;
     let worst = cx.view.alerts.get(problem.worst.0);
     let text = worst.and_then(|entry| headline(&entry.alert.annotations));
     let count = problem.alerts.len();
-    let is_on_it = worst.and_then(|entry| told::on_it(&made.marks, &entry.alert));
+    let ack = worst.and_then(|entry| notified::find_ack(&data.acks, &entry.alert));
     let group = problem.group.map(|group| cx.view.config.tree.route(group.route));
     html! {
         summary {
-            (severity_sign(WORST[problem.rank]))
+            (severity_icon(SEVERITIES[problem.rank]))
             span.what {
                 span {
-                    span.name { bdi { (name(made, problem, shared)) } }
+                    span.name { bdi { (name(data, problem, shared)) } }
                     @if count > 1 { span.tag { (count) " " span.word { "alerts" } } }
                     @if let Some(route) = group { span.tag { "for " bdi { (route.receiver) } } }
-                    @if let Some(mark) = is_on_it {
-                        span.by title=(format!("{} ago", cx.age(mark.silence.starts_at))) {
-                            "acknowledged by " bdi { (short(mark.who, 40)) }
+                    @if let Some(ack) = ack {
+                        span.by title=(format!("{} ago", cx.age(ack.silence.starts_at))) {
+                            "acknowledged by " bdi { (short(ack.who, 40)) }
                         }
                     }
                 }
@@ -606,14 +616,14 @@ fn summary(made: &Made<'_>, problem: &Problem<'_>, to: &[To], shared: &Labels) -
                 }
             }
             span.where {
-                @for (name, value) in whereabouts(cx.view, shared, 2) {
+                @for (name, value) in location_labels(cx.view, shared, 2) {
                     span { i { (short(name, 40)) } " " bdi { (short(value, 60)) } }
                 }
             }
             span.tos {
-                @match worst.filter(|_| made.choice.states != States::Firing) {
-                    Some(entry) => (why_quiet(made, entry, to)),
-                    None => (told::show(cx, to)),
+                @match worst.filter(|_| data.choice.states != States::Firing) {
+                    Some(entry) => (suppression(data, entry, to)),
+                    None => (notified::show(cx, to)),
                 }
             }
             (age(cx, problem.since))
@@ -622,21 +632,21 @@ fn summary(made: &Made<'_>, problem: &Problem<'_>, to: &[To], shared: &Labels) -
 }
 
 /// Shows why an alert is suppressed or, if it is not, which receivers were notified.
-fn why_quiet(made: &Made<'_>, entry: &Entry, to: &[To]) -> Markup {
-    let cx = made.cx;
+fn suppression(data: &ListData<'_>, entry: &Entry, to: &[ReceiverStatus]) -> Markup {
+    let cx = data.cx;
     let muting = cx.view.muting(entry, cx.now, &mut Scratch::default());
     let silence = muting.silenced_by.first().and_then(|id| cx.view.silences.get(&id.0));
     let source = muting.inhibited_by.and_then(|id| cx.view.alerts.get(id.0));
     html! {
         @if let Some(silence) = silence {
             span.to title=(short(&silence.comment, 200)) {
-                (sign("hush")) "by " bdi { (short(&silence.created_by, 40)) }
+                (icon("hush")) "by " bdi { (short(&silence.created_by, 40)) }
             }
             span.to { "until " (cx.time(silence.ends_at)) }
         } @else if let Some(source) = source {
             span.to { "inhibited by" }
             span.to { bdi { (source.alert.labels.get("alertname").unwrap_or("another alert")) } }
-        } @else { (told::show(cx, to)) }
+        } @else { (notified::show(cx, to)) }
     }
 }
 
@@ -645,15 +655,15 @@ fn age(cx: Context<'_>, since: Timestamp) -> Markup {
 }
 
 /// Shows one alert of a problem.
-fn line(made: &Made<'_>, entry: &Entry, shared: &Labels) -> Markup {
-    let cx = made.cx;
+fn line(data: &ListData<'_>, entry: &Entry, shared: &Labels) -> Markup {
+    let cx = data.cx;
     let alert = &entry.alert;
     let print = entry.fingerprint.to_string();
     let text = headline(&alert.annotations);
     html! {
         li data-alert=(print) {
             a href=(cx.link(&format!("/alerts/{print}"), &[])) {
-                bdi { (short(&which(&alert.labels, shared), CHIP_TEXT_MAX)) }
+                bdi { (short(&short_name(&alert.labels, shared), CHIP_TEXT_MAX)) }
             }
             span { @if let Some((_, text)) = text { bdi { (short(text, ANNOTATION_TEXT_MAX)) } } }
             button.bare.only-script type="button" data-hush=(print) { "Silence 1h" }
@@ -663,8 +673,8 @@ fn line(made: &Made<'_>, entry: &Entry, shared: &Labels) -> Markup {
 }
 
 /// Renders the empty state, with links to the tabs that have alerts.
-fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
-    let Made { cx, choice, filters, words, .. } = made;
+fn empty_state(data: &ListData<'_>, tabs: [usize; 5]) -> Markup {
+    let ListData { cx, choice, filters, words, .. } = data;
     let is_searched = !filters.shown.is_empty() || !words.is_empty() || !choice.receiver.is_empty();
     let is_new = cx.view.alerts.is_empty() && !is_searched;
     let others = TABS.iter().zip(tabs).skip(1).take(3).filter(|(_, count)| *count > 0);
@@ -706,7 +716,7 @@ fn nothing(made: &Made<'_>, tabs: [usize; 5]) -> Markup {
                 @if choice.states != States::All {
                     p { (plural(count, "problem")) @if count == 1 { " is " } @else { " are " }
                         (name.to_lowercase()) ". "
-                        a href=(made.link_of(&pairs, None, &[("state", word)])) { "Show" } }
+                        a href=(data.link_of(&pairs, None, &[("state", word)])) { "Show" } }
                 }
             }
             @if is_searched { p { a href=(cx.link("/", &[])) { "Show all firing alerts" } } }

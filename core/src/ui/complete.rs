@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// The suggested `@` filters. Those that end in `=` need a value.
-const ASKS: [&str; 8] = [
+const AT_FILTERS: [&str; 8] = [
     "@age>1h",
     "@age<15m",
     "@state=active",
@@ -51,9 +51,9 @@ pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String 
         }
         _ => {
             let filters = Filters::parse(mode, &[text.to_owned()]);
-            let asks = of != "filter" && text.trim_start().starts_with('@');
-            let asks = asks.then(|| "@ filters work only in the alert list".to_owned());
-            filters.errors.into_iter().next().map(|(_, why)| why).or(asks)
+            let misplaced = of != "filter" && text.trim_start().starts_with('@');
+            let misplaced = misplaced.then(|| "@ filters work only in the alert list".to_owned());
+            filters.errors.into_iter().next().map(|(_, why)| why).or(misplaced)
         }
     };
     let words = words.iter().filter(|word| word.len() <= CHIP_LINK_MAX).take(COMPLETIONS_MAX);
@@ -109,10 +109,10 @@ fn receivers(view: &View, text: &str) -> Vec<String> {
     fitting.map(|name| quote_meta(name)).collect()
 }
 
-fn matchers(view: &View, head: &str, last: &str, may_ask: bool) -> Vec<String> {
+fn matchers(view: &View, head: &str, last: &str, allows_at: bool) -> Vec<String> {
     if last.starts_with('@') {
-        let fitting = ASKS.iter().filter(|ask| may_ask && begins(ask, last));
-        return fitting.map(|ask| (*ask).to_owned()).collect();
+        let fitting = AT_FILTERS.iter().filter(|at_filter| allows_at && begins(at_filter, last));
+        return fitting.map(|at_filter| (*at_filter).to_owned()).collect();
     }
     let last = last.strip_prefix('{').unwrap_or(last);
     let Some(at) = last.find(['=', '!']) else {
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_split_behind_the_last_comma() {
+    fn input_is_split_after_the_last_comma() {
         for (text, head, last) in [
             ("", "", ""),
             ("sev", "", "sev"),

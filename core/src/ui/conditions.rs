@@ -8,7 +8,7 @@ use alloc::{
 
 use maud::{Markup, html};
 
-use super::{Context, words::short};
+use super::{Context, formatting::short};
 use crate::{
     label::{Matcher, Op},
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX},
@@ -18,11 +18,11 @@ use crate::{
 };
 
 /// The matcher operators in words, as URLs and the form name them.
-pub(super) const WAYS: [&str; 6] =
+pub(super) const OPERATORS: [&str; 6] =
     ["is", "is not", "starts with", "one of", "matches", "does not match"];
 
 /// Converts a matcher to an operator in words and a value.
-pub(super) fn say(matcher: &Matcher) -> (&'static str, String) {
+pub(super) fn to_words(matcher: &Matcher) -> (&'static str, String) {
     let value = matcher.value();
     match matcher.op() {
         Op::Equal => ("is", value.to_string()),
@@ -47,8 +47,8 @@ pub(super) fn say(matcher: &Matcher) -> (&'static str, String) {
 ///
 /// # Errors
 /// Fails if the regular expression is invalid.
-pub(super) fn read(name: &str, way: &str, value: &str) -> Result<Matcher, String> {
-    let (op, value) = match way {
+pub(super) fn read(name: &str, operator: &str, value: &str) -> Result<Matcher, String> {
+    let (op, value) = match operator {
         "is not" => (Op::NotEqual, value.to_string()),
         "starts with" => (Op::Regex, quote_meta(value) + ".*"),
         "one of" => {
@@ -76,11 +76,11 @@ fn literal(pattern: &str) -> Option<String> {
 pub(super) fn in_words(silence: &Silence) -> String {
     let sets = silence.matcher_sets.iter().map(|set| {
         let all = set.iter().map(|matcher| {
-            let (way, value) = say(matcher);
-            if way == "is" {
+            let (operator, value) = to_words(matcher);
+            if operator == "is" {
                 format!("{} {value}", matcher.name())
             } else {
-                format!("{} {way} {value}", matcher.name())
+                format!("{} {operator} {value}", matcher.name())
             }
         });
         all.collect::<Vec<String>>().join(", ")
@@ -96,8 +96,10 @@ pub(super) fn chips(cx: Context<'_>, silence: &Silence) -> Markup {
             div.line {
                 @for matcher in set.iter() {
                     @let text = format!("{matcher}");
-                    @if text.len() > CHIP_LINK_MAX { span.chip { (said(matcher)) } } @else {
-                        a.chip href=(cx.link("/silences", &[("filter", &text)])) { (said(matcher)) }
+                    @if text.len() > CHIP_LINK_MAX { span.chip { (chip_content(matcher)) } } @else {
+                        a.chip href=(cx.link("/silences", &[("filter", &text)])) {
+                            (chip_content(matcher))
+                        }
                     }
                 }
             }
@@ -106,11 +108,14 @@ pub(super) fn chips(cx: Context<'_>, silence: &Silence) -> Markup {
 }
 
 /// Shows a matcher in words.
-pub(super) fn said(matcher: &Matcher) -> Markup {
-    let (way, value) = say(matcher);
-    let value = if way == "one of" { value.replace('|', " or ") } else { value };
+pub(super) fn chip_content(matcher: &Matcher) -> Markup {
+    let (operator, value) = to_words(matcher);
+    let value = if operator == "one of" { value.replace('|', " or ") } else { value };
     html! {
-        i { bdi { (short(matcher.name(), 60)) } @if way != "is" && way != "one of" { " " (way) } }
+        i {
+            bdi { (short(matcher.name(), 60)) }
+            @if operator != "is" && operator != "one of" { " " (operator) }
+        }
         " "
         bdi { @if value.is_empty() { "empty" } @else { (short(&value, CHIP_TEXT_MAX)) } }
     }
@@ -133,8 +138,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_said_of_a_condition_is_read_as_the_same() {
-        for (op, value, way, shown) in [
+    fn matchers_round_trip_through_words() {
+        for (op, value, operator, shown) in [
             (Op::Equal, "a\r\nb", "is", "a\r\nb"),
             (Op::NotEqual, "", "is not", ""),
             (Op::Regex, "pg-eu-.*", "starts with", "pg-eu-"),
@@ -144,8 +149,8 @@ mod tests {
             (Op::NotRegex, "x|y", "does not match", "x|y"),
         ] {
             let matcher = Matcher::new("l", op, value).expect("it is valid");
-            assert_eq!(say(&matcher), (way, shown.to_string()));
-            assert_eq!(read("l", way, shown), Ok(matcher));
+            assert_eq!(to_words(&matcher), (operator, shown.to_string()));
+            assert_eq!(read("l", operator, shown), Ok(matcher));
         }
         assert!(read("l", "matches", "(").is_err());
     }

@@ -22,7 +22,7 @@ pub(super) struct Filters {
     /// The label matchers.
     pub(super) matchers: Vec<Matcher>,
     /// The `@` filters.
-    asks: Vec<Ask>,
+    at_filters: Vec<AtFilter>,
     /// Lowercase words that must each occur in a label or annotation value.
     words: Vec<String>,
     /// The display form of each filter.
@@ -32,7 +32,7 @@ pub(super) struct Filters {
 }
 
 #[derive(Clone, Debug)]
-enum Ask {
+enum AtFilter {
     /// `@age>1h` or `@age<1h`
     Age { older: bool, than: Duration },
     /// `@state=active`
@@ -49,11 +49,11 @@ impl Filters {
         let mut filters = Self::default();
         for text in texts.iter().take(FILTERS_MAX) {
             let text = text.trim();
-            if let Some(ask) = text.strip_prefix('@') {
-                match read_ask(ask) {
+            if let Some(at_filter) = text.strip_prefix('@') {
+                match parse_at_filter(at_filter) {
                     Ok(_) if filters.shown.iter().any(|shown| shown == text) => {}
-                    Ok(ask) => {
-                        filters.asks.push(ask);
+                    Ok(at_filter) => {
+                        filters.at_filters.push(at_filter);
                         filters.shown.push(text.to_owned());
                     }
                     Err(why) => filters.errors.push((text.to_owned(), why)),
@@ -102,7 +102,7 @@ impl Filters {
                         && ["=", "!=", "!~"].iter().any(|op| first[at..].starts_with(op))
                 });
             if is_condition {
-                self.add(mode, &asks_itself(view, first).unwrap_or_else(|| (*first).to_owned()));
+                self.add(mode, &as_at_filter(view, first).unwrap_or_else(|| (*first).to_owned()));
             } else {
                 let plain = first.trim_end_matches(',');
                 self.words.extend(
@@ -122,9 +122,9 @@ impl Filters {
                 self.matchers.push(matcher);
             }
         }
-        if !one.asks.is_empty() && !self.shown.contains(&one.shown[0]) {
+        if !one.at_filters.is_empty() && !self.shown.contains(&one.shown[0]) {
             self.shown.extend(one.shown);
-            self.asks.extend(one.asks);
+            self.at_filters.extend(one.at_filters);
         }
         self.errors.extend(one.errors);
     }
@@ -135,8 +135,8 @@ impl Filters {
     }
 
     /// Returns the number of `@` filters.
-    pub(super) fn asks(&self) -> usize {
-        self.asks.len()
+    pub(super) fn at_filters(&self) -> usize {
+        self.at_filters.len()
     }
 
     /// Returns whether an alert satisfies the search words and the `@` filters. `muted` is whether
@@ -149,19 +149,19 @@ impl Filters {
         muted: bool,
         now: Timestamp,
     ) -> bool {
-        if self.asks.is_empty() && self.words.is_empty() {
+        if self.at_filters.is_empty() && self.words.is_empty() {
             return true;
         }
         let Some(entry) = view.alerts.get(id.0) else { return false };
         let alert = &entry.alert;
         let is_found = self.finds(&alert.labels, &alert.annotations);
         is_found
-            && self.asks.iter().all(|ask| match ask {
-                Ask::Age { older, than } => {
+            && self.at_filters.iter().all(|at_filter| match at_filter {
+                AtFilter::Age { older, than } => {
                     let age = now.since(entry.alert.starts_at.at);
                     if *older { age > *than } else { age < *than }
                 }
-                Ask::State { is, state } => {
+                AtFilter::State { is, state } => {
                     let holds = match &**state {
                         "active" => !seen.is_muted() && !muted,
                         "suppressed" => seen.is_muted() || muted,
@@ -171,14 +171,14 @@ impl Filters {
                     };
                     holds == *is
                 }
-                Ask::Receiver(matcher) => {
+                AtFilter::Receiver(matcher) => {
                     let tree = view.config.tree.iter().as_slice();
                     // Skip routes that a reload has removed.
                     let routes = entry.routes.iter().filter_map(|id| tree.get(id.0 as usize));
                     let mut receivers = routes.map(|route| route.receiver.as_bytes());
                     receivers.any(|receiver| matcher.matches_value(receiver))
                 }
-                Ask::Fingerprint(matcher) => {
+                AtFilter::Fingerprint(matcher) => {
                     matcher.matches_value(entry.fingerprint.to_string().as_bytes())
                 }
             })
@@ -209,7 +209,7 @@ fn tokens(typed: &str) -> Vec<&str> {
 
 /// Converts `state=silenced` or `receiver=team` to an `@` filter if the value is a known state or
 /// receiver. Otherwise it is a label matcher.
-fn asks_itself(view: &View, text: &str) -> Option<String> {
+fn as_at_filter(view: &View, text: &str) -> Option<String> {
     let at = text.find(['=', '!'])?;
     let (name, rest) = text.split_at(at);
     let value = rest.trim_start_matches(['=', '!', '~']).trim_end_matches(',').trim_matches('"');
@@ -243,7 +243,7 @@ fn read_matchers(mode: Mode, text: &str) -> Result<Vec<Matcher>, String> {
     Ok(parsed.matchers)
 }
 
-fn read_ask(text: &str) -> Result<Ask, String> {
+fn parse_at_filter(text: &str) -> Result<AtFilter, String> {
     if let Some(rest) = text.strip_prefix("age") {
         let rest = rest.trim();
         let (older, span) = match (rest.strip_prefix('>'), rest.strip_prefix('<')) {
@@ -252,18 +252,19 @@ fn read_ask(text: &str) -> Result<Ask, String> {
             _ => return Err("expected a comparison such as @age>1h or @age<30m".into()),
         };
         let than = duration::parse_prometheus(span.trim()).map_err(|e| e.to_string())?;
-        return Ok(Ask::Age { older, than });
+        return Ok(AtFilter::Age { older, than });
     }
     // The names after `@` are valid label names, so the matcher parser can read them.
     let Some(matcher) = read_matchers(Mode::Classic, text)?.pop() else {
         return Err("expected a filter such as @state=active".into());
     };
     match matcher.name() {
-        "receiver" => Ok(Ask::Receiver(matcher)),
-        "fingerprint" => Ok(Ask::Fingerprint(matcher)),
-        "state" if STATES.contains(&matcher.value()) => {
-            Ok(Ask::State { is: matcher.op().is_positive(), state: matcher.value().to_owned() })
-        }
+        "receiver" => Ok(AtFilter::Receiver(matcher)),
+        "fingerprint" => Ok(AtFilter::Fingerprint(matcher)),
+        "state" if STATES.contains(&matcher.value()) => Ok(AtFilter::State {
+            is: matcher.op().is_positive(),
+            state: matcher.value().to_owned(),
+        }),
         "state" => Err(format!("unknown state; valid states are {}", STATES.join(", "))),
         name => {
             let known = "@age, @state, @receiver and @fingerprint";

@@ -12,12 +12,12 @@ use maud::{Markup, html};
 
 use super::{
     Context, Rendered,
-    conditions::{self, WAYS},
+    conditions::{self, OPERATORS},
     filter::Filters,
-    layout::{self, Head, Tab, errors, severity_sign},
-    problems::{Together, which, worst_first},
-    told,
-    words::{plural, severity_of, short},
+    formatting::{plural, severity_of, short},
+    layout::{self, Head, Tab, errors, severity_icon},
+    notified,
+    problems::{GroupingLabels, short_name, worst_first},
 };
 use crate::{
     alert::Entry,
@@ -42,13 +42,13 @@ const ENDS: [(&str, &str); 7] = [
     ("own", "custom…"),
 ];
 /// The form shows a warning if a silence matches more alerts than this.
-const MANY: usize = 50;
+const MANY_ALERTS: usize = 50;
 
 /// The initial contents of the silence form.
 #[derive(Clone, Debug, Default)]
 pub struct Prefill {
     /// The matcher sets as entered.
-    sets: Vec<Typed>,
+    sets: Vec<RawSet>,
     /// The fingerprint of the alert to silence.
     alert: Option<String>,
     /// Whether to match all labels of that alert.
@@ -67,9 +67,9 @@ pub struct Prefill {
 
 /// One matcher set, as submitted by the form or given in a URL.
 #[derive(Clone, Debug, Default)]
-struct Typed {
+struct RawSet {
     /// Matchers as label name, operator in words and value.
-    said: Vec<[String; 3]>,
+    entries: Vec<[String; 3]>,
     /// Matchers in matcher syntax.
     filters: Vec<String>,
 }
@@ -85,14 +85,14 @@ impl Prefill {
             match &**name {
                 "set" => {
                     is_grouped = true;
-                    prefill.sets.push(Typed::default());
+                    prefill.sets.push(RawSet::default());
                 }
                 "name" | "way" | "value" => {
                     let Some(set) = prefill.sets.last_mut() else { continue };
                     match &**name {
-                        "name" => set.said.push([value, "is".to_owned(), String::new()]),
-                        "way" => _ = set.said.last_mut().map(|last| last[1] = value),
-                        _ => _ = set.said.last_mut().map(|last| last[2] = value),
+                        "name" => set.entries.push([value, "is".to_owned(), String::new()]),
+                        "way" => _ = set.entries.last_mut().map(|last| last[1] = value),
+                        _ => _ = set.entries.last_mut().map(|last| last[2] = value),
                     }
                 }
                 "filter" if value.trim().is_empty() => {}
@@ -101,7 +101,7 @@ impl Prefill {
                     last.expect("a set has begun").filters.push(value);
                 }
                 "filter" => {
-                    prefill.sets.push(Typed { filters: Vec::from([value]), ..Typed::default() });
+                    prefill.sets.push(RawSet { filters: Vec::from([value]), ..RawSet::default() });
                 }
                 "alert" => prefill.alert = Some(value).filter(|value| !value.is_empty()),
                 "exact" => prefill.is_exact = true,
@@ -115,7 +115,7 @@ impl Prefill {
                         place.and_then(|(set, at)| Some((set.parse().ok()?, at.parse().ok()?)));
                 }
                 "with" => prefill.with = Some(value),
-                "more" => prefill.sets.push(Typed::default()),
+                "more" => prefill.sets.push(RawSet::default()),
                 _ => {}
             }
         }
@@ -144,15 +144,15 @@ impl Sets {
         let mut sets: Vec<Vec<Matcher>> = Vec::new();
         for typed in &prefill.sets {
             let mut set = Vec::new();
-            for [name, way, value] in &typed.said {
-                match conditions::read(name, way, value) {
+            for [name, operator, value] in &typed.entries {
+                match conditions::read(name, operator, value) {
                     Ok(matcher) => set.push(matcher),
-                    Err(why) => errors.push((format!("{name} {way} {value}"), why)),
+                    Err(why) => errors.push((format!("{name} {operator} {value}"), why)),
                 }
             }
             let read = Filters::parse(cx.about.mode, &typed.filters);
             errors.extend(read.errors.iter().cloned());
-            if read.asks() > 0 {
+            if read.at_filters() > 0 {
                 let why = "silences do not support @ filters; use label matchers".to_owned();
                 errors.push((typed.filters.join(", "), why));
             }
@@ -169,7 +169,7 @@ impl Sets {
             let mut packed = entry.alert.labels.as_bytes().to_vec();
             if !prefill.is_exact {
                 let routes = cx.view.routes(id, entry);
-                Together::default().pack(cx.view, &routes, &entry.alert.labels, &mut packed);
+                GroupingLabels::default().pack(cx.view, &routes, &entry.alert.labels, &mut packed);
             }
             let labels = Labels::from_packed(&packed);
             sets.push(
@@ -272,7 +272,7 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
                     input type="hidden" name="alert" value=(alert);
                 }
                 @if let Some(id) = &prefill.edits { input type="hidden" name="edits" value=(id); }
-                section.card #must { (must(&sets)) }
+                section.card #must { (matcher_fields(&sets)) }
                 (times(cx, &fields, prefill.edits.is_some()))
                 (texts(&fields))
             }
@@ -283,7 +283,7 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
                     button.main #send type="button" { "Silence" }
                     a.btn href=(cx.link("/", &[])) { "Cancel" }
                 }
-                div.no-script { (by_hand(&sets)) }
+                div.no-script { (cli_fallback(&sets)) }
             }
         }
     };
@@ -293,11 +293,11 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
 /// Renders the fragments that are updated whenever the matchers change.
 pub(super) fn preview(cx: Context<'_>, prefill: &Prefill) -> Markup {
     let sets = Sets::new(cx, prefill);
-    html! { section #must { (must(&sets)) } div #hits { (affected(cx, &sets)) } }
+    html! { section #must { (matcher_fields(&sets)) } div #hits { (affected(cx, &sets)) } }
 }
 
 /// Shows the `campanactl` commands that create the silence, for browsers without JavaScript.
-fn by_hand(sets: &Sets) -> Markup {
+fn cli_fallback(sets: &Sets) -> Markup {
     let quoted = |matcher: &Matcher| format!("'{}'", matcher.to_string().replace('\'', "'\\''"));
     html! {
         button type="submit" name="show" value="" { "Preview affected alerts" }
@@ -314,7 +314,7 @@ fn by_hand(sets: &Sets) -> Markup {
     }
 }
 
-fn must(sets: &Sets) -> Markup {
+fn matcher_fields(sets: &Sets) -> Markup {
     html! {
         @for (place, set) in sets.sets.iter().enumerate() {
             fieldset.field {
@@ -354,14 +354,14 @@ fn must(sets: &Sets) -> Markup {
 }
 
 fn condition(matcher: &Matcher, place: &str) -> Markup {
-    let (way, value) = conditions::say(matcher);
+    let (operator, value) = conditions::to_words(matcher);
     let name = matcher.name();
     html! {
         li.chip {
             i { bdi { (short(name, 60)) } }
             input type="hidden" name="name" value=(name);
             select name="way" aria-label=(format!("Operator for {name}")) {
-                @for each in WAYS { option selected[each == way] { (each) } }
+                @for each in OPERATORS { option selected[each == operator] { (each) } }
             }
             // A single-line input would drop control characters.
             @if value.chars().any(char::is_control) {
@@ -458,7 +458,7 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
     let affected = sets.affected(cx);
     let is_empty = sets.sets.iter().all(Vec::is_empty);
     let first = sets.sets.iter().find(|set| !set.is_empty());
-    let past = first.filter(|_| cx.remembers).map(|set| {
+    let past = first.filter(|_| cx.has_history).map(|set| {
         let filters: Vec<String> = set.iter().map(|matcher| matcher.to_string()).collect();
         let mut pairs = Vec::from([("since", "7d"), ("limit", "1000")]);
         pairs.extend(filters.iter().map(|filter| ("filter", &**filter)));
@@ -480,12 +480,12 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
 
 /// Shows the alerts that a silence mutes.
 pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
-    let marks = told::marks(cx.view, cx.now);
-    let unattended = affected.iter().filter(|entry| {
+    let acks = notified::acks(cx.view, cx.now);
+    let unacked = affected.iter().filter(|entry| {
         severity_of(&entry.alert.labels) == "critical"
-            && told::on_it(&marks, &entry.alert).is_none()
+            && notified::find_ack(&acks, &entry.alert).is_none()
     });
-    let unattended = unattended.count();
+    let unacked = unacked.count();
     let shown = worst_first(affected.to_vec());
     let count = affected.len();
     html! {
@@ -502,14 +502,17 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
                     @let labels = &entry.alert.labels;
                     @let name = labels.get("alertname").unwrap_or("no name");
                     li {
-                        (severity_sign(severity_of(labels)))
+                        (severity_icon(severity_of(labels)))
                         span {
                             a href=(cx.link(&format!("/alerts/{}", entry.fingerprint), &[])) {
                                 b { bdi { (short(name, CHIP_TEXT_MAX)) } }
                             }
                             small {
                                 bdi {
-                                    (short(&which(labels, &Labels::from_pairs([("alertname", name)])), 80))
+                                    (short(&short_name(
+                                        labels,
+                                        &Labels::from_pairs([("alertname", name)]),
+                                    ), 80))
                                 }
                                 " · " (cx.age(entry.alert.starts_at.at))
                             }
@@ -519,16 +522,16 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
             }
             (layout::and_more(count.saturating_sub(PREVIEW_ALERTS_MAX), "alert"))
             p.soft #before hidden {}
-            @if is_now && count > MANY {
+            @if is_now && count > MANY_ALERTS {
                 p.warnline {
-                    (severity_sign("warning"))
+                    (severity_icon("warning"))
                     span { "This silence matches many alerts. Check that this is intended." }
                 }
             }
-            @if is_now && unattended > 0 {
-                p.warnline { (severity_sign("warning")) span {
-                    @if unattended == 1 { "1 alert is critical and not acknowledged." }
-                    @else { (unattended) " alerts are critical and not acknowledged." }
+            @if is_now && unacked > 0 {
+                p.warnline { (severity_icon("warning")) span {
+                    @if unacked == 1 { "1 alert is critical and not acknowledged." }
+                    @else { (unacked) " alerts are critical and not acknowledged." }
                 } }
             }
         }

@@ -8,7 +8,7 @@ use alloc::{
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::{Context, words::grouped};
+use super::{Context, formatting::grouped};
 use crate::time::rfc3339::utc_millis;
 
 /// The tabs of the navigation bar.
@@ -43,7 +43,7 @@ impl<'a> Head<'a> {
 }
 
 /// The SVG sprite with all icons, which pages reference by name.
-const SIGNS: &str = concat!(
+const ICONS: &str = concat!(
     "<svg class=\"sprite\" aria-hidden=\"true\">",
     "<symbol id=\"bell\" viewBox=\"0 0 16 16\"><path d=\"M8 1a5 5 0 0 0-5 5v3l-1.5 3h13L13 9V6a5 5 0 \
      0 0-5-5zM6 13a2 2 0 0 0 4 0z\"/></symbol>",
@@ -73,18 +73,18 @@ const SIGNS: &str = concat!(
 );
 
 /// Renders a decorative icon, which is hidden from screen readers.
-pub(super) fn sign(name: &str) -> Markup {
+pub(super) fn icon(name: &str) -> Markup {
     // Icon names are constants, so they need no escaping.
     PreEscaped(format!("<svg class=\"i\" aria-hidden=\"true\"><use href=\"#{name}\"/></svg>"))
 }
 
 /// Renders an icon with an accessible label.
-pub(super) fn sign_for(name: &str, meaning: &str) -> Markup {
+pub(super) fn labelled_icon(name: &str, meaning: &str) -> Markup {
     html! { svg.i role="img" aria-label=(meaning) { use href=(format!("#{name}")) {} } }
 }
 
 /// Renders the icon of a severity, which differs in both shape and colour.
-pub(super) fn severity_sign(class: &str) -> Markup {
+pub(super) fn severity_icon(class: &str) -> Markup {
     let meaning = if class == "other" { "no severity" } else { class };
     html! {
         svg class=(format!("i sev {class}")) role="img" aria-label=(meaning) {
@@ -103,7 +103,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
         (Tab::Status, "/status", "Status", "pulse"),
     ];
     let number = head.count.filter(|count| *count > 0).map(|count| count.to_string());
-    let icon = match &number {
+    let favicon = match &number {
         Some(number) => cx.link("/icon.svg", &[("count", number)]),
         None => cx.link("/assets/icon.svg", &[]),
     };
@@ -111,7 +111,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" data-prefix=(cx.about.prefix) data-now=(utc_millis(cx.now))
-            data-history[cx.remembers] {
+            data-history[cx.has_history] {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -120,14 +120,14 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                     @if let Some(number) = &number { "(" (number) ") " }
                     (head.title) " · campana"
                 }
-                link rel="icon" type="image/svg+xml" href=(icon);
+                link rel="icon" type="image/svg+xml" href=(favicon);
                 link rel="stylesheet" href=(cx.link("/assets/style.css", &[]));
                 // Loaded before the first paint, to apply the user's theme.
                 script src=(cx.link("/assets/app.js", &[])) {}
             }
             body {
                 a.skip href=(head.skip.0) { (head.skip.1) }
-                (PreEscaped(SIGNS))
+                (PreEscaped(ICONS))
                 header.top {
                     div {
                         a.brand href=(cx.link("/", &[])) {
@@ -137,7 +137,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                             @for (tab, path, name, picture) in tabs {
                                 a href=(cx.link(path, &[]))
                                     aria-current=[(tab == here).then_some("page")] {
-                                    (sign(picture)) (name)
+                                    (icon(picture)) (name)
                                 }
                             }
                         }
@@ -179,7 +179,7 @@ fn footer(cx: Context<'_>) -> Markup {
 }
 
 /// Returns the favicon with a count on it.
-pub(super) fn icon(count: &str) -> String {
+pub(super) fn favicon(count: &str) -> String {
     let number = match count.parse::<u64>() {
         Ok(0) | Err(_) => return include_str!("icon.svg").to_owned(),
         Ok(number @ ..100) => format!("{number}"),

@@ -12,7 +12,7 @@ use alloc::{
 };
 use core::cmp::{Ordering, Reverse};
 
-use super::{Context, filter::Filters, words::severity_of};
+use super::{Context, filter::Filters, formatting::severity_of};
 use crate::{
     alert::Entry,
     group::Group,
@@ -26,7 +26,7 @@ use crate::{
 };
 
 /// The severity classes, most severe first.
-pub(super) const WORST: [&str; 4] = ["critical", "warning", "info", "other"];
+pub(super) const SEVERITIES: [&str; 4] = ["critical", "warning", "info", "other"];
 
 /// How alerts are grouped into rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -129,7 +129,7 @@ pub(super) struct Gathered<'a> {
 }
 
 /// The filters and the grouping of the alert list.
-pub(super) struct Asked<'a> {
+pub(super) struct ListQuery<'a> {
     pub(super) filter: &'a AlertFilter,
     pub(super) filters: &'a Filters,
     pub(super) states: States,
@@ -141,7 +141,7 @@ pub(super) struct Asked<'a> {
 /// Alerts form one problem if every receiver is notified of them together. A route that does not
 /// group alerts is ignored if another route does. The alert name is always included.
 #[derive(Default)]
-pub(super) struct Together {
+pub(super) struct GroupingLabels {
     last: Option<(Arc<[RouteId]>, Names)>,
 }
 
@@ -151,7 +151,7 @@ enum Names {
     These(Vec<Arc<str>>),
 }
 
-impl Together {
+impl GroupingLabels {
     /// Packs the alert's grouping labels into `out`.
     pub(super) fn pack(
         &mut self,
@@ -194,10 +194,10 @@ fn names(view: &View, routes: &[RouteId]) -> Names {
 }
 
 /// Filters the alerts and groups them into rows.
-pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
+pub(super) fn gather<'a>(cx: Context<'a>, query: &ListQuery<'_>) -> Gathered<'a> {
     let mut out = Gathered::default();
     let mut ranks = Ranks::default();
-    let glance = cx.view.glance(asked.filter, cx.now, |labels| ranks.of(labels));
+    let glance = cx.view.glance(query.filter, cx.now, |labels| ranks.of(labels));
     let muted = Muted::of(cx);
     let mut all: Vec<Problem<'a>> = Vec::new();
     let add = |all: &mut Vec<Problem<'a>>, at: usize, id: AlertId, entry: &Entry, seen: Glimpse| {
@@ -206,7 +206,7 @@ pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
         for (bit, (states, ..)) in TABS.iter().enumerate() {
             problem.tabs |= u8::from(states.admit(seen, is_muted)) << bit;
         }
-        if !asked.states.admit(seen, is_muted) {
+        if !query.states.admit(seen, is_muted) {
             return false;
         }
         let (rank, since) = (usize::from(seen.class), entry.alert.starts_at.at);
@@ -218,9 +218,9 @@ pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
         true
     };
     let admits =
-        |id: AlertId, seen: Glimpse| asked.filters.admits(cx.view, id, seen, muted.has(id), cx.now);
-    if *asked.rows == Rows::Groups {
-        let routes = cx.view.chosen_routes(asked.filter);
+        |id: AlertId, seen: Glimpse| query.filters.admits(cx.view, id, seen, muted.has(id), cx.now);
+    if *query.rows == Rows::Groups {
+        let routes = cx.view.chosen_routes(query.filter);
         let mut counted = Vec::new();
         for (_, group) in cx.view.groups.iter() {
             if !routes.get(group.route.0 as usize).copied().unwrap_or(false) {
@@ -242,9 +242,9 @@ pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
         counted.dedup();
         out.alerts = counted.len();
     } else {
-        let mut places: Map<u64, u32> = Map::new();
-        let mut together = Together::default();
-        let names = match asked.rows {
+        let mut indexes: Map<u64, u32> = Map::new();
+        let mut grouping = GroupingLabels::default();
+        let names = match query.rows {
             Rows::Names => Vec::from(["alertname".into()]),
             Rows::Labels(names) => {
                 let mut names: Vec<Arc<str>> =
@@ -258,9 +258,9 @@ pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
         for (id, entry) in cx.view.alerts.iter().map(|(id, entry)| (AlertId(id), entry)) {
             let Some(seen) = glance.of(id).filter(|seen| admits(id, *seen)) else { continue };
             let labels = &entry.alert.labels;
-            match asked.rows {
+            match query.rows {
                 Rows::Problems => {
-                    together.pack(cx.view, &cx.view.routes(id, entry), labels, &mut packed);
+                    grouping.pack(cx.view, &cx.view.routes(id, entry), labels, &mut packed);
                 }
                 Rows::Names | Rows::Labels(_) => labels.pick_into(&names, &mut packed),
                 Rows::Alerts | Rows::Groups => {
@@ -268,7 +268,7 @@ pub(super) fn gather<'a>(cx: Context<'a>, asked: &Asked<'_>) -> Gathered<'a> {
                     packed.extend_from_slice(labels.as_bytes());
                 }
             }
-            let at = *places.get_or_insert_with(xxh64(&packed), || {
+            let at = *indexes.get_or_insert_with(xxh64(&packed), || {
                 all.push(Problem::new(Labels::from_packed(&packed), None));
                 all.len() as u32 - 1
             });
@@ -307,7 +307,7 @@ impl<'a> Problem<'a> {
         Self {
             labels,
             group,
-            rank: WORST.len() - 1,
+            rank: SEVERITIES.len() - 1,
             worst: AlertId(0),
             worst_since: Timestamp::ZERO,
             since: Timestamp::ZERO,
@@ -358,7 +358,7 @@ impl<'a> Problem<'a> {
 struct Muted(Vec<u8>);
 
 const IN_MUTED: u8 = 1;
-const IN_FREE: u8 = 2;
+const IN_UNMUTED: u8 = 2;
 
 impl Muted {
     fn of(cx: Context<'_>) -> Self {
@@ -378,7 +378,7 @@ impl Muted {
                 if bits.len() <= at {
                     bits.resize(at + 1, 0);
                 }
-                bits[at] |= if is_muted { IN_MUTED } else { IN_FREE };
+                bits[at] |= if is_muted { IN_MUTED } else { IN_UNMUTED };
             }
         }
         Self(bits)
@@ -396,7 +396,7 @@ struct Ranks<'a>(Option<(&'a [u8], u8)>);
 
 impl<'a> Ranks<'a> {
     fn of(&mut self, labels: &'a Labels) -> u8 {
-        const LAST: u8 = WORST.len() as u8 - 1;
+        const LAST: u8 = SEVERITIES.len() as u8 - 1;
         let value = labels.get_bytes(b"severity").or_else(|| labels.get_bytes(b"priority"));
         let Some(value) = value else { return LAST };
         if let Some((_, rank)) = self.0.filter(|(known, _)| *known == value) {
@@ -410,7 +410,7 @@ impl<'a> Ranks<'a> {
 
 /// Returns the index of a class in [`SEVERITIES`].
 pub(super) fn rank_of(class: &str) -> usize {
-    WORST.iter().position(|it| *it == class).unwrap_or(WORST.len() - 1)
+    SEVERITIES.iter().position(|it| *it == class).unwrap_or(SEVERITIES.len() - 1)
 }
 
 /// Sorts the `count` smallest items to the front. The rest stay unordered.
@@ -432,18 +432,20 @@ pub(super) fn headline(annotations: &Labels) -> Option<(&'static str, &str)> {
 }
 
 /// The label names that best identify an alert among similar ones, in order of preference.
-const PLACES: [&str; 9] =
+const IDENTIFYING_LABELS: [&str; 9] =
     ["instance", "pod", "host", "node", "device", "service", "name", "job", "namespace"];
 
 /// Returns a short name for an alert within its problem, from the labels that are not `shared`.
-pub(super) fn which(labels: &Labels, shared: &Labels) -> String {
+pub(super) fn short_name(labels: &Labels, shared: &Labels) -> String {
     let own = labels.iter().filter(|(name, _)| shared.get(name).is_none());
     let mut own: Vec<(&str, &str)> = own.collect();
     if own.is_empty() {
-        let all = labels.iter().filter(|(name, _)| PLACES.contains(name));
+        let all = labels.iter().filter(|(name, _)| IDENTIFYING_LABELS.contains(name));
         own = all.collect();
     }
-    let place = |name: &str| PLACES.iter().position(|it| *it == name).unwrap_or(PLACES.len());
+    let place = |name: &str| {
+        IDENTIFYING_LABELS.iter().position(|it| *it == name).unwrap_or(IDENTIFYING_LABELS.len())
+    };
     own.sort_by_key(|(name, _)| place(name));
     let values: Vec<&str> = own.iter().take(2).map(|(_, value)| *value).collect();
     match &values[..] {
@@ -453,7 +455,7 @@ pub(super) fn which(labels: &Labels, shared: &Labels) -> String {
 }
 
 /// Returns up to `max` labels that best locate a problem, those used in routing first.
-pub(super) fn whereabouts<'b>(
+pub(super) fn location_labels<'b>(
     view: &View,
     shared: &'b Labels,
     max: usize,
@@ -467,8 +469,8 @@ pub(super) fn whereabouts<'b>(
         }
     }
     let place = |name: &str| names.iter().position(|it| *it == name).unwrap_or(names.len());
-    let is_said = |name: &str| ["alertname", "severity", "priority"].contains(&name);
-    let mut found: Vec<(&str, &str)> = shared.iter().filter(|(name, _)| !is_said(name)).collect();
+    let is_shown = |name: &str| ["alertname", "severity", "priority"].contains(&name);
+    let mut found: Vec<(&str, &str)> = shared.iter().filter(|(name, _)| !is_shown(name)).collect();
     found.sort_by_key(|(name, _)| place(name));
     found.truncate(max);
     found
@@ -494,7 +496,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_first_of_a_list_are_those_of_the_sorted_list(
+        fn a_partial_sort_matches_the_prefix_of_a_full_sort(
             list in proptest::collection::vec(0u8..50, 0..60), count in 0usize..70,
         ) {
             let mut ours = list.clone();

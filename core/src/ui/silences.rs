@@ -9,10 +9,10 @@ use super::{
     Context, conditions,
     filter::Filters,
     filters, form,
-    layout::{self, Head, Tab, errors, keep, sign},
+    formatting::{linked, plural, short},
+    layout::{self, Head, Tab, errors, icon, keep},
+    notified,
     paging::Part,
-    told,
-    words::{linked, plural, short},
 };
 use crate::{
     label::Matchers,
@@ -84,7 +84,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
         .silences
         .list(cx.now, all, &filters.matchers)
         .into_iter()
-        .filter(|silence| !told::is_mark(silence) && choice.finds(silence))
+        .filter(|silence| !notified::is_ack(silence) && choice.finds(silence))
         .collect();
     found.sort_by(|a, b| a.ends_at.cmp(&b.ends_at).then_with(|| a.id.cmp(&b.id)));
     let of = |state: State| found.iter().filter(move |silence| silence.state(cx.now) == state);
@@ -177,7 +177,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Markup {
         form.find #search role="search" method="get" action=(cx.link("/silences", &[])) {
             (keep(&kept)) (keep(state))
             div.box {
-                (sign("find"))
+                (icon("find"))
                 @for (at, text) in filters.shown.iter().enumerate() {
                     @let shown = short(text, CHIP_TEXT_MAX);
                     span.chip {
@@ -234,15 +234,17 @@ fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
                     }
                     (cx.brief_time(at))
                 }
-                span.line { (quick(cx, silence, state)) }
+                span.line { (quick_actions(cx, silence, state)) }
             }
         }
     }
 }
 
-fn quick(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
+fn quick_actions(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
     html! {
-        @if state == State::Expired { a.btn.bare href=(again(cx, silence)) { "Recreate" } } @else {
+        @if state == State::Expired {
+            a.btn.bare href=(recreate_link(cx, silence)) { "Recreate" }
+        } @else {
             button.bare.only-script type="button" data-longer { "+1h" }
             button.bare.only-script type="button" data-end { "Expire" }
         }
@@ -250,7 +252,7 @@ fn quick(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
 }
 
 /// Returns a link to the silence form, prefilled from `silence`.
-fn again(cx: Context<'_>, silence: &Silence) -> String {
+fn recreate_link(cx: Context<'_>, silence: &Silence) -> String {
     let sets: Vec<String> = silence.matcher_sets.iter().map(set_text).collect();
     let annotations: Vec<String> =
         silence.annotations.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -305,7 +307,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
         }
         div.lead {
             h1 { bdi { (title) } }
-            p.verdict { (sign("hush")) span {
+            p.verdict { (icon("hush")) span {
                 @match state {
                     State::Active => {
                         b { "Active" }
@@ -326,12 +328,13 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
             @if !silence.comment.is_empty() { p.text { bdi { (linked(&silence.comment)) } } }
         }
         div.acts data-silence=(as_json(silence)) {
-            @if state == State::Expired { a.btn.main href=(again(cx, silence)) { "Recreate" } }
-            @else {
+            @if state == State::Expired {
+                a.btn.main href=(recreate_link(cx, silence)) { "Recreate" }
+            } @else {
                 a.btn.main href=(cx.link(&format!("/silences/{id}/edit"), &[])) { "Edit" }
                 button.only-script type="button" data-longer { "+1h" }
                 button.only-script type="button" data-end { "Expire" }
-                a.btn href=(again(cx, silence)) { "Duplicate" }
+                a.btn href=(recreate_link(cx, silence)) { "Duplicate" }
             }
         }
         div.split {
@@ -361,6 +364,6 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
 }
 
 /// Returns whether a silence exists.
-pub(super) fn is_there(view: &View, id: &str) -> bool {
+pub(super) fn exists(view: &View, id: &str) -> bool {
     view.silences.get(id).is_some()
 }

@@ -14,9 +14,9 @@ use maud::{Markup, html};
 
 use super::{
     Context, alerts,
-    layout::{self, Head, Tab, sign},
-    trouble,
-    words::{and, long, plural, short},
+    formatting::{and, long, plural, short},
+    layout::{self, Head, Tab, icon},
+    warnings,
 };
 use crate::{
     health::{Health, Slot, State},
@@ -29,22 +29,22 @@ use crate::{
 
 /// Renders the page. `tried` is the label set to test, as typed.
 pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
-    let trouble = trouble::find(cx, Duration::ZERO);
-    let title = match &trouble[..] {
+    let warnings = warnings::find(cx, Duration::ZERO);
+    let title = match &warnings[..] {
         [] => "Healthy".to_string(),
-        [one] => one.what.clone(),
+        [one] => one.summary.clone(),
         all => format!("{} issues need attention", all.len()),
     };
     let main = html! {
         div.lead {
             h1 { (title) }
-            @match &trouble[..] {
-                [] => p.soft { (works(cx)) },
-                [one] if one.more.is_empty() => p.soft { "No other issues." },
-                [one] => p.soft { (one.more) ". No other issues." },
+            @match &warnings[..] {
+                [] => p.soft { (healthy_summary(cx)) },
+                [one] if one.details.is_empty() => p.soft { "No other issues." },
+                [one] => p.soft { (one.details) ". No other issues." },
                 all => ul.trouble {
                     @for it in all {
-                        li { (sign("critical")) span { (it.sentences()) } }
+                        li { (icon("critical")) span { (it.sentences()) } }
                     }
                 },
             }
@@ -59,7 +59,7 @@ pub(super) fn page(cx: Context<'_>, tried: Option<&str>) -> Markup {
 }
 
 /// Returns the summary for a healthy server.
-fn works(cx: Context<'_>) -> String {
+fn healthy_summary(cx: Context<'_>) -> String {
     let state = if cx.view.disk.error.is_none() { "state is saved to disk" } else { "" };
     match &cx.view.cluster {
         None => format!("Clustering is disabled, and {state}."),
@@ -125,14 +125,14 @@ fn health(cx: Context<'_>, all: &[Health]) -> Markup {
     });
     html! {
         @if let Some((health, since, error)) = failing {
-            span.to.bad { (sign("bad")) "failing for " (cx.age(since)) }
+            span.to.bad { (icon("bad")) "failing for " (cx.age(since)) }
             p.err {
                 (short(error, 300))
                 @if let Some(at) = health.paused(cx.now) { ". Next attempt " (cx.wait(at)) "." }
             }
         } @else if all.is_empty() { span.to { "no integrations" } }
         @else if all.iter().all(|it| it.state == State::Untried) { span.to { "not used yet" } }
-        @else { span.to { (sign("ok")) "healthy" } }
+        @else { span.to { (icon("ok")) "healthy" } }
     }
 }
 
@@ -142,28 +142,28 @@ fn members(cx: Context<'_>) -> Markup {
             section.card #members { h2 { "Cluster members" } p { "Clustering is disabled." } }
         };
     };
-    let delay = |place: usize| match place {
+    let delay = |position: usize| match position {
         0 => "notifies first".to_string(),
         1 => "notifies if the first member does not".to_string(),
-        _ => format!("number {} in the notification order", place + 1),
+        _ => format!("number {} in the notification order", position + 1),
     };
     html! {
         section.card.flat #members aria-labelledby="mh" {
-            h2.head #mh { "Cluster members " span.soft { (agreement(cluster)) } }
+            h2.head #mh { "Cluster members " span.soft { (sync_status(cluster)) } }
             div.wide tabindex="0" role="group" aria-labelledby="mh" { table {
                 thead { tr {
                     th scope="col" { "Name" }
                     th.wideonly scope="col" { "Address" } th scope="col" { "State" }
                 } }
                 tbody {
-                    @for (place, peer) in cluster.peers.iter().enumerate() {
+                    @for (position, peer) in cluster.peers.iter().enumerate() {
                         tr {
                             th scope="row" {
                                 bdi { (short(&peer.name, 60)) }
                                 @if peer.name == cluster.name { " " small { "this instance" } }
                             }
                             td.mono.wideonly { (peer.address.to_string()) }
-                            td { (delay(place)) }
+                            td { (delay(position)) }
                         }
                     }
                     @for address in &cluster.failed {
@@ -172,7 +172,7 @@ fn members(cx: Context<'_>) -> Markup {
                             td.mono.wideonly { (address.to_string()) }
                             td {
                                 span.to.bad {
-                                    (sign("bad")) "unreachable, reconnecting"
+                                    (icon("bad")) "unreachable, reconnecting"
                                 }
                             }
                         }
@@ -184,7 +184,7 @@ fn members(cx: Context<'_>) -> Markup {
 }
 
 /// Describes the cluster's synchronization state.
-fn agreement(cluster: &ClusterView) -> String {
+fn sync_status(cluster: &ClusterView) -> String {
     if cluster.status.as_str() != "ready" {
         return "waiting for gossip to settle".to_string();
     }
@@ -213,16 +213,16 @@ fn labels(cx: Context<'_>, text: &str) -> Result<Labels, String> {
 
 fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
     let labels = tried.map(|text| labels(cx, text));
-    let mut lit = Vec::new();
+    let mut matched = Vec::new();
     if let Some(Ok(labels)) = &labels {
-        cx.view.config.tree.matches(labels, &mut lit);
+        cx.view.config.tree.matches(labels, &mut matched);
     }
     html! {
         section.card #routing aria-labelledby="th" {
             h2 #th { "Routing" }
             form.find method="get" action=(cx.link("/status", &[]) + "#routing") {
                 div.box {
-                    (sign("fork"))
+                    (icon("fork"))
                     input.mono #labels name="labels" value=(tried.unwrap_or_default())
                         aria-label="Labels to test"
                         spellcheck="false" autocomplete="off" data-complete="labels"
@@ -233,9 +233,9 @@ fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
             @match &labels {
                 None => p.soft { "Enter an alert's labels to see which receivers are notified." },
                 Some(Err(why)) => p.error role="alert" { (why) },
-                Some(Ok(labels)) => (outcome(cx, labels, &lit)),
+                Some(Ok(labels)) => (outcome(cx, labels, &matched)),
             }
-            (tree(cx, &lit))
+            (tree(cx, &matched))
         }
     }
 }
@@ -281,7 +281,7 @@ fn outcome(cx: Context<'_>, labels: &Labels, routes: &[RouteId]) -> Markup {
     }
 }
 
-fn tree(cx: Context<'_>, lit: &[RouteId]) -> Markup {
+fn tree(cx: Context<'_>, matched: &[RouteId]) -> Markup {
     let count = cx.view.config.tree.iter().count();
     if count > PICTURE_ROUTES_MAX {
         return html! {
@@ -296,7 +296,7 @@ fn tree(cx: Context<'_>, lit: &[RouteId]) -> Markup {
     let root = cx.view.config.tree.root().id;
     html! {
         div.tree.wide tabindex="0" role="group" aria-label="Routing tree" {
-            (node(cx, root, &counts, lit))
+            (node(cx, root, &counts, matched))
         }
     }
 }
@@ -306,12 +306,12 @@ fn node(
     cx: Context<'_>,
     id: RouteId,
     counts: &BTreeMap<RouteId, usize>,
-    lit: &[RouteId],
+    matched: &[RouteId],
 ) -> Markup {
     let route = cx.view.config.tree.route(id);
     let matchers: Vec<String> = route.matchers.iter().map(|it| it.to_string()).collect();
     let muted = cx.view.intervals_muting(id, cx.now);
-    let class = if lit.contains(&id) { "node hit" } else { "node" };
+    let class = if matched.contains(&id) { "node hit" } else { "node" };
     html! {
         span class=(class) {
             code {
@@ -331,7 +331,7 @@ fn node(
             }
         }
         @if !route.children.is_empty() {
-            ul { @for child in &route.children { li { (node(cx, *child, counts, lit)) } } }
+            ul { @for child in &route.children { li { (node(cx, *child, counts, matched)) } } }
         }
     }
 }
@@ -375,7 +375,7 @@ fn storage(cx: Context<'_>) -> Markup {
             dl.facts {
                 dt { "Journal" } dd { @match &disk.error {
                     None => "healthy",
-                    Some(error) => span.to.bad { (sign("bad")) "write failed: " (error) },
+                    Some(error) => span.to.bad { (icon("bad")) "write failed: " (error) },
                 } }
                 dt { "Checkpoint" } dd { @match disk.saved_at {
                     Some(at) => { "written at " (cx.time(at)) }, None => "none since startup",

@@ -80,7 +80,7 @@ fn silence(id: &str, matchers: &[(&str, Op, &str)]) -> Silence {
 }
 
 #[test]
-fn old_and_new_addresses_find_their_pages() {
+fn old_and_new_urls_resolve_to_their_pages() {
     let pair = |name: &str, value: &str| vec![(String::from(name), String::from(value))];
     assert!(matches!(Page::find("/", &[]), Some(Page::Alerts(_))));
     assert!(matches!(Page::find("/silences/a-b", &[]), Some(Page::Silence(id)) if id == "a-b"));
@@ -95,7 +95,7 @@ fn old_and_new_addresses_find_their_pages() {
 }
 
 #[test]
-fn filters_are_read_liberally() {
+fn filters_are_parsed_leniently() {
     let parse = |text: &str| Filters::parse(Mode::Fallback, &[String::from(text)]);
     for text in [
         "{a=\"b\", c=~\"d|e\"}",
@@ -117,7 +117,7 @@ fn filters_are_read_liberally() {
 }
 
 #[test]
-fn what_is_searched_for_is_words_and_conditions() {
+fn a_search_is_split_into_words_and_filters() {
     let view = view(&[], Vec::new());
     let read = |text: &str| {
         let mut filters = Filters::default();
@@ -167,7 +167,7 @@ fn words_are_found_in_names_values_and_annotations() {
 }
 
 #[test]
-fn what_is_told_together_is_one_problem() {
+fn alerts_notified_together_form_one_problem() {
     let rate = |service, host| {
         [("alertname", "HighErrorRate"), ("service", service), ("host", host), ("team", "web")]
     };
@@ -175,7 +175,7 @@ fn what_is_told_together_is_one_problem() {
     let alerts: Vec<(&[(&str, &str)], &str)> = all.iter().map(|it| (&it[..], "bad")).collect();
     let view = view(&alerts, Vec::new());
     let rows = |query: &str| render(&view, "/", query).matches("<li class=\"row\"").count();
-    assert_eq!(rows(""), 2, "pager groups by the service, and web has no say");
+    assert_eq!(rows(""), 2, "pager groups by service, and web does not group");
     assert_eq!(rows("rows=name"), 1);
     assert_eq!(rows("rows=alert"), 3);
     assert_eq!(rows("rows=group"), 5);
@@ -184,7 +184,7 @@ fn what_is_told_together_is_one_problem() {
 }
 
 #[test]
-fn who_is_on_a_problem_is_no_silence_and_takes_no_later_one() {
+fn an_acknowledgement_mutes_nothing_and_skips_later_alerts() {
     let is = |name, value| (name, Op::Equal, value);
     let on = silence("a", &[is("alertname", "Down"), is("campana_on_it", "anna")]);
     let old = Silence {
@@ -201,7 +201,7 @@ fn who_is_on_a_problem_is_no_silence_and_takes_no_later_one() {
 }
 
 #[test]
-fn odd_bytes_of_a_condition_come_through_the_form() {
+fn control_characters_in_a_matcher_survive_the_form() {
     let odd = "a\r\nb\u{1}\"\\";
     let query = [("set", "0"), ("name", "path"), ("way", "is"), ("value", odd)];
     let pairs: Vec<(String, String)> =
@@ -223,13 +223,14 @@ fn odd_bytes_of_a_condition_come_through_the_form() {
 }
 
 #[test]
-fn only_harmless_links_can_be_followed() {
-    let shown = words::linked("see https://a.example/x?y=<z> or javascript:alert(1)\nHTTP://b");
+fn only_http_urls_become_links() {
+    let shown =
+        formatting::linked("see https://a.example/x?y=<z> or javascript:alert(1)\nHTTP://b");
     let text = shown.into_string();
     assert!(text.contains("href=\"https://a.example/x?y=&lt;z&gt;\""), "{text}");
     assert!(text.contains("<br>") && !text.contains("href=\"javascript"), "{text}");
     for text in ["javascript:alert(1)", "data:text/html,x", "https://", "//a", "", "https:/a"] {
-        assert!(!words::is_link(text), "{text}");
+        assert!(!formatting::is_link(text), "{text}");
     }
 }
 
@@ -253,30 +254,30 @@ fn every_matcher_set_of_a_silence_is_shown() {
 }
 
 #[test]
-fn long_texts_are_cut_and_severities_have_words() {
+fn long_strings_are_truncated_and_severities_are_classified() {
     let long = "y".repeat(5000);
     let view = view(&[(&[("alertname", &long)], &long)], Vec::new());
     let page = render(&view, "/", "");
     assert!(page.len() < 15_000 && page.contains('…'), "{} bytes", page.len());
     for (value, class) in [("CRITICAL", "critical"), ("warn", "warning"), ("x", "other")] {
-        assert_eq!(words::severity(value), class);
+        assert_eq!(formatting::severity(value), class);
     }
-    assert!(layout::icon("7").contains(">7<") && layout::icon("1234").contains(">99<"));
-    assert_eq!(layout::icon("<b>"), layout::icon("0"));
+    assert!(layout::favicon("7").contains(">7<") && layout::favicon("1234").contains(">99<"));
+    assert_eq!(layout::favicon("<b>"), layout::favicon("0"));
 }
 
 #[test]
-fn times_and_spans_are_said_as_people_do() {
+fn durations_and_counts_are_human_readable() {
     let secs = Duration::from_secs;
     for (span, text) in
         [(10, "10s"), (720, "12m"), (4620, "1h 17m"), (93_600, "1d 2h"), (7200, "2h")]
     {
-        assert_eq!(words::brief(secs(span)), text);
+        assert_eq!(formatting::brief(secs(span)), text);
     }
     for (span, text) in
         [(1, "1 second"), (4920, "82 minutes"), (7200, "2 hours"), (864_000, "10 days")]
     {
-        assert_eq!(words::long(secs(span)), text);
+        assert_eq!(formatting::long(secs(span)), text);
     }
-    assert_eq!(words::plural(12_345, "alert"), "12,345 alerts");
+    assert_eq!(formatting::plural(12_345, "alert"), "12,345 alerts");
 }

@@ -10,8 +10,8 @@ use maud::{Markup, html};
 
 use super::{
     Context,
-    layout::{self, Head, Tab, severity_sign, sign},
-    words::{all_equal, grouped, long, plural, severity_of, short},
+    formatting::{all_equal, grouped, long, plural, severity_of, short},
+    layout::{self, Head, Tab, icon, severity_icon},
 };
 use crate::{
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, WHAT_IF_ITEMS_MAX},
@@ -52,7 +52,7 @@ fn tab_of(changed: &Changed) -> &'static str {
 
 /// Renders the page.
 pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
-    let question = cx.view.what_if.as_ref().filter(|it| Some(it.number) == choice.number);
+    let job = cx.view.what_if.as_ref().filter(|it| Some(it.number) == choice.number);
     let kept = cx.view.disk.history.filter(|history| history.bytes > 0);
     let main = html! {
         div.lead {
@@ -61,12 +61,12 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
                 "Replays recent alerts with another configuration. No notifications are sent."
             }
         }
-        @if cx.remembers { (ask(cx)) } @else {
+        @if cx.has_history { (config_form(cx)) } @else {
             p { "History is disabled, so there is nothing to replay: "
                 code { "--history.retention" } " or " code { "--history.size-max" } " is 0." }
         }
-        @match (question, choice.number) {
-            (Some(question), _) => (answer(cx, choice, question)),
+        @match (job, choice.number) {
+            (Some(job), _) => (job_status(cx, choice, job)),
             (None, Some(_)) => p.empty {
                 "This result is no longer available. Only the latest comparison is kept."
             },
@@ -77,7 +77,7 @@ pub(super) fn page(cx: Context<'_>, choice: &Choice) -> Markup {
     layout::frame(cx, Head::new(Tab::WhatIf, "What if"), &main)
 }
 
-fn ask(cx: Context<'_>) -> Markup {
+fn config_form(cx: Context<'_>) -> Markup {
     html! {
         form.card.ask #what-if method="post" action=(cx.link("/what-if", &[])) {
             div.field {
@@ -102,19 +102,19 @@ fn ask(cx: Context<'_>) -> Markup {
     }
 }
 
-fn answer(cx: Context<'_>, choice: &Choice, question: &Question) -> Markup {
-    match &question.answer {
+fn job_status(cx: Context<'_>, choice: &Choice, job: &Question) -> Markup {
+    match &job.answer {
         None => html! {
             p #working role="status" {
-                "Comparing: " (format!("{:.0}", question.progress * 100.0)) " % done. "
-                a.no-script href=(cx.link("/what-if", &[("id", &question.number.to_string())])) {
+                "Comparing: " (format!("{:.0}", job.progress * 100.0)) " % done. "
+                a.no-script href=(cx.link("/what-if", &[("id", &job.number.to_string())])) {
                     "Refresh"
                 }
             }
-            progress max="1" value=(question.progress) aria-label="Progress" {}
+            progress max="1" value=(job.progress) aria-label="Progress" {}
         },
         Some(Err(why)) => html! { p.error role="alert" { "The comparison failed: " (why) } },
-        Some(Ok(comparison)) => compared(cx, choice, question.number, comparison),
+        Some(Ok(comparison)) => compared(cx, choice, job.number, comparison),
     }
 }
 
@@ -132,11 +132,11 @@ fn compared(cx: Context<'_>, choice: &Choice, number: u64, it: &Comparison) -> M
         @if losses.is_empty() { p { b { (it.summary()) } } } @else {
             ul.trouble aria-label="Check before you use this file" {
                 @for (name, count) in &losses {
-                    li { (sign("critical")) span {
+                    li { (icon("critical")) span {
                         b { bdi { (short(name, 80)) } } " would lose " (plural(*count, "alert")) "."
                     } }
                 }
-                @if !lost.is_empty() { li { (sign("critical")) span {
+                @if !lost.is_empty() { li { (icon("critical")) span {
                     b { (plural(lost.len(), "alert")) " would have reached nobody: " }
                     @for (at, changed) in lost.iter().take(3).enumerate() {
                         @if at > 0 { ", " }
@@ -188,7 +188,7 @@ fn difference(cx: Context<'_>, changed: &Changed) -> Markup {
     };
     html! {
         li {
-            (severity_sign(severity_of(&changed.labels)))
+            (severity_icon(severity_of(&changed.labels)))
             div {
                 @if filter.len() <= CHIP_LINK_MAX {
                     a href=(cx.link("/history", &[("filter", &filter), ("range", "week")])) {

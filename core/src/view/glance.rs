@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::{
     AlertFilter, Scratch, View,
-    list::{cmp_listed, is_past, selects},
+    list::{cmp_listed, has_ended, selects},
 };
 use crate::{alert::Entry, id::AlertId, label::Labels, time::Timestamp};
 
@@ -69,7 +69,8 @@ impl View {
         let mut bytes = Vec::with_capacity(self.alerts.len());
         for (id, entry) in self.alerts.iter() {
             let labels = &entry.alert.labels;
-            if is_past(entry, now) || !is_chosen(id, entry) || !selects(&filter.matchers, labels) {
+            if has_ended(entry, now) || !is_chosen(id, entry) || !selects(&filter.matchers, labels)
+            {
                 continue;
             }
             let bit = |is_set, bit| if is_set { bit } else { 0 };
@@ -98,7 +99,7 @@ impl View {
 
     /// Returns the unresolved alerts whose labels satisfy `holds`, in the API's order.
     pub fn alerts_where(&self, now: Timestamp, holds: impl Fn(&Labels) -> bool) -> Vec<&Entry> {
-        let fires = |entry: &&Entry| !is_past(entry, now) && holds(&entry.alert.labels);
+        let fires = |entry: &&Entry| !has_ended(entry, now) && holds(&entry.alert.labels);
         let mut found: Vec<&Entry> = self.alerts.iter().map(|it| it.1).filter(fires).collect();
         found.sort_unstable_by(|a, b| cmp_listed(a, b));
         found

@@ -27,17 +27,17 @@ pub struct Scratch {
 
 /// The number of alerts visited and of pairs compared between yields. Each takes a few tenths of a
 /// millisecond.
-const TURN_ALERTS: u32 = 1024;
-const TURN_PAIRS: u32 = 16 * TURN_ALERTS;
+const ALERTS_PER_YIELD: u32 = 1024;
+const PAIRS_PER_YIELD: u32 = 16 * ALERTS_PER_YIELD;
 
 /// Calls `give_way` at a fixed interval of steps.
-struct Turns {
+struct Yielder {
     every: u32,
     left: u32,
     give_way: fn(),
 }
 
-impl Turns {
+impl Yielder {
     const fn every(steps: u32, give_way: fn()) -> Self {
         Self { every: steps, left: steps, give_way }
     }
@@ -119,7 +119,7 @@ pub struct Row {
 }
 
 /// The status of an alert that is not muted.
-const FREE: &Muting = &Muting { silenced_by: Vec::new(), inhibited_by: None };
+const NOT_MUTED: &Muting = &Muting { silenced_by: Vec::new(), inhibited_by: None };
 
 impl Rows {
     /// Returns the alerts.
@@ -130,7 +130,7 @@ impl Rows {
     /// Returns the muting status of a listed alert.
     pub fn muting(&self, row: &Row) -> &Muting {
         let at = (row.muting as usize).checked_sub(1);
-        at.and_then(|at| self.mutings.get(at)).unwrap_or(FREE)
+        at.and_then(|at| self.mutings.get(at)).unwrap_or(NOT_MUTED)
     }
 
     /// Returns the routes of an alert of the list, the last one first.
@@ -139,7 +139,7 @@ impl Rows {
     }
 
     fn push(&mut self, id: AlertId, entry: &Entry, muting: Muting) {
-        let place = if muting.is_muted() {
+        let number = if muting.is_muted() {
             self.mutings.push(muting);
             self.mutings.len() as u32
         } else {
@@ -147,7 +147,7 @@ impl Rows {
         };
         let fingerprint = entry.fingerprint;
         let path = Paths::EMPTY;
-        self.rows.push(Row { fingerprint, id, path, muting: place });
+        self.rows.push(Row { fingerprint, id, path, muting: number });
     }
 }
 
@@ -277,18 +277,18 @@ impl View {
     /// Returns the unresolved alerts that pass the filter, sorted by fingerprint. Calls `give_way`
     /// at least every few tenths of a millisecond.
     pub fn list_alerts(&self, filter: &AlertFilter, now: Timestamp, give_way: fn()) -> Rows {
-        let mut turns = Turns::every(TURN_ALERTS, give_way);
+        let mut yielder = Yielder::every(ALERTS_PER_YIELD, give_way);
         let mut scratch = Scratch::default();
         let mut muting = self.mutings(now, &mut scratch);
         let routes = self.select_routes(filter);
-        let chosen = |through: &[RouteId], choice: fn(&Choice) -> bool| {
+        let chosen = |through: &[RouteId], choice: fn(&ReceiverMatch) -> bool| {
             through.iter().any(|route| routes.get(route.0 as usize).is_some_and(choice))
         };
         let mut out = Rows::default();
         out.rows.reserve(if filter.matchers.is_empty() { self.alerts.len() } else { 0 });
         for (id, entry) in self.alerts.iter() {
-            turns.step();
-            if is_past(entry, now) {
+            yielder.step();
+            if has_ended(entry, now) {
                 continue;
             }
             let through = self.routes(AlertId(id), entry);
@@ -307,9 +307,9 @@ impl View {
             }
         }
         let labels = |row: &Row| self.alerts.get(row.id.0).map(|entry| &entry.alert.labels);
-        let mut turns = Turns::every(TURN_PAIRS, give_way);
+        let mut yielder = Yielder::every(PAIRS_PER_YIELD, give_way);
         out.rows.sort_unstable_by(|a, b| {
-            turns.step();
+            yielder.step();
             // Alerts may share a fingerprint only when a client forges one.
             a.fingerprint.cmp(&b.fingerprint).then_with(|| labels(a).cmp(&labels(b)))
         });
@@ -324,12 +324,12 @@ impl View {
         now: Timestamp,
         give_way: fn(),
     ) -> ListedGroups {
-        let mut turns = Turns::every(TURN_ALERTS, give_way);
+        let mut yielder = Yielder::every(ALERTS_PER_YIELD, give_way);
         let mut scratch = Scratch::default();
         let mut muting = self.mutings(now, &mut scratch);
         let routes = self.select_routes(filter);
         // For each visited alert, its row index plus one, or 0 if it is filtered out.
-        let mut places: Vec<Option<u32>> = Vec::new();
+        let mut row_numbers: Vec<Option<u32>> = Vec::new();
         let mut out = ListedGroups::default();
         for (group_id, group) in self.groups.iter() {
             let choice = routes.get(group.route.0 as usize);
@@ -338,14 +338,14 @@ impl View {
             }
             let first = out.members.len();
             for &id in group.members.iter() {
-                turns.step();
+                yielder.step();
                 let index = id.0 as usize;
-                if index >= places.len() {
-                    places.resize(index + 1, None);
+                if index >= row_numbers.len() {
+                    row_numbers.resize(index + 1, None);
                 }
-                let place = *places[index].get_or_insert_with(|| {
+                let number = *row_numbers[index].get_or_insert_with(|| {
                     let entry = self.alerts.get(id.0).filter(|entry| {
-                        !is_past(entry, now) && selects(&filter.matchers, &entry.alert.labels)
+                        !has_ended(entry, now) && selects(&filter.matchers, &entry.alert.labels)
                     });
                     let Some(entry) = entry else { return 0 };
                     let muting = muting(entry);
@@ -355,7 +355,7 @@ impl View {
                     out.rows.push(id, entry, muting);
                     out.rows.rows.len() as u32
                 });
-                if let Some(at) = place.checked_sub(1) {
+                if let Some(at) = number.checked_sub(1) {
                     let row = &mut out.rows.rows[at as usize];
                     row.path = out.rows.paths.step(row.path, group.route);
                     out.members.push(at);
@@ -367,7 +367,7 @@ impl View {
                 out.groups.push(ListedGroup { id: GroupId(group_id), muted_by, members });
             }
         }
-        self.sort_groups(&mut out, Turns::every(TURN_ALERTS, give_way));
+        self.sort_groups(&mut out, Yielder::every(ALERTS_PER_YIELD, give_way));
         out
     }
 
@@ -377,7 +377,7 @@ impl View {
     }
 
     /// Sorts the groups and the alerts of each group.
-    fn sort_groups(&self, listed: &mut ListedGroups, mut turns: Turns) {
+    fn sort_groups(&self, listed: &mut ListedGroups, mut yielder: Yielder) {
         let ListedGroups { groups, rows, members } = listed;
         let labels = |at: u32| {
             let entry = self.alerts.get(rows.rows[at as usize].id.0);
@@ -389,18 +389,18 @@ impl View {
             // The keys are looked up once per alert, not once per comparison.
             keyed.clear();
             keyed.extend(members.iter().map(|&at| {
-                turns.step();
+                yielder.step();
                 (key(labels(at)), at)
             }));
             keyed.sort_unstable_by(|(a, at), (b, other)| {
-                turns.step();
+                yielder.step();
                 a.cmp(b).then_with(|| labels(*at).cmp_by_set(labels(*other)))
             });
             members.iter_mut().zip(&keyed).for_each(|(member, (_, at))| *member = *at);
         }
         let of = |group: &ListedGroup| self.groups.get(group.id.0).expect("from this view");
         groups.sort_by(|a, b| {
-            turns.step();
+            yielder.step();
             let a = of(a);
             let b = of(b);
             let receiver = |group: &Group| &self.config.tree.route(group.route).receiver;
@@ -409,7 +409,7 @@ impl View {
     }
 
     /// Returns for each route whether the filter selects its receiver.
-    pub(super) fn select_routes(&self, filter: &AlertFilter) -> Vec<Choice> {
+    pub(super) fn select_routes(&self, filter: &AlertFilter) -> Vec<ReceiverMatch> {
         let receivers = &self.config.receivers;
         let choose = |route: &Route| {
             let by_name = filter
@@ -421,14 +421,14 @@ impl View {
                     .iter()
                     .find(|receiver| receiver.name == route.receiver)
                     .is_some_and(|receiver| selects(&filter.receiver_matchers, &receiver.labels));
-            Choice { by_name, by_labels }
+            ReceiverMatch { by_name, by_labels }
         };
         self.config.tree.iter().map(choose).collect()
     }
 }
 
 /// Whether a route's receiver passes each of the two receiver filters.
-pub(super) struct Choice {
+pub(super) struct ReceiverMatch {
     pub(super) by_name: bool,
     pub(super) by_labels: bool,
 }
@@ -448,7 +448,7 @@ pub fn cmp_listed(a: &Entry, b: &Entry) -> Ordering {
 }
 
 /// Returns whether an alert ended before `now`.
-pub(super) fn is_past(entry: &Entry, now: Timestamp) -> bool {
+pub(super) fn has_ended(entry: &Entry, now: Timestamp) -> bool {
     let ends_at = entry.alert.ends_at.at;
     !ends_at.is_zero() && ends_at < now
 }

@@ -126,7 +126,7 @@ impl Report {
         let (since, until) = period;
         let asked = Asked { since, until: Some(until), limit: usize::MAX, ..Asked::default() };
         let episodes = past.problems(&asked);
-        Self::of_some(past, period, clock, &episodes, &|_| true)
+        Self::of_episodes(past, period, clock, &episodes, &|_| true)
             .with_unused(past, &episodes, config)
     }
 
@@ -146,7 +146,7 @@ impl Report {
 
     /// Counts the given episodes, and the notifications that contain an alert for which `is_chosen`
     /// holds.
-    pub(crate) fn of_some(
+    pub(crate) fn of_episodes(
         past: &Past,
         (since, until): (Timestamp, Timestamp),
         clock: &Clock,
@@ -158,17 +158,17 @@ impl Report {
         let mut has_peers = false;
         for event in past.events.iter().filter(|it| (before..=until).contains(&it.time())) {
             let What::Told(index) = event.what else { continue };
-            let told = &past.told[index as usize];
-            let alerts = past.told_alerts(told);
+            let notification = &past.told[index as usize];
+            let alerts = past.told_alerts(notification);
             let chosen = alerts.iter().filter(|(alert, _)| is_chosen(*alert));
             let names: BTreeSet<&str> = chosen.map(|(alert, _)| alertname(past, *alert)).collect();
-            let (is_current, is_delivered) = (event.time() >= since, told.error.is_empty());
+            let (is_current, is_delivered) = (event.time() >= since, notification.error.is_empty());
             if names.is_empty() && !alerts.is_empty() || !is_current && !is_delivered {
                 continue;
             }
-            has_peers |= told.is_by_peer();
+            has_peers |= notification.is_by_peer();
             let is_night = is_current && is_delivered && clock.is_night(event.time());
-            rows.add(&past.text(told.receiver), names.into_iter(), |row| {
+            rows.add(&past.text(notification.receiver), names.into_iter(), |row| {
                 match (is_current, is_delivered) {
                     (true, true) => row.notifications += 1,
                     (true, false) => row.failed += 1,
@@ -229,8 +229,9 @@ fn count_episodes<'a>(
 ) {
     let mut starts: BTreeMap<(String, u32), Vec<i64>> = BTreeMap::new();
     for episode in episodes {
-        let told = episode.told.iter().map(|told| past.text(past.told[*told as usize].receiver));
-        let mut receivers: BTreeSet<_> = told.collect();
+        let notified =
+            episode.told.iter().map(|index| past.text(past.told[*index as usize].receiver));
+        let mut receivers: BTreeSet<_> = notified.collect();
         if receivers.is_empty() {
             receivers.insert("".into());
         }

@@ -75,11 +75,11 @@ impl View {
         let route = self.config.tree.route(group.route);
         let receiver = self.config.receiver(&route.receiver);
         let integrations = receiver.map_or(&[][..], |receiver| &receiver.integrations);
-        let told = integrations.iter().map(|integration| {
+        let entries = integrations.iter().map(|integration| {
             let who = Who { name: integration.name, index: integration.index };
             (who, self.nflog.get(&integration.log_key(&group.key, &route.receiver)))
         });
-        told.collect()
+        entries.collect()
     }
 
     /// Returns when a group next sends a notification that contains the alert, if nothing changes.

@@ -2,11 +2,13 @@
 
 use alloc::{borrow::Cow, boxed::Box, format, string::String};
 
-use super::{Fault, Parser, REQUIRED, Refusal, TYPE, malformed, required, stamp, text_or_keep};
+use super::{
+    ParseError, Parser, REQUIRED, Refusal, TYPE, malformed, required, stamp, text_or_keep,
+};
 use crate::{
     alert::AlertBatch,
     api::{
-        json::{lossy, names},
+        json::{key_matches, lossy},
         uri::is_request_uri,
     },
     label::{LabelsBuilder, Mode, quote::quote},
@@ -38,17 +40,17 @@ pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refu
     let mut batch = AlertBatch::for_body(text.len());
     let mut labels = Pairs::default();
     let mut annotations = Pairs::default();
-    let mut seen = Seen::default();
+    let mut previous = Previous::default();
     let mut invalid = None;
     let mut too_many = false;
     let read = parser.array("value of type models.PostableAlerts", |parser, index| {
         if index == ALERTS_PER_POST_MAX {
             too_many = true;
-            return Err(Fault(String::new()));
+            return Err(ParseError(String::new()));
         }
-        let alert = read_alert(parser, index, mode, &mut labels, &mut annotations, &mut seen)?;
+        let alert = read_alert(parser, index, mode, &mut labels, &mut annotations, &mut previous)?;
         if invalid.is_none() {
-            invalid = check(&alert, index, labels.is_present, &seen.generator_url).err();
+            invalid = check(&alert, index, labels.is_present, &previous.generator_url).err();
         }
         let problem = labels.settle_labels(mode);
         let minor = annotations.settle();
@@ -59,14 +61,14 @@ pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refu
             (alert.starts_at, alert.ends_at),
             problem.or(minor),
         );
-        seen.generator_url = alert.generator_url;
+        previous.generator_url = alert.generator_url;
         Ok(())
     });
     match (read, invalid) {
         (Err(_), _) if too_many => Err(Refusal::TooMany(format!(
             "too many alerts: the limit is {ALERTS_PER_POST_MAX} per request"
         ))),
-        (Err(fault), _) => Err(malformed("alerts", &fault)),
+        (Err(error), _) => Err(malformed("alerts", &error)),
         (Ok(_), Some(refusal)) => Err(refusal),
         (Ok(_), None) => {
             batch.complete();
@@ -85,7 +87,7 @@ struct Posted<'a> {
 
 /// A cache of the previous alert's values, which the next alert often repeats.
 #[derive(Default)]
-struct Seen<'a> {
+struct Previous<'a> {
     starts_at: Option<(&'a str, Stamp)>,
     ends_at: Option<(&'a str, Stamp)>,
     /// Empty or already validated, unless the request is rejected anyway.
@@ -113,7 +115,9 @@ fn field(key: &str) -> Option<Field> {
         ("generatorURL", Field::GeneratorUrl),
     ];
     let exact = FIELDS.iter().find(|(name, _)| *name == key);
-    exact.or_else(|| FIELDS.iter().find(|(name, _)| names(key, name))).map(|&(_, field)| field)
+    exact
+        .or_else(|| FIELDS.iter().find(|(name, _)| key_matches(key, name)))
+        .map(|&(_, field)| field)
 }
 
 fn read_alert<'a>(
@@ -122,8 +126,8 @@ fn read_alert<'a>(
     mode: Mode,
     labels: &mut Pairs,
     annotations: &mut Pairs,
-    seen: &mut Seen<'a>,
-) -> Result<Posted<'a>, Fault> {
+    previous: &mut Previous<'a>,
+) -> Result<Posted<'a>, ParseError> {
     let mut alert = Posted::default();
     labels.is_present = false;
     let is_object = parser.object("value of type models.PostableAlert", |parser, key| {
@@ -131,10 +135,10 @@ fn read_alert<'a>(
             Some(Field::Labels) => labels.read(parser, &LABELS, mode, false)?,
             Some(Field::Annotations) => annotations.read(parser, &ANNOTATIONS, mode, true)?,
             Some(Field::StartsAt) => {
-                alert.starts_at = time_again(parser, &mut seen.starts_at)?.or(alert.starts_at);
+                alert.starts_at = cached_time(parser, &mut previous.starts_at)?.or(alert.starts_at);
             }
             Some(Field::EndsAt) => {
-                alert.ends_at = time_again(parser, &mut seen.ends_at)?.or(alert.ends_at);
+                alert.ends_at = cached_time(parser, &mut previous.ends_at)?.or(alert.ends_at);
             }
             Some(Field::GeneratorUrl) => {
                 text_or_keep(parser, "value of type string", &mut alert.generator_url)?;
@@ -143,14 +147,14 @@ fn read_alert<'a>(
         }
         Ok(())
     })?;
-    if is_object { Ok(alert) } else { Err(Fault(format!("alert {index} is null"))) }
+    if is_object { Ok(alert) } else { Err(ParseError(format!("alert {index} is null"))) }
 }
 
 /// Reads a timestamp like [`time`](super::time), but skips parsing if it repeats the previous one.
-fn time_again<'a>(
+fn cached_time<'a>(
     parser: &mut Parser<'a>,
     last: &mut Option<(&'a str, Stamp)>,
-) -> Result<Option<Stamp>, Fault> {
+) -> Result<Option<Stamp>, ParseError> {
     let Some(text) = parser.text("value of type string")? else { return Ok(None) };
     if let Some((known, at)) = *last
         && known == text
@@ -202,7 +206,7 @@ impl Pairs {
         targets: &[&str; 2],
         mode: Mode,
         keep_empty: bool,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ParseError> {
         let is_present = parser.texts(targets[0], targets[1], |name, value| {
             self.count += 1;
             if self.count > LABELS_PER_ALERT_MAX {

@@ -10,9 +10,11 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Fault, MIN_ITEMS, Parser, REQUIRED, Refusal, malformed, required, text_or_keep, time};
+use super::{
+    MIN_ITEMS, ParseError, Parser, REQUIRED, Refusal, malformed, required, text_or_keep, time,
+};
 use crate::{
-    api::json::{lossy, names},
+    api::json::{key_matches, lossy},
     label::{Matcher, Matchers, Op, quote::quote},
     limits::{
         LABELS_PER_ALERT_MAX, MATCHERS_PER_SILENCE_MAX, SILENCE_BODY_MAX, SILENCES_PER_POST_MAX,
@@ -30,7 +32,7 @@ pub(in crate::api) fn silence(body: &[u8]) -> Result<Draft, Refusal> {
     if parser.is_blank() {
         return Err(required("silence"));
     }
-    let raw = read_silence(&mut parser).map_err(|fault| malformed("silence", &fault))?;
+    let raw = read_silence(&mut parser).map_err(|error| malformed("silence", &error))?;
     draft(raw)
 }
 
@@ -47,11 +49,11 @@ pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>
     let read = parser.array("value of type models.PostableSilences", |parser, index| {
         if index == SILENCES_PER_POST_MAX {
             too_many = true;
-            return Err(Fault(String::new()));
+            return Err(ParseError(String::new()));
         }
         let begins = parser.at();
         let raw = read_silence(parser)
-            .map_err(|fault| Fault(format!("silence {index} is invalid: {}", fault.0)))?;
+            .map_err(|error| ParseError(format!("silence {index} is invalid: {}", error.0)))?;
         drafts.push(if parser.at() - begins > SILENCE_BODY_MAX {
             Err(format!("silence too large: the limit is {SILENCE_BODY_MAX} bytes"))
         } else {
@@ -63,7 +65,7 @@ pub(in crate::api) fn silences(body: &[u8]) -> Result<Vec<Result<Draft, String>>
         Err(_) if too_many => Err(Refusal::TooMany(format!(
             "too many silences: the limit is {SILENCES_PER_POST_MAX} per request"
         ))),
-        Err(fault) => Err(malformed("silences", &fault)),
+        Err(error) => Err(malformed("silences", &error)),
         Ok(_) => Ok(drafts),
     }
 }
@@ -139,22 +141,22 @@ struct PostedMatcher<'a> {
     value: Cow<'a, str>,
 }
 
-fn read_silence<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, Fault> {
+fn read_silence<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, ParseError> {
     let mut raw = Raw::default();
     parser.object("value of type models.PostableSilence", |parser, key| {
-        if names(&key, "id") {
+        if key_matches(&key, "id") {
             text_or_keep(parser, "struct field .id of type string", &mut raw.id)
-        } else if names(&key, "annotations") {
+        } else if key_matches(&key, "annotations") {
             read_annotations(parser, &mut raw.annotations)
-        } else if names(&key, "comment") {
+        } else if key_matches(&key, "comment") {
             parser.text(TEXT).map(|text| raw.comment = text)
-        } else if names(&key, "createdBy") {
+        } else if key_matches(&key, "createdBy") {
             parser.text(TEXT).map(|text| raw.created_by = text)
-        } else if names(&key, "endsAt") {
+        } else if key_matches(&key, "endsAt") {
             time(parser).map(|time| raw.ends_at = time)
-        } else if names(&key, "startsAt") {
+        } else if key_matches(&key, "startsAt") {
             time(parser).map(|time| raw.starts_at = time)
-        } else if names(&key, "matchers") {
+        } else if key_matches(&key, "matchers") {
             read_matchers(parser).map(|matchers| raw.matchers = matchers)
         } else {
             parser.skip()
@@ -166,14 +168,14 @@ fn read_silence<'a>(parser: &mut Parser<'a>) -> Result<Raw<'a>, Fault> {
 fn read_annotations(
     parser: &mut Parser<'_>,
     annotations: &mut BTreeMap<Arc<str>, Arc<str>>,
-) -> Result<(), Fault> {
+) -> Result<(), ParseError> {
     let is_object = parser.object(
         "struct field Silence.annotations of type models.LabelSet",
         |parser, name| {
             let value = parser.text("struct field Silence.annotations of type string")?;
             annotations.insert(Arc::from(&*name), Arc::from(&*value.unwrap_or_default()));
             if annotations.len() > LABELS_PER_ALERT_MAX {
-                return Err(Fault(format!(
+                return Err(ParseError(format!(
                     "too many annotations: the limit is {LABELS_PER_ALERT_MAX}"
                 )));
             }
@@ -186,36 +188,36 @@ fn read_annotations(
     Ok(())
 }
 
-fn read_matchers<'a>(parser: &mut Parser<'a>) -> Result<Option<Vec<RawMatcher<'a>>>, Fault> {
+fn read_matchers<'a>(parser: &mut Parser<'a>) -> Result<Option<Vec<RawMatcher<'a>>>, ParseError> {
     let mut matchers = Vec::new();
     let is_array = parser.array(
         "struct field Silence.matchers of type models.Matchers",
         |parser, index| {
             if index == MATCHERS_PER_SILENCE_MAX {
-                return Err(Fault(format!(
+                return Err(ParseError(format!(
                     "too many matchers: the limit is {MATCHERS_PER_SILENCE_MAX}"
                 )));
             }
             let mut matcher = RawMatcher::default();
             let is_object = parser.object("value of type models.Matcher", |parser, key| {
-                if names(&key, "isEqual") {
+                if key_matches(&key, "isEqual") {
                     parser
                         .bool("struct field Matcher.isEqual of type bool")
                         .map(|flag| matcher.is_equal = flag)
-                } else if names(&key, "isRegex") {
+                } else if key_matches(&key, "isRegex") {
                     parser
                         .bool("struct field Matcher.isRegex of type bool")
                         .map(|flag| matcher.is_regex = flag)
-                } else if names(&key, "name") {
+                } else if key_matches(&key, "name") {
                     parser.text(TEXT).map(|text| matcher.name = text)
-                } else if names(&key, "value") {
+                } else if key_matches(&key, "value") {
                     parser.text(TEXT).map(|text| matcher.value = text)
                 } else {
                     parser.skip()
                 }
             })?;
             if !is_object {
-                return Err(Fault(format!("matcher {index} is null")));
+                return Err(ParseError(format!("matcher {index} is null")));
             }
             matchers.push(matcher);
             Ok(())

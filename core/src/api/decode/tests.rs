@@ -50,7 +50,7 @@ fn pairs(pairs: &[(&str, &str)]) -> Labels {
 }
 
 #[test]
-fn keys_nulls_duplicates_and_what_follows() {
+fn key_case_nulls_duplicates_and_trailing_data_follow_go() {
     let alerts = read(
         r#" [ {"LABELS":{"b":"1","a":null,"b":"2"},"x":[{"y":[]}],"annotations":{"n":null},
         "labelſ":{"c":"3"},"startsAt":null,"STARTSAT":"2024-01-01T00:00:00+02:00",
@@ -69,7 +69,7 @@ fn keys_nulls_duplicates_and_what_follows() {
 }
 
 #[test]
-fn what_is_no_text_becomes_replacement_characters() {
+fn invalid_utf8_becomes_replacement_characters() {
     let posted = alerts(b"[{\"labels\":{\"alertname\":\"bad\xff\"}}]", Mode::Utf8).expect("good");
     let posted = posted.iter().next().expect("one alert");
     assert_eq!(posted.fingerprint.to_string(), "70d2e4badaba9548");
@@ -78,7 +78,7 @@ fn what_is_no_text_becomes_replacement_characters() {
 }
 
 #[test]
-fn what_is_wrong_with_labels_is_left_to_the_owner() {
+fn label_errors_are_deferred_to_the_event_loop() {
     let invalid = |body: &str, mode| {
         let batch = alerts(body.as_bytes(), mode).expect("well formed");
         plain(&batch).remove(0).invalid
@@ -143,7 +143,7 @@ const SILENCE: &str = r#"{"matchers":[{"name":"a","value":"b","isRegex":false}],
     "createdBy":"me","startsAt":"2020-01-01T00:00:00Z","endsAt":"2030-01-01T00:00:00Z"}"#;
 
 #[test]
-fn what_is_wrong_with_one_silence_keeps_no_other_back() {
+fn an_invalid_silence_does_not_affect_the_others() {
     let long = format!("{:?}", "c".repeat(SILENCE_BODY_MAX));
     for (part, instead, want) in [
         (SILENCE, "null", "comment in body is required"),
@@ -166,7 +166,7 @@ fn what_is_wrong_with_one_silence_keeps_no_other_back() {
 }
 
 #[test]
-fn a_list_of_silences_is_read_as_a_whole_or_not() {
+fn a_malformed_silence_list_is_rejected_entirely() {
     let refused = |body: &str| match silences(body.as_bytes()) {
         Err(Refusal::Malformed(text) | Refusal::TooMany(text)) => text,
         other => panic!("{body}: {other:?}"),

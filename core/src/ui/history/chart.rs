@@ -10,8 +10,9 @@ use crate::{
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, HISTORY_LANES_MAX},
     time::{Timestamp, civil::Civil},
     ui::{
-        Context, layout,
-        words::{all_equal, short},
+        Context,
+        formatting::{all_equal, short},
+        layout,
     },
     view::noise::NIGHT,
 };
@@ -19,7 +20,7 @@ use crate::{
 /// Returns the receivers of all lanes, those with the most notifications first.
 pub(super) fn receivers(lanes: &[Lane]) -> Vec<String> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-    for (_, receiver, _) in lanes.iter().flat_map(|lane| &lane.told) {
+    for (_, receiver, _) in lanes.iter().flat_map(|lane| &lane.notifications) {
         *counts.entry(receiver).or_default() += 1;
     }
     let mut all: Vec<(&str, usize)> = counts.into_iter().collect();
@@ -167,15 +168,15 @@ fn nights(cx: Context<'_>, since: i64, until: i64) -> Vec<(i64, i64)> {
 fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) -> f64) -> Markup {
     /// The width of a mark, in percent.
     const WIDTH: f64 = 1.5;
-    let story = lane.summary(cx);
+    let summary = lane.summary(cx);
     let filter = all_equal(&lane.labels);
     let class = ["crit", "warn", "info", "info"][lane.rank];
     // Overlapping marks are shifted sideways while there is room, and merged otherwise.
-    let is_crowded = lane.told.len() as f64 > 60.0 / WIDTH;
+    let is_crowded = lane.notifications.len() as f64 > 60.0 / WIDTH;
     let mut marks: Vec<Mark<'_>> = Vec::new();
-    for (at, receiver, is_taken) in &lane.told {
+    for (at, receiver, is_delivered) in &lane.notifications {
         let x = place(*at);
-        let id = if *is_taken { mark_of(receivers, receiver) } else { FAILED };
+        let id = if *is_delivered { mark_of(receivers, receiver) } else { FAILED };
         if let Some(last) = marks.last_mut().filter(|last| x < last.x + WIDTH) {
             if is_crowded || last.x + WIDTH > 100.0 {
                 last.others += 1;
@@ -204,9 +205,9 @@ fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) 
                         bdi { (short(&lane.name(), CHIP_TEXT_MAX)) }
                     }
                 } @else { span.name { bdi { (short(&lane.name(), CHIP_TEXT_MAX)) } } }
-                small { bdi { (story) } }
+                small { bdi { (summary) } }
             }
-            svg.t role="img" aria-label=(story) {
+            svg.t role="img" aria-label=(summary) {
                 use href="#grid" {}
                 @for (from, to, _) in &lane.silenced {
                     rect.hush x=(format!("{:.2}%", place(*from))) y="19" rx="4"
@@ -225,7 +226,7 @@ fn show(cx: Context<'_>, lane: &Lane, receivers: &[String], place: &dyn Fn(i64) 
                     }
                 }
             }
-            span.n { (lane.told.iter().filter(|it| it.2).count()) }
+            span.n { (lane.notifications.iter().filter(|it| it.2).count()) }
         }
     }
 }

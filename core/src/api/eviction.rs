@@ -86,7 +86,7 @@ mod tests {
     }
 
     /// Evicts up to `times` connections and returns their keys.
-    fn leave(
+    fn evict(
         places: &mut Places<u64>,
         now: Instant,
         open: &mut BTreeMap<u64, Place>,
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_idle_goes_first_and_the_busy_stay() {
+    fn the_longest_idle_is_evicted_first_and_busy_ones_stay() {
         let mut places = Places::default();
         let mut open = BTreeMap::from([
             (1, Place::Idle(at(30))),
@@ -115,11 +115,11 @@ mod tests {
             (7, Place::Idle(at(20))),
         ]);
         let now = at(5000);
-        assert_eq!(leave(&mut places, now, &mut open, 1), [3]);
+        assert_eq!(evict(&mut places, now, &mut open, 1), [3]);
         // One connection has handled a request in the meantime, and one is new.
         open.insert(5, Place::Idle(at(40)));
         open.insert(8, Place::Idle(at(35)));
-        assert_eq!(leave(&mut places, now, &mut open, 9), [7, 1, 8, 5, 4]);
+        assert_eq!(evict(&mut places, now, &mut open, 9), [7, 1, 8, 5, 4]);
         assert_eq!(open.into_keys().collect::<Vec<_>>(), [2, 6]);
     }
 }

@@ -9,8 +9,9 @@ use crate::{
     limits::CHIP_TEXT_MAX,
     time::rfc3339::utc_millis,
     ui::{
-        Context, layout,
-        words::{equals, grouped, short},
+        Context,
+        formatting::{equals, grouped, short},
+        layout,
     },
     view::noise::{Report, Row},
 };

@@ -23,7 +23,7 @@ use crate::{
 pub(super) const ITEM_BYTES: usize = 1024;
 
 /// The maximum size of the cache of serialized receiver lists, in bytes.
-const NAMES_BYTES_MAX: usize = 64 * 1024;
+const RECEIVER_CACHE_BYTES_MAX: usize = 64 * 1024;
 
 /// The part of a streamed response that has not been written yet.
 #[derive(Debug)]
@@ -33,7 +33,7 @@ pub struct Rest {
     done: usize,
     /// The number of alerts written from the current group.
     within: usize,
-    pen: Pen,
+    caches: Caches,
 }
 
 #[derive(Debug)]
@@ -69,7 +69,7 @@ impl Rest {
     }
 
     fn new(list: List) -> Self {
-        Self { list, done: 0, within: 0, pen: Pen::default() }
+        Self { list, done: 0, within: 0, caches: Caches::default() }
     }
 
     /// Returns the estimated size of the whole body in bytes.
@@ -85,20 +85,20 @@ impl Rest {
     /// Appends the next chunk of the body and returns whether more remains. The chunk ends with the
     /// alert or silence that brings `out` to `bytes` bytes (at least 1), or with the body.
     pub fn write(&mut self, out: &mut Vec<u8>, bytes: usize) -> bool {
-        let Self { list, done, within, pen } = self;
+        let Self { list, done, within, caches } = self;
         match list {
             List::Alerts(view, rows) => {
                 for row in rows.as_slice().get(*done..).unwrap_or_default() {
                     if out.len() >= bytes {
                         return true;
                     }
-                    part(out, *done);
-                    alert(out, view, (rows, row), &[], pen);
+                    separator(out, *done);
+                    alert(out, view, (rows, row), &[], caches);
                     *done += 1;
                 }
             }
             List::Groups(view, listed) => {
-                pen.names.is_sorted = true;
+                caches.names.is_sorted = true;
                 while let Some(one) = listed.groups.get(*done) {
                     let Some(group) = view.groups.get(one.id.0) else { break };
                     for row in listed.alerts(one).skip(*within) {
@@ -106,14 +106,14 @@ impl Rest {
                             return true;
                         }
                         if *within == 0 {
-                            part(out, *done);
+                            separator(out, *done);
                             out.extend_from_slice(b"{\"alerts\":");
                         }
-                        part(out, *within);
-                        alert(out, view, (&listed.rows, row), &one.muted_by, pen);
+                        separator(out, *within);
+                        alert(out, view, (&listed.rows, row), &one.muted_by, caches);
                         *within += 1;
                     }
-                    end_of_group(out, view, group, &mut pen.rest_of_group);
+                    end_of_group(out, view, group, &mut caches.rest_of_group);
                     (*done, *within) = (*done + 1, 0);
                 }
             }
@@ -122,8 +122,8 @@ impl Rest {
                     if out.len() >= bytes {
                         return true;
                     }
-                    part(out, *done);
-                    silence(out, it, *now, pen);
+                    separator(out, *done);
+                    silence(out, it, *now, caches);
                     *done += 1;
                 }
             }
@@ -135,22 +135,22 @@ impl Rest {
 
 /// Caches and buffers that are reused from one alert to the next.
 #[derive(Debug)]
-struct Pen {
+struct Caches {
     starts_at: Millis,
     ends_at: Millis,
     updated_at: Millis,
-    names: Names,
+    names: ReceiverCache,
     /// A buffer for the fields that follow a group's alerts.
     rest_of_group: Json,
 }
 
-impl Default for Pen {
+impl Default for Caches {
     fn default() -> Self {
         Self {
             starts_at: Millis::default(),
             ends_at: Millis::default(),
             updated_at: Millis::default(),
-            names: Names::default(),
+            names: ReceiverCache::default(),
             rest_of_group: Json::new(Escape::Separators),
         }
     }
@@ -158,16 +158,16 @@ impl Default for Pen {
 
 /// A cache of receiver lists, so that each is serialized only once.
 #[derive(Debug, Default)]
-struct Names {
+struct ReceiverCache {
     is_sorted: bool,
     bytes: Vec<u8>,
     known: Map<u32, Range<usize>>,
 }
 
-impl Names {
+impl ReceiverCache {
     /// Returns the JSON between an alert's `fingerprint` and `startsAt` values.
     fn of(&mut self, view: &View, rows: &Rows, row: &Row) -> &[u8] {
-        if self.bytes.len() > NAMES_BYTES_MAX {
+        if self.bytes.len() > RECEIVER_CACHE_BYTES_MAX {
             (self.bytes, self.known) = Default::default();
         }
         let Self { is_sorted, bytes, known } = self;
@@ -198,18 +198,18 @@ fn alert(
     view: &View,
     (rows, row): (&Rows, &Row),
     muted_by: &[Arc<str>],
-    pen: &mut Pen,
+    caches: &mut Caches,
 ) {
     let Entry { alert, fingerprint, .. } =
         view.alerts.get(row.id.0).expect("the list comes from this view");
     out.extend_from_slice(b"{\"annotations\":");
     write_packed(out, alert.annotations.as_bytes());
     out.extend_from_slice(b",\"endsAt\":\"");
-    out.extend_from_slice(pen.ends_at.text(alert.ends_at));
+    out.extend_from_slice(caches.ends_at.text(alert.ends_at));
     out.extend_from_slice(b"\",\"fingerprint\":\"");
     out.extend_from_slice(&fingerprint.digits());
-    out.extend_from_slice(pen.names.of(view, rows, row));
-    out.extend_from_slice(pen.starts_at.text(alert.starts_at));
+    out.extend_from_slice(caches.names.of(view, rows, row));
+    out.extend_from_slice(caches.starts_at.text(alert.starts_at));
     out.extend_from_slice(b"\",\"status\":{\"inhibitedBy\":[");
     let muting = rows.muting(row);
     if muting.is_muted() || !muted_by.is_empty() {
@@ -218,7 +218,7 @@ fn alert(
         out.extend_from_slice(b"],\"mutedBy\":[],\"silencedBy\":[],\"state\":\"active");
     }
     out.extend_from_slice(b"\"},\"updatedAt\":\"");
-    out.extend_from_slice(pen.updated_at.text(Stamp::utc(alert.updated_at)));
+    out.extend_from_slice(caches.updated_at.text(Stamp::utc(alert.updated_at)));
     out.push(b'"');
     if !alert.generator_url.is_empty() {
         out.extend_from_slice(b",\"generatorURL\":");
@@ -265,12 +265,12 @@ fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) 
 /// Serializes a single silence, with a trailing newline.
 pub(super) fn one_silence(it: &Silence, now: Timestamp) -> Vec<u8> {
     let mut out = Vec::with_capacity(ITEM_BYTES);
-    silence(&mut out, it, now, &mut Pen::default());
+    silence(&mut out, it, now, &mut Caches::default());
     out.push(b'\n');
     out
 }
 
-fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) {
+fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, caches: &mut Caches) {
     let field = |out: &mut Vec<u8>, key: &[u8], value: &str| {
         out.extend_from_slice(key);
         write_bytes(out, value.as_bytes());
@@ -278,7 +278,7 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
     field(out, b"{\"id\":", &silence.id.0);
     field(out, b",\"status\":{\"state\":", silence.state(now).as_str());
     out.extend_from_slice(b"},\"updatedAt\":\"");
-    out.extend_from_slice(pen.updated_at.text(Stamp::utc(silence.updated_at)));
+    out.extend_from_slice(caches.updated_at.text(Stamp::utc(silence.updated_at)));
     out.push(b'"');
     if !silence.annotations.is_empty() {
         out.extend_from_slice(b",\"annotations\":");
@@ -291,7 +291,7 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
     field(out, b",\"comment\":", &silence.comment);
     field(out, b",\"createdBy\":", &silence.created_by);
     out.extend_from_slice(b",\"endsAt\":\"");
-    out.extend_from_slice(pen.ends_at.text(Stamp::utc(silence.ends_at)));
+    out.extend_from_slice(caches.ends_at.text(Stamp::utc(silence.ends_at)));
     // The schema has only one matcher set, but peers can gossip a silence with several. `matchers`
     // holds the first, so that clients can parse the list, and the extension `matcherSets` all.
     out.extend_from_slice(b"\",\"matchers\":");
@@ -302,7 +302,7 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
         list(out, sets, matcher_set);
     }
     out.extend_from_slice(b",\"startsAt\":\"");
-    out.extend_from_slice(pen.starts_at.text(Stamp::utc(silence.starts_at)));
+    out.extend_from_slice(caches.starts_at.text(Stamp::utc(silence.starts_at)));
     out.extend_from_slice(b"\"}");
 }
 
@@ -323,13 +323,13 @@ fn matcher_set(out: &mut Vec<u8>, set: &Matchers) {
 
 fn list<T>(out: &mut Vec<u8>, items: &[T], mut write: impl FnMut(&mut Vec<u8>, &T)) {
     for (i, item) in items.iter().enumerate() {
-        part(out, i);
+        separator(out, i);
         write(out, item);
     }
     out.extend_from_slice(if items.is_empty() { b"[]" } else { b"]" });
 }
 
 /// Writes `[` before the first element of a list and `,` before any other.
-fn part(out: &mut Vec<u8>, index: usize) {
+fn separator(out: &mut Vec<u8>, index: usize) {
     out.push(if index == 0 { b'[' } else { b',' });
 }

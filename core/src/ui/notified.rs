@@ -4,7 +4,7 @@ use alloc::{string::String, sync::Arc, vec::Vec};
 
 use maud::{Markup, html};
 
-use super::{Context, layout::sign_for, words::short};
+use super::{Context, formatting::short, layout::labelled_icon};
 use crate::{
     alert::Alert,
     group::Group,
@@ -19,42 +19,42 @@ use crate::{
 /// A receiver's notification status for a problem. Receivers are listed in the order of the
 /// variants.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Heard {
+pub(super) enum DeliveryStatus {
     /// The receiver has been failing since this time.
-    Nothing(Timestamp),
+    Failing(Timestamp),
     /// The receiver will be notified at this time.
-    Soon(Timestamp),
+    Pending(Timestamp),
     /// The receiver was notified at this time.
-    Told(Timestamp),
+    Notified(Timestamp),
     /// The time interval with this name mutes the receiver.
     Muted(String),
 }
 
 /// A receiver with its notification status.
 #[derive(Clone, Debug)]
-pub(super) struct To {
+pub(super) struct ReceiverStatus {
     pub(super) receiver: Arc<str>,
-    pub(super) heard: Heard,
+    pub(super) status: DeliveryStatus,
 }
 
 /// Returns the receivers and their status for each row of alerts. Visits every group once, and
 /// examines only those that contain alerts of the rows.
-pub(super) fn to_whom(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec<To>> {
-    let mut places: Vec<u32> = Vec::new();
+pub(super) fn receiver_statuses(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec<ReceiverStatus>> {
+    let mut row_numbers: Vec<u32> = Vec::new();
     for (row, alerts) in (1..).zip(rows) {
         for id in *alerts {
             let at = id.0 as usize;
-            if places.len() <= at {
-                places.resize(at + 1, 0);
+            if row_numbers.len() <= at {
+                row_numbers.resize(at + 1, 0);
             }
-            places[at] = row;
+            row_numbers[at] = row;
         }
     }
-    let mut found: Vec<Vec<To>> = rows.iter().map(|_| Vec::new()).collect();
+    let mut found: Vec<Vec<ReceiverStatus>> = rows.iter().map(|_| Vec::new()).collect();
     for (_, group) in cx.view.groups.iter() {
         let mut met: Vec<(u32, Vec<AlertId>)> = Vec::new();
         for id in group.members.iter() {
-            let row = places.get(id.0 as usize).copied().unwrap_or(0);
+            let row = row_numbers.get(id.0 as usize).copied().unwrap_or(0);
             if row == 0 {
                 continue;
             }
@@ -64,28 +64,28 @@ pub(super) fn to_whom(cx: Context<'_>, rows: &[&[AlertId]]) -> Vec<Vec<To>> {
             }
         }
         for (row, alerts) in met {
-            let Some(heard) = heard(cx, group, &alerts) else { continue };
+            let Some(status) = delivery_status(cx, group, &alerts) else { continue };
             let receiver = cx.view.config.tree.route(group.route).receiver.clone();
             let all = &mut found[row as usize - 1];
             match all.iter_mut().find(|to| to.receiver == receiver) {
-                None => all.push(To { receiver, heard }),
-                Some(to) => merge(&mut to.heard, heard),
+                None => all.push(ReceiverStatus { receiver, status }),
+                Some(to) => merge(&mut to.status, status),
             }
         }
     }
     for all in &mut found {
-        all.sort_by(|a, b| a.heard.cmp(&b.heard).then_with(|| a.receiver.cmp(&b.receiver)));
+        all.sort_by(|a, b| a.status.cmp(&b.status).then_with(|| a.receiver.cmp(&b.receiver)));
     }
     found
 }
 
 /// Merges a receiver's status across groups. Unless it is failing, one notified group is enough.
-fn merge(known: &mut Heard, other: Heard) {
-    let rank = |heard: &Heard| match heard {
-        Heard::Nothing(_) => 0,
-        Heard::Told(_) => 1,
-        Heard::Soon(_) => 2,
-        Heard::Muted(_) => 3,
+fn merge(known: &mut DeliveryStatus, other: DeliveryStatus) {
+    let rank = |status: &DeliveryStatus| match status {
+        DeliveryStatus::Failing(_) => 0,
+        DeliveryStatus::Notified(_) => 1,
+        DeliveryStatus::Pending(_) => 2,
+        DeliveryStatus::Muted(_) => 3,
     };
     if rank(&other) < rank(known) {
         *known = other;
@@ -94,17 +94,21 @@ fn merge(known: &mut Heard, other: Heard) {
 
 /// Returns the status of a group's receiver for some of its alerts; `None` if the receiver has no
 /// integrations.
-pub(super) fn heard(cx: Context<'_>, group: &Group, alerts: &[AlertId]) -> Option<Heard> {
+pub(super) fn delivery_status(
+    cx: Context<'_>,
+    group: &Group,
+    alerts: &[AlertId],
+) -> Option<DeliveryStatus> {
     let view = cx.view;
     let route = view.config.tree.route(group.route);
-    let told = view.told(group);
-    if told.is_empty() {
+    let entries = view.told(group);
+    if entries.is_empty() {
         return None;
     }
     let hashes: Vec<u64> =
         alerts.iter().filter_map(|id| Some(view.alerts.get(id.0)?.nflog_hash)).collect();
     let (mut last, mut fails) = (None, None);
-    for (integration, entry) in told {
+    for (integration, entry) in entries {
         let knows = |entry: &&crate::nflog::Entry| {
             hashes.iter().any(|hash| entry.firing.binary_search(hash).is_ok())
         };
@@ -118,34 +122,38 @@ pub(super) fn heard(cx: Context<'_>, group: &Group, alerts: &[AlertId]) -> Optio
         }
     }
     if let Some(since) = fails {
-        return Some(Heard::Nothing(since));
+        return Some(DeliveryStatus::Failing(since));
     }
     if let Some(at) = last {
-        return Some(Heard::Told(at));
+        return Some(DeliveryStatus::Notified(at));
     }
     if let Some(interval) = view.muted_by(group, cx.now).first() {
-        return Some(Heard::Muted(String::from(&**interval)));
+        return Some(DeliveryStatus::Muted(String::from(&**interval)));
     }
-    Some(Heard::Soon(view.wall_at(group.next_flush)))
+    Some(DeliveryStatus::Pending(view.wall_at(group.next_flush)))
 }
 
-impl To {
+impl ReceiverStatus {
     /// Renders the receiver with an icon for its status.
     pub(super) fn show(&self, cx: Context<'_>) -> Markup {
         let name = short(&self.receiver, 60);
-        let (class, sign, meaning, more) = match &self.heard {
-            Heard::Nothing(since) => {
+        let (class, icon, meaning, more) = match &self.status {
+            DeliveryStatus::Failing(since) => {
                 ("to bad", "bad", alloc::format!("failing for {}", cx.age(*since)), None)
             }
-            Heard::Soon(at) => ("to", "wait", "will be notified".into(), Some(cx.wait(*at))),
-            Heard::Told(at) => ("to", "ok", alloc::format!("notified {} ago", cx.age(*at)), None),
-            Heard::Muted(interval) => {
+            DeliveryStatus::Pending(at) => {
+                ("to", "wait", "will be notified".into(), Some(cx.wait(*at)))
+            }
+            DeliveryStatus::Notified(at) => {
+                ("to", "ok", alloc::format!("notified {} ago", cx.age(*at)), None)
+            }
+            DeliveryStatus::Muted(interval) => {
                 ("to", "hush", alloc::format!("muted by {interval}"), Some("muted".into()))
             }
         };
         html! {
             span class=(class) title=(meaning) {
-                (sign_for(sign, &meaning)) bdi { (name) }
+                (labelled_icon(icon, &meaning)) bdi { (name) }
                 @if let Some(more) = more { " " (more) }
             }
         }
@@ -153,7 +161,7 @@ impl To {
 }
 
 /// Renders up to two receivers. Failing ones come first.
-pub(super) fn show(cx: Context<'_>, all: &[To]) -> Markup {
+pub(super) fn show(cx: Context<'_>, all: &[ReceiverStatus]) -> Markup {
     let room = if all.len() > 2 { 1 } else { 2 };
     let rest = all.len().saturating_sub(room);
     html! {
@@ -168,43 +176,43 @@ pub(super) fn show(cx: Context<'_>, all: &[To]) -> Markup {
 
 /// The label that marks a silence as an acknowledgement and holds the user's name. No alert matches
 /// such a silence, but it is stored, replicated and expired like any other.
-const ON_IT: &str = "campana_on_it";
+const ACK_LABEL: &str = "campana_on_it";
 
 /// An acknowledgement of a problem.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct OnIt<'a> {
+pub(super) struct Ack<'a> {
     pub(super) silence: &'a Silence,
     pub(super) who: &'a str,
 }
 
 /// Returns whether a silence is an acknowledgement.
-pub(super) fn is_mark(silence: &Silence) -> bool {
-    mark(silence).is_some()
+pub(super) fn is_ack(silence: &Silence) -> bool {
+    ack_matcher(silence).is_some()
 }
 
-fn mark(silence: &Silence) -> Option<&Matcher> {
+fn ack_matcher(silence: &Silence) -> Option<&Matcher> {
     let [set] = &silence.matcher_sets[..] else { return None };
-    set.iter().find(|it| it.name() == ON_IT && it.op() == Op::Equal && !it.value().is_empty())
+    set.iter().find(|it| it.name() == ACK_LABEL && it.op() == Op::Equal && !it.value().is_empty())
 }
 
 /// Returns the active acknowledgements.
-pub(super) fn marks(view: &View, now: Timestamp) -> Vec<OnIt<'_>> {
-    let there = view.silences.iter().filter(|silence| silence.state(now) == Phase::Active);
-    there.filter_map(|silence| Some(OnIt { silence, who: mark(silence)?.value() })).collect()
+pub(super) fn acks(view: &View, now: Timestamp) -> Vec<Ack<'_>> {
+    let active = view.silences.iter().filter(|silence| silence.state(now) == Phase::Active);
+    active.filter_map(|silence| Some(Ack { silence, who: ack_matcher(silence)?.value() })).collect()
 }
 
 /// Finds the acknowledgement of an alert. One that predates the alert's start does not apply.
-pub(super) fn on_it<'a>(marks: &[OnIt<'a>], alert: &Alert) -> Option<OnIt<'a>> {
-    let fits = |mark: &&OnIt<'_>| {
-        let set = &mark.silence.matcher_sets[0];
-        alert.starts_at.at <= mark.silence.starts_at
-            && set.iter().all(|it| it.name() == ON_IT || it.matches(&alert.labels))
+pub(super) fn find_ack<'a>(acks: &[Ack<'a>], alert: &Alert) -> Option<Ack<'a>> {
+    let fits = |ack: &&Ack<'_>| {
+        let set = &ack.silence.matcher_sets[0];
+        alert.starts_at.at <= ack.silence.starts_at
+            && set.iter().all(|it| it.name() == ACK_LABEL || it.matches(&alert.labels))
     };
-    marks.iter().filter(fits).max_by_key(|mark| mark.silence.starts_at).copied()
+    acks.iter().filter(fits).max_by_key(|ack| ack.silence.starts_at).copied()
 }
 
 /// Returns the matchers that acknowledge `labels`, as JSON for the script.
-pub(super) fn mark_for(labels: &Labels) -> String {
+pub(super) fn ack_json(labels: &Labels) -> String {
     let mut json = crate::wire::json::Json::default();
     json.list(labels.iter(), |json, (name, value)| {
         json.object(|json| {

@@ -11,9 +11,9 @@ use alloc::{
 };
 
 use super::{
-    Ahead, Query, Response, Side, Site, ahead, health,
-    query::Ask,
-    rest::{self, ITEM_BYTES, Rest},
+    Ahead, Query, Response, Side, Site, forecast, health,
+    query::QueryKind,
+    stream::{self, ITEM_BYTES, Rest},
 };
 use crate::{
     label::Matcher,
@@ -46,72 +46,72 @@ impl Query {
         side: &Side<'_>,
         piece: usize,
     ) -> (Response, Option<Rest>) {
-        let response = match &self.ask {
-            Ask::Metrics(names) => {
+        let response = match &self.kind {
+            QueryKind::Metrics(names) => {
                 return (metrics(view, now, side, names).handler(self.handler), None);
             }
-            Ask::Ready { has_body } => {
+            QueryKind::Ready { has_body } => {
                 return (ready(view, *has_body).handler(self.handler), None);
             }
-            Ask::Status => Response::json(200, status(site, view)),
-            Ask::History(question) => question.answer(self.history_files(view, now), view, now),
-            Ask::Health => Response::json(200, health::health(view, now)),
-            Ask::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
-            Ask::Alerts(filter) => {
+            QueryKind::Status => Response::json(200, status(site, view)),
+            QueryKind::History(query) => query.respond(self.history_files(view, now), view, now),
+            QueryKind::Health => Response::json(200, health::health(view, now)),
+            QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
+            QueryKind::Alerts(filter) => {
                 let list = Rest::alerts(view.clone(), filter, now, side.give_way);
                 return self.list(site, list, piece);
             }
-            Ask::Groups(filter) => {
+            QueryKind::Groups(filter) => {
                 let list = Rest::groups(view.clone(), filter, now, side.give_way);
                 return self.list(site, list, piece);
             }
-            Ask::Silences(states, filter) => {
+            QueryKind::Silences(states, filter) => {
                 let silences = view.silences.list(now, *states, filter);
                 return self.list(site, Rest::silences(silences, now), piece);
             }
-            Ask::Page(page, offset, prefix) => {
+            QueryKind::Page(page, offset, prefix) => {
                 let page = (&**page, *offset, &**prefix);
                 let response = super::page::render(site, self, page, view, now, side.foresee);
                 return (response.handler(self.handler), None);
             }
-            Ask::Asset(asset) => {
+            QueryKind::Asset(asset) => {
                 return (super::page::asset(*asset).handler(self.handler), None);
             }
-            Ask::Explain(fingerprint) => {
+            QueryKind::Explain(fingerprint) => {
                 let alert = view.alert_by_print(fingerprint);
                 let forecast = alert.map(|(id, _)| (side.foresee)(view, now, Ahead::Alert(id)));
                 let text = explain(view, now, fingerprint, forecast.as_ref(), |json, forecast| {
                     json.key("forecast");
-                    ahead::of_alert(json, view, now, forecast);
+                    forecast::of_alert(json, view, now, forecast);
                 });
                 text.map_or_else(|| Response::empty(404), |text| Response::json(200, text))
             }
-            Ask::Forecast(draft) => {
+            QueryKind::Forecast(draft) => {
                 if let Err(error) = draft.check(now, site.mode) {
-                    return (self.dressed(site, Response::message(400, &error.to_string())), None);
+                    return (self.finish(site, Response::message(400, &error.to_string())), None);
                 }
                 let mut json = Json::default();
                 let forecast = (side.foresee)(view, now, Ahead::Silence(draft));
-                ahead::of_silence(&mut json, view, draft, &forecast);
+                forecast::of_silence(&mut json, view, draft, &forecast);
                 Response::json(200, json.text)
             }
-            Ask::Silence(id) => match view.silences.get(id) {
-                Some(it) => Response::json_bytes(200, rest::one_silence(it, now)),
+            QueryKind::Silence(id) => match view.silences.get(id) {
+                Some(it) => Response::json_bytes(200, stream::one_silence(it, now)),
                 None => Response::empty(404),
             },
         };
-        (self.dressed(site, response), None)
+        (self.finish(site, response), None)
     }
 
     /// Writes the first chunk of a list.
     fn list(&self, site: &Site, mut rest: Rest, piece: usize) -> (Response, Option<Rest>) {
         let mut body = Vec::with_capacity(rest.likely_len().min(piece.saturating_add(ITEM_BYTES)));
         let is_long = rest.write(&mut body, piece);
-        (self.dressed(site, Response::json_bytes(200, body)), is_long.then_some(rest))
+        (self.finish(site, Response::json_bytes(200, body)), is_long.then_some(rest))
     }
 
-    fn dressed(&self, site: &Site, response: Response) -> Response {
-        site.origins.dress(response.handler(self.handler), self.allowed.clone())
+    fn finish(&self, site: &Site, response: Response) -> Response {
+        site.origins.add_api_headers(response.handler(self.handler), self.allowed.clone())
     }
 }
 
@@ -120,7 +120,7 @@ impl Query {
 /// gossip is merely settling it is ready, as Alertmanager always is.
 fn ready(view: &View, has_body: bool) -> Response {
     if !view.cluster.as_ref().is_some_and(|cluster| cluster.awaits_state) {
-        return super::fine(has_body);
+        return super::ok_response(has_body);
     }
     let text = "Waiting for cluster state sync (silences and notification log).\n";
     let response = Response::empty(503).header("Content-Type", "text/plain; charset=utf-8");

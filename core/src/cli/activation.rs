@@ -6,7 +6,7 @@ use core::ops::Range;
 use crate::limits::HANDED_SOCKETS_MAX;
 
 /// The first file descriptor that the service manager passes.
-const FIRST: i32 = 3;
+const FIRST_FD: i32 = 3;
 
 /// Returns the file descriptors passed to the process `pid`, given the values of `LISTEN_PID` and
 /// `LISTEN_FDS`.
@@ -19,13 +19,15 @@ pub fn handed_over(
     listen_fds: Option<&str>,
 ) -> Result<Range<i32>, String> {
     let none = "no socket activation file descriptors found";
-    let (Some(meant), Some(count)) = (listen_pid, listen_fds) else { return Err(none.into()) };
-    if meant.parse() != Ok(pid) {
+    let (Some(target_pid), Some(count)) = (listen_pid, listen_fds) else { return Err(none.into()) };
+    if target_pid.parse() != Ok(pid) {
         return Err(format!("{none}: LISTEN_PID is not this process"));
     }
     match count.parse::<u32>() {
         Ok(0) => Err(none.into()),
-        Ok(count) if count <= HANDED_SOCKETS_MAX => Ok(FIRST..FIRST.saturating_add_unsigned(count)),
+        Ok(count) if count <= HANDED_SOCKETS_MAX => {
+            Ok(FIRST_FD..FIRST_FD.saturating_add_unsigned(count))
+        }
         _ => Err(format!("{none}: LISTEN_FDS must be a number up to {HANDED_SOCKETS_MAX}")),
     }
 }
@@ -35,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_meant_for_this_process_is_taken() {
+    fn only_sockets_for_this_process_are_accepted() {
         assert_eq!(handed_over(7, Some("7"), Some("2")), Ok(3..5));
         for (pid, fds) in [
             (None, None),

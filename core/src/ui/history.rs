@@ -14,8 +14,8 @@ use super::{
     Context,
     filter::Filters,
     filters,
-    layout::{self, Head, Tab, errors, keep, sign},
-    words::{grouped, short},
+    formatting::{grouped, short},
+    layout::{self, Head, Tab, errors, icon, keep},
 };
 use crate::{
     history::{Asked, Gap, Past},
@@ -137,7 +137,7 @@ impl Choice {
 pub(super) fn page(cx: Context<'_>, choice: &Choice, files: Vec<(String, Vec<u8>)>) -> Markup {
     let mut filters = filters(cx.about, &choice.filters);
     let words = filters.search(cx.about.mode, cx.view, &choice.typed);
-    if !cx.remembers {
+    if !cx.has_history {
         let main = html! {
             h1 { "History" }
             p {
@@ -270,7 +270,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters, words: &str) -> M
         form.find #search role="search" method="get" action=(cx.link("/history", &[])) {
             (keep(&kept)) (keep(&range)) (keep(receiver))
             div.box {
-                (sign("find"))
+                (icon("find"))
                 @for (at, text) in filters.shown.iter().enumerate() {
                     @let shown = short(text, CHIP_TEXT_MAX);
                     span.chip {

@@ -17,8 +17,8 @@ use crate::{
     ui::{
         Context,
         filter::Filters,
-        problems::{Together, WORST, rank_of},
-        words::{long, severity_of, short},
+        formatting::{long, severity_of, short},
+        problems::{GroupingLabels, SEVERITIES, rank_of},
     },
     view::noise::{Clock, Report},
 };
@@ -42,12 +42,12 @@ pub(super) struct Lane {
     /// When one was silenced, and by whom.
     pub(super) silenced: Vec<(i64, i64, String)>,
     /// The notifications: when, to which receiver, and whether they were delivered.
-    pub(super) told: Vec<(i64, String, bool)>,
+    pub(super) notifications: Vec<(i64, String, bool)>,
 }
 
 /// The totals of a period.
 #[derive(Default)]
-pub(super) struct Sums {
+pub(super) struct Totals {
     /// Distinct alerts that fired.
     pub(super) alerts: usize,
     pub(super) notifications: usize,
@@ -84,24 +84,24 @@ impl<'a> Selection<'a> {
         let is_filtered =
             !asked.matchers.is_empty() || !receiver.is_empty() || chosen.contains(&false);
 
-        let is_its = |told: &Told| receiver.is_empty() || *past.text(told.receiver) == *receiver;
+        let is_its = |sent: &Told| receiver.is_empty() || *past.text(sent.receiver) == *receiver;
         let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
         let notifications = events.filter_map(|event| match event.what {
             What::Told(index) => Some((event.at, &past.told[index as usize])),
             _ => None,
         });
-        let has_chosen = |told: &Told| {
-            let alerts = past.told_alerts(told);
+        let has_chosen = |sent: &Told| {
+            let alerts = past.told_alerts(sent);
             alerts.is_empty() && !is_filtered || alerts.iter().any(|it| chosen[it.0 as usize])
         };
         let notifications =
             Vec::from_iter(notifications.filter(|(_, it)| is_its(it) && has_chosen(it)));
         if !receiver.is_empty() {
-            let failed = notifications.iter().filter(|(_, told)| !told.error.is_empty());
-            let failed = failed.flat_map(|(_, told)| past.told_alerts(told)).map(|it| it.0);
+            let failed = notifications.iter().filter(|(_, sent)| !sent.error.is_empty());
+            let failed = failed.flat_map(|(_, sent)| past.told_alerts(sent)).map(|it| it.0);
             let failed: BTreeSet<u32> = failed.collect();
             episodes.retain(|episode| {
-                episode.told.iter().any(|told| is_its(&past.told[*told as usize]))
+                episode.told.iter().any(|index| is_its(&past.told[*index as usize]))
                     || episode.failed > 0 && failed.contains(&episode.alert)
             });
         }
@@ -114,13 +114,14 @@ impl<'a> Selection<'a> {
         let mut lanes: Vec<Lane> = Vec::new();
         let mut by_labels: Map<Vec<u8>, usize> = Map::new();
         let mut by_alert: BTreeMap<u32, usize> = BTreeMap::new();
-        let (mut together, mut packed, mut routes) = (Together::default(), Vec::new(), Vec::new());
+        let (mut grouping, mut packed, mut routes) =
+            (GroupingLabels::default(), Vec::new(), Vec::new());
         for episode in &self.episodes {
             let (labels, _) = &past.alerts[episode.alert as usize];
             let index = *by_alert.entry(episode.alert).or_insert_with(|| {
                 routes.clear();
                 cx.view.config.tree.matches(labels, &mut routes);
-                together.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
+                grouping.pack(cx.view, &routes.as_slice().into(), labels, &mut packed);
                 *by_labels.get_or_insert_with(packed.clone(), || {
                     lanes.push(Lane::new(Labels::from_packed(&packed)));
                     lanes.len() - 1
@@ -128,17 +129,17 @@ impl<'a> Selection<'a> {
             });
             lanes[index].add(past, episode, (since, until));
         }
-        for (at, told) in &self.notifications {
-            let alerts = past.told_alerts(told).iter();
+        for (at, sent) in &self.notifications {
+            let alerts = past.told_alerts(sent).iter();
             let indexes: BTreeSet<_> =
                 alerts.filter_map(|(alert, _)| by_alert.get(alert)).collect();
             for index in indexes {
-                let receiver = past.text(told.receiver).into_owned();
-                lanes[*index].told.push((*at, receiver, told.error.is_empty()));
+                let receiver = past.text(sent.receiver).into_owned();
+                lanes[*index].notifications.push((*at, receiver, sent.error.is_empty()));
             }
         }
         for lane in &mut lanes {
-            lane.told.sort();
+            lane.notifications.sort();
             lane.fired.sort_unstable();
             lane.silenced.sort();
         }
@@ -146,20 +147,20 @@ impl<'a> Selection<'a> {
         lanes
     }
 
-    pub(super) fn sums(&self, cx: Context<'_>) -> Sums {
+    pub(super) fn sums(&self, cx: Context<'_>) -> Totals {
         let receivers = cx.view.config.receivers.iter().filter(|receiver| receiver.used);
         let mut integrations = receivers.flat_map(|receiver| &receiver.integrations);
-        let mut sums = Sums {
+        let mut sums = Totals {
             alerts: self.episodes.iter().map(|it| it.alert).collect::<BTreeSet<u32>>().len(),
             counts_pages: integrations.any(|it| PAGERS.contains(&it.name)),
-            ..Sums::default()
+            ..Totals::default()
         };
-        for (at, told) in self.notifications.iter().filter(|(_, told)| told.error.is_empty()) {
+        for (at, sent) in self.notifications.iter().filter(|(_, sent)| sent.error.is_empty()) {
             sums.notifications += 1;
-            sums.late += usize::from(told.delay() > LATE);
-            let integration = self.past.text(told.integration);
+            sums.late += usize::from(sent.delay() > LATE);
+            let integration = self.past.text(sent.integration);
             let is_page = PAGERS.iter().any(|kind| integration.starts_with(kind))
-                && self.past.told_alerts(told).iter().any(|(_, is_resolved)| !is_resolved);
+                && self.past.told_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
             let is_night = Clock::Offset(cx.offset).is_night(Timestamp::from_micros(*at));
             sums.at_night += usize::from(is_night && (is_page || !sums.counts_pages));
         }
@@ -171,7 +172,7 @@ impl<'a> Selection<'a> {
         let period = (Timestamp::from_micros(self.period.0), Timestamp::from_micros(self.period.1));
         let clock = Clock::Offset(cx.offset);
         let is_chosen = |alert: u32| self.chosen[alert as usize];
-        let report = Report::of_some(self.past, period, &clock, &self.episodes, &is_chosen);
+        let report = Report::of_episodes(self.past, period, &clock, &self.episodes, &is_chosen);
         if self.is_filtered {
             return report;
         }
@@ -183,13 +184,13 @@ impl Lane {
     const fn new(labels: Labels) -> Self {
         Self {
             labels,
-            rank: WORST.len() - 1,
+            rank: SEVERITIES.len() - 1,
             fired: Vec::new(),
             starts_at: i64::MAX,
             alerts: BTreeSet::new(),
             is_firing: false,
             silenced: Vec::new(),
-            told: Vec::new(),
+            notifications: Vec::new(),
         }
     }
 

@@ -132,14 +132,14 @@ pub(super) fn linked(text: &str) -> Markup {
             @if i > 0 { br; }
             @for (j, word) in line.split(' ').enumerate() {
                 @if j > 0 { " " }
-                @if is_link(word) { (outside(word, &html! { (word) }, "")) } @else { (word) }
+                @if is_link(word) { (external_link(word, &html! { (word) }, "")) } @else { (word) }
             }
         }
     }
 }
 
 /// Renders a link to an external site.
-pub(super) fn outside(to: &str, text: &Markup, class: &str) -> Markup {
+pub(super) fn external_link(to: &str, text: &Markup, class: &str) -> Markup {
     let class = (!class.is_empty()).then_some(class);
     html! {
         a class=[class] href=(to) rel="noopener noreferrer nofollow" target="_blank" { (text) }

@@ -80,7 +80,7 @@ impl Drill {
 }
 
 /// Builds the response to a receiver test.
-pub(super) fn answer(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
+pub(super) fn to_response(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
     match result {
         Ok(all) => {
             let mut json = Json::new(Escape::Separators);
@@ -88,10 +88,10 @@ pub(super) fn answer(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
                 json.object(|json| {
                     json.text("integration", &one.integration);
                     json.key("firing");
-                    tried(json, &one.firing);
+                    write_result(json, &one.firing);
                     json.key("resolved");
                     match &one.resolved {
-                        Some(resolved) => tried(json, resolved),
+                        Some(resolved) => write_result(json, resolved),
                         None => json.raw("null"),
                     }
                 });
@@ -112,7 +112,7 @@ pub(super) fn answer(result: &Result<Vec<Drilled>, NoDrill>) -> Response {
     }
 }
 
-fn tried(json: &mut Json, tried: &Tried) {
+fn write_result(json: &mut Json, tried: &Tried) {
     json.object(|json| {
         json.truth("delivered", tried.error.is_none());
         json.number("attempts", i64::from(tried.attempts));

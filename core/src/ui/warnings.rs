@@ -14,27 +14,27 @@ use maud::{Markup, html};
 
 use super::{
     Context,
-    layout::sign,
-    words::{long, plural},
+    formatting::{long, plural},
+    layout::icon,
 };
 use crate::{health::State, time::Timestamp};
 
 /// How long a receiver may fail before a warning is shown, since short failures often clear up.
-const PATIENCE: Duration = Duration::from_secs(120);
+const GRACE_PERIOD: Duration = Duration::from_secs(120);
 
 /// A health warning, with a link to its section of the status page.
-pub(super) struct Trouble {
+pub(super) struct Warning {
     /// The summary, shown in bold.
-    pub(super) what: String,
+    pub(super) summary: String,
     /// The details.
-    pub(super) more: String,
-    place: &'static str,
+    pub(super) details: String,
+    anchor: &'static str,
 }
 
-impl Trouble {
+impl Warning {
     /// Renders the summary in bold, followed by the details.
     pub(super) fn sentences(&self) -> Markup {
-        html! { b { (self.what) "." } @if !self.more.is_empty() { " " (self.more) "." } }
+        html! { b { (self.summary) "." } @if !self.details.is_empty() { " " (self.details) "." } }
     }
 }
 
@@ -67,44 +67,44 @@ pub(super) fn failing(cx: Context<'_>) -> Vec<Failing> {
 }
 
 /// Returns all health warnings. A receiver counts once it has been failing for `grace_period`.
-pub(super) fn find(cx: Context<'_>, patience: Duration) -> Vec<Trouble> {
+pub(super) fn find(cx: Context<'_>, grace_period: Duration) -> Vec<Warning> {
     let mut all = Vec::new();
-    for it in failing(cx).into_iter().filter(|it| cx.now.since(it.since) >= patience) {
+    for it in failing(cx).into_iter().filter(|it| cx.now.since(it.since) >= grace_period) {
         let waits = match it.waiting {
             0 => String::new(),
             1 => "; 1 notification is pending".to_string(),
             count => format!("; {count} notifications are pending"),
         };
-        all.push(Trouble {
-            what: format!("Receiver {} is failing", it.receiver),
-            more: format!("The first failure was {} ago{waits}", long(cx.now.since(it.since))),
-            place: "#receivers",
+        all.push(Warning {
+            summary: format!("Receiver {} is failing", it.receiver),
+            details: format!("The first failure was {} ago{waits}", long(cx.now.since(it.since))),
+            anchor: "#receivers",
         });
     }
     if let Some(error) = &cx.view.disk.error {
-        all.push(Trouble {
-            what: "Changes cannot be written to disk".to_string(),
-            more: format!("They will be lost if the server stops: {error}"),
-            place: "#storage",
+        all.push(Warning {
+            summary: "Changes cannot be written to disk".to_string(),
+            details: format!("They will be lost if the server stops: {error}"),
+            anchor: "#storage",
         });
     }
     if cx.view.metrics.has_failed_to_reload() {
-        all.push(Trouble {
-            what: "The configuration reload failed".to_string(),
-            more: "The previous configuration is still active; see the log for the error"
+        all.push(Warning {
+            summary: "The configuration reload failed".to_string(),
+            details: "The previous configuration is still active; see the log for the error"
                 .to_string(),
-            place: "#configuration",
+            anchor: "#configuration",
         });
     }
     if let Some(cluster) = cx.view.cluster.as_ref().filter(|cluster| cluster.failed_peers > 0) {
-        all.push(Trouble {
-            what: format!(
+        all.push(Warning {
+            summary: format!(
                 "{} {} unreachable",
                 plural(cluster.failed_peers, "cluster member"),
                 if cluster.failed_peers == 1 { "is" } else { "are" }
             ),
-            more: String::new(),
-            place: "#members",
+            details: String::new(),
+            anchor: "#members",
         });
     }
     all
@@ -112,22 +112,22 @@ pub(super) fn find(cx: Context<'_>, patience: Duration) -> Vec<Trouble> {
 
 /// Renders the health warnings at the top of a page, in at most two lines.
 pub(super) fn show(cx: Context<'_>) -> Markup {
-    let all = find(cx, PATIENCE);
+    let all = find(cx, GRACE_PERIOD);
     let room = if all.len() > 2 { 1 } else { 2 };
     html! {
         @if !all.is_empty() {
             ul.trouble aria-label="Server health warnings" {
                 @for it in all.iter().take(room) {
                     li {
-                        (sign("critical"))
+                        (icon("critical"))
                         span {
                             (it.sentences()) " "
-                            a href=(cx.link("/status", &[]) + it.place) { "Details" }
+                            a href=(cx.link("/status", &[]) + it.anchor) { "Details" }
                         }
                     }
                 }
                 @if all.len() > room {
-                    li { (sign("critical")) span {
+                    li { (icon("critical")) span {
                         "and " (all.len() - room) " more: " a href=(cx.link("/status", &[])) {
                             "Status"
                         }
