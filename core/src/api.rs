@@ -1,25 +1,25 @@
-//! HTTP requests to calls, queries and responses: Alertmanager's API v2 and what is around it.
+//! The HTTP layer: Alertmanager's API v2 and the endpoints around it. Turns requests into calls,
+//! queries and responses.
 //!
-//! A runtime reads the head of a request and asks [`Site::admit`]; reads the body, if it may;
-//! hands both to [`Site::handle`]; and does what the [`Action`] says: send a response, put a call
-//! to the node and send [`Site::reply`], or answer a query over the node's view. Nothing here
-//! keeps state, so any thread may do it.
+//! A runtime reads the request head and passes it to [`Site::admit`]. If the request is admitted,
+//! the runtime reads the body, passes both to [`Site::handle`] and performs the resulting
+//! [`Action`]: it sends a response, makes a call to the node and sends [`Site::reply`], or runs a
+//! query on the node's view. None of these steps keeps state, so they can run on any thread.
 //!
-//! Statuses, bodies, headers and the order of checks are Alertmanager's, down to its framework's
-//! habits, because clients parse them. It departs in a few places, each to the better: bodies have
-//! a limit (413), a `null` where an alert or a matcher should be is a 400 and does not end the
-//! connection, and a silence with several matcher sets does not break the list of silences: its
-//! `matchers` are those of the first set, and `matcherSets` holds all of them.
+//! Status codes, bodies, headers and the order of checks match Alertmanager, including the quirks
+//! of its framework, because clients depend on them. There are a few deliberate differences. Bodies
+//! have a size limit (413). A `null` in place of an alert or a matcher yields a 400 instead of a
+//! closed connection. A silence with several matcher sets does not break the silence list:
+//! `matchers` holds its first set and `matcherSets` holds all of them.
 //!
-//! Tools look at `versionInfo.version` of the status and want a version of Alertmanager they know,
-//! so it shows the one whose behaviour this is; `branch` says `campana`, and `revision` holds
+//! Tools expect a known Alertmanager version in `versionInfo.version` of the status, so that field
+//! holds the version that campana is compatible with. `branch` is `campana`, and `revision` holds
 //! campana's own version.
 
-mod ahead;
-mod answer;
 mod call;
 mod decode;
-mod drill;
+mod eviction;
+mod forecast;
 pub mod frame;
 mod guard;
 mod head;
@@ -29,12 +29,13 @@ mod json;
 mod mount;
 mod origin;
 mod page;
-mod places;
 mod query;
+mod receiver_test;
 mod refusals;
+mod respond;
 mod response;
-mod rest;
 mod route;
+mod stream;
 #[cfg(test)]
 mod tests;
 mod uri;
@@ -53,22 +54,22 @@ use core::time::Duration;
 
 pub use self::{
     call::{Call, Reply},
-    drill::{Drill, Drilled, NoDrill, Tried},
+    eviction::{Place, Places},
     guard::{Checked, Guard, Proof},
     head::Head,
-    places::{Place, Places},
     query::Query,
+    receiver_test::{Drill, Drilled, NoDrill, Tried},
     refusals::RefusalLog,
     response::{PLAIN_ON_TLS, Response},
-    rest::Rest,
+    stream::Rest,
     what_if::WhatIfAsk,
 };
 use self::{
     decode::Refusal,
-    history::Question,
+    history::HistoryQuery,
     mount::Mount,
     origin::Origins,
-    query::{Ask, Params},
+    query::{Params, QueryKind},
     route::{Endpoint, Operation, Target, route},
 };
 use crate::{
@@ -84,7 +85,7 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// The HTTP side of one process: what does not change while it runs.
+/// The HTTP request handler of a process, with the settings that are fixed at startup.
 #[derive(Clone, Debug)]
 pub struct Site {
     mount: Mount,
@@ -92,77 +93,76 @@ pub struct Site {
     get_max: usize,
     timeout: Option<Duration>,
     build: Build,
-    /// What the status shows as the revision.
+    /// The revision that the status endpoint reports.
     revision: String,
     origins: Origins,
-    /// Where history is kept; empty if none is.
+    /// The directory of the history files; empty if history is disabled.
     storage: String,
 }
 
-/// What to do with a request whose head has arrived.
+/// The decision about a request, based on its head alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Admit {
-    /// Send this and read no body.
+    /// Send this response without reading the body.
     Respond(Response),
-    /// Read the body and hand it to [`Site::handle`]; send [`Site::body_too_large`] when it is
-    /// longer than this.
+    /// Read the body and pass it to [`Site::handle`]. Send [`Site::body_too_large`] if it exceeds
+    /// the limit.
     Read {
-        /// Most bytes of the body.
+        /// The maximum body size in bytes.
         body_max: usize,
     },
 }
 
-/// What a request came to.
+/// The result of handling a request.
 #[derive(Clone, Debug)]
 pub struct Handled {
-    /// What to do.
+    /// The action for the runtime to perform.
     pub action: Action,
-    /// What to log.
+    /// The events to log.
     pub events: Vec<Event>,
 }
 
-/// What a request asks the runtime to do.
+/// The action that the runtime must perform for a request.
 #[derive(Clone, Debug)]
 pub enum Action {
-    /// Send this.
+    /// Send this response.
     Respond(Response),
-    /// Put this to the node, and send [`Site::reply`] for its answer.
+    /// Pass this call to the node, and send [`Site::reply`] for its reply.
     Call(Call),
-    /// Send [`Query::answer`], or [`Query::begin`] and what goes on.
+    /// Send [`Query::answer`], or stream the response with [`Query::begin`].
     Query(Query),
 }
 
-/// What an answer needs beside the node's state: what a scrape shows of the process, and how to
-/// give way.
+/// The inputs of a query other than the node's state: process metrics and runtime callbacks.
 #[derive(Clone, Copy, Debug)]
 pub struct Side<'a> {
-    /// The counts of the HTTP side.
+    /// The HTTP request metrics.
     pub traffic: &'a Traffic,
-    /// The figures of the process.
+    /// The process metrics.
     pub process: Process,
-    /// Packets of peers that the runtime dropped since the node had too much to do.
+    /// The number of gossip packets that the runtime dropped because the node was overloaded.
     pub packets_dropped: u64,
-    /// Called every few tenths of a millisecond while a long list is put together, so that what
-    /// waits for the same core gets its turn. Nothing is locked meanwhile.
+    /// Yields the CPU to other work on the same core. Called every few tenths of a millisecond
+    /// while a long list is built, with no lock held.
     pub give_way: fn(),
-    /// Says what comes next; it stands above this layer.
+    /// Computes forecasts. It is a callback because the simulation is in a higher layer.
     pub foresee: Foresee,
 }
 
-/// Says what comes next.
+/// A function that forecasts notifications by simulating the node.
 pub type Foresee = fn(&Arc<View>, Timestamp, Ahead<'_>) -> Forecast;
 
-/// What is to be foreseen.
+/// The subject of a forecast.
 #[derive(Clone, Copy, Debug)]
 pub enum Ahead<'a> {
-    /// What will be told about an alert.
+    /// The future notifications about an alert.
     Alert(AlertId),
-    /// What a silence will hold back.
+    /// The notifications that a silence would suppress.
     Silence(&'a Draft),
 }
 
 impl Site {
-    /// Makes the HTTP side of a process on a host with `cores` cores.
+    /// Creates the request handler for a host with `cores` cores.
     pub fn new(options: &Options, external: &ExternalUrl, cores: usize) -> Self {
         let features = &options.features;
         let mode = match (features.classic_mode, features.utf8_strict_mode) {
@@ -187,17 +187,17 @@ impl Site {
         }
     }
 
-    /// Returns how many GET requests may run at once.
+    /// Returns the maximum number of concurrent GET requests.
     pub const fn get_max(&self) -> usize {
         self.get_max
     }
 
-    /// Returns how long a request may take.
+    /// Returns the request timeout, if there is one.
     pub const fn timeout(&self) -> Option<Duration> {
         self.timeout
     }
 
-    /// Decides about a request by its head alone.
+    /// Admits or rejects a request based on its head alone.
     pub fn admit(&self, head: &Head<'_>) -> Admit {
         let target = match self.target(head) {
             Ok(target) => target,
@@ -208,7 +208,7 @@ impl Site {
             Endpoint::V2(Operation::PostSilence | Operation::Forecast) => SILENCE_BODY_MAX,
             Endpoint::V2(Operation::PostSilences) => SILENCES_BODY_MAX,
             Endpoint::V2(Operation::AskWhatIf) | Endpoint::AskWhatIf => ALERTS_BODY_MAX,
-            // Nobody looks at these bodies; they are read to keep the connection usable.
+            // These bodies are ignored; they are read to keep the connection usable.
             _ => OTHER_BODY_MAX,
         };
         let response = match target.endpoint {
@@ -224,25 +224,26 @@ impl Site {
             }
             _ => return Admit::Read { body_max },
         };
-        Admit::Respond(self.dress(response.handler(target.handler), head))
+        Admit::Respond(self.add_api_headers(response.handler(target.handler), head))
     }
 
-    /// Decodes and checks a request. Pure; its cost follows the length of the body.
+    /// Decodes and validates a request. Has no side effects; the cost is proportional to the body
+    /// size.
     pub fn handle(&self, head: &Head<'_>, body: &[u8]) -> Handled {
         let respond = |response| Handled { action: Action::Respond(response), events: Vec::new() };
         let target = match self.target(head) {
             Ok(target) => target,
             Err(response) => return respond(response),
         };
-        let query = |ask| {
+        let query = |kind| {
             let handler = target.handler;
             let allowed = self.origins.allowed(head);
-            let action = Action::Query(Query { ask, handler, allowed, past: None });
+            let action = Action::Query(Query { kind, handler, allowed, history: None });
             Handled { action, events: Vec::new() }
         };
         match target.endpoint {
             Endpoint::Page => match page::find(self, head) {
-                Some(page) => query(Ask::Page(
+                Some(page) => query(QueryKind::Page(
                     Box::new(page),
                     page::offset(head),
                     self.mount.link_prefix(head),
@@ -251,24 +252,26 @@ impl Site {
             },
             Endpoint::AskWhatIf => {
                 let action = match page::what_if(body) {
-                    Ok(ask) => Action::Call(Call::WhatIf(ask)),
+                    Ok(request) => Action::Call(Call::WhatIf(request)),
                     Err(response) => Action::Respond(response.handler(target.handler)),
                 };
                 Handled { action, events: Vec::new() }
             }
             Endpoint::Description => {
                 let response = page::description(self, head).handler(target.handler);
-                respond(self.dress(response, head))
+                respond(self.add_api_headers(response, head))
             }
-            Endpoint::Asset(asset) if page::is_known(head, asset) => {
-                respond(page::unchanged(asset).handler(target.handler))
+            Endpoint::Asset(asset) if page::is_cached(head, asset) => {
+                respond(page::not_modified(asset).handler(target.handler))
             }
-            Endpoint::Asset(asset) => query(Ask::Asset(asset)),
-            Endpoint::Healthy => respond(fine(head.method != "HEAD").handler(target.handler)),
-            Endpoint::Ready => query(Ask::Ready { has_body: head.method != "HEAD" }),
+            Endpoint::Asset(asset) => query(QueryKind::Asset(asset)),
+            Endpoint::Healthy => {
+                respond(ok_response(head.method != "HEAD").handler(target.handler))
+            }
+            Endpoint::Ready => query(QueryKind::Ready { has_body: head.method != "HEAD" }),
             Endpoint::Metrics => {
                 let params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
-                query(Ask::Metrics(params.all("name[]").map(String::from).collect()))
+                query(QueryKind::Metrics(params.all("name[]").map(String::from).collect()))
             }
             Endpoint::Reload => {
                 let params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
@@ -278,14 +281,14 @@ impl Site {
             Endpoint::V1 => v1(head, &target),
             Endpoint::V2(operation) => {
                 let mut events = Vec::new();
-                // The head of a request over HTTP/2 need not tell that a body follows.
+                // An HTTP/2 request head does not have to announce a body.
                 let done = if !body.is_empty() && !head.has_body() && !head.has_json() {
                     Err(not_json(head))
                 } else {
                     self.operate(head, body, operation, &target, &mut events)
                 };
                 let action = done.unwrap_or_else(|response| {
-                    Action::Respond(self.dress(response.handler(target.handler), head))
+                    Action::Respond(self.add_api_headers(response.handler(target.handler), head))
                 });
                 if let Action::Respond(response) = &action {
                     events.push(refused(head, response));
@@ -295,11 +298,11 @@ impl Site {
         }
     }
 
-    /// Makes the response that tells a client the node's answer to its call.
+    /// Converts the node's reply to a call into an HTTP response.
     pub fn reply(&self, head: &Head<'_>, reply: Reply) -> Response {
         let (response, is_v2) = match reply {
             Reply::AlertsPosted(errors) if errors.is_empty() => (Response::empty(200), true),
-            Reply::Drilled(result) => (drill::answer(&result), true),
+            Reply::Drilled(result) => (receiver_test::to_response(&result), true),
             Reply::AlertsPosted(errors) => (Response::message(400, &errors.join("\n")), true),
             Reply::NotStored(text) => (Response::message(503, &text), true),
             Reply::SilenceExpired(Ok(())) => (Response::empty(200), true),
@@ -313,7 +316,7 @@ impl Site {
                 let status = if error == SetError::NotFound { 404 } else { 400 };
                 (Response::message(status, &error.to_string()), true)
             }
-            Reply::SilencesPut(results) => (Response::json(200, imported(&results)), true),
+            Reply::SilencesPut(results) => (Response::json(200, import_results(&results)), true),
             Reply::Rehearsed(Ok(report)) => (Response::json(200, report), false),
             Reply::Reloaded(Ok(())) => (Response::empty(200), false),
             Reply::ReloadedWithWarnings(warnings) => {
@@ -324,17 +327,17 @@ impl Site {
                 (Response::text(500, format!("failed to reload config: {error}\n")), false)
             }
             Reply::WhatIf(result) => match self.target(head).map(|target| target.endpoint) {
-                Ok(Endpoint::AskWhatIf) => (page::asked(self, head, &result), false),
-                _ => (what_if::answer(&result), true),
+                Ok(Endpoint::AskWhatIf) => (page::what_if_redirect(self, head, &result), false),
+                _ => (what_if::to_response(&result), true),
             },
             Reply::Stopping => (Response::text(503, "The server is shutting down.\n"), false),
         };
         let handler = self.target(head).map_or("", |target| target.handler);
         let response = response.handler(handler);
-        if is_v2 { self.dress(response, head) } else { response }
+        if is_v2 { self.add_api_headers(response, head) } else { response }
     }
 
-    /// Makes the response for a GET request that finds too many others under way.
+    /// Returns the response for a GET request that exceeds the concurrency limit.
     pub fn gate_full(&self) -> Response {
         let max = self.get_max;
         let text =
@@ -342,7 +345,7 @@ impl Site {
         Response::text(503, text)
     }
 
-    /// Makes the response for a request that took longer than it may.
+    /// Returns the response for a request that timed out.
     pub fn timed_out(&self) -> Response {
         let timeout = format_go_span(self.timeout.unwrap_or_default());
         Response::empty(503)
@@ -350,12 +353,12 @@ impl Site {
             .body(format!("Exceeded configured timeout of {timeout}.\n"))
     }
 
-    /// Makes the response for a body that is longer than it may be.
+    /// Returns the response for a body that exceeds the size limit.
     pub fn body_too_large(&self) -> Response {
         too_large("the request body is too large")
     }
 
-    /// Finds where a request leads, or answers it, preflights included.
+    /// Routes a request, or returns an immediate response, such as that to a CORS preflight.
     fn target<'a>(&self, head: &Head<'a>) -> Result<Target<'a>, Response> {
         let found = route(&self.mount, head);
         let handler = match &found {
@@ -374,14 +377,14 @@ impl Site {
                 let text = "cross-origin request denied; allow the origin with --web.cors.origin\n";
                 Err(Response { handler, ..Response::text(403, text) })
             }
-            Err(response) if is_v2 => Err(self.dress(response, head)),
+            Err(response) if is_v2 => Err(self.add_api_headers(response, head)),
             found => found,
         }
     }
 
-    /// Adds what every answer of API v2 carries.
-    fn dress(&self, response: Response, head: &Head<'_>) -> Response {
-        self.origins.dress(response, self.origins.allowed(head))
+    /// Adds the headers that every API v2 response carries.
+    fn add_api_headers(&self, response: Response, head: &Head<'_>) -> Response {
+        self.origins.add_api_headers(response, self.origins.allowed(head))
     }
 
     fn operate(
@@ -393,7 +396,7 @@ impl Site {
         events: &mut Vec<Event>,
     ) -> Result<Action, Response> {
         let mut params = Params::new(head.raw_query().unwrap_or_default(), self.mode);
-        let ask = match operation {
+        let kind = match operation {
             Operation::PostAlerts => {
                 let batch = decode::alerts(body, self.mode).map_err(refuse)?;
                 return Ok(Action::Call(Call::PostAlerts(batch)));
@@ -414,44 +417,46 @@ impl Site {
                 return Ok(Action::Call(Call::WhatIf(what_if::read(&params, body)?)));
             }
             Operation::WhatIf => {
-                let ask = WhatIfAsk::Look(what_if::number(&target.id)?);
-                return Ok(Action::Call(Call::WhatIf(ask)));
+                let request = WhatIfAsk::Look(what_if::number(&target.id)?);
+                return Ok(Action::Call(Call::WhatIf(request)));
             }
             Operation::CancelWhatIf => {
-                let ask = WhatIfAsk::Cancel(what_if::number(&target.id)?);
-                return Ok(Action::Call(Call::WhatIf(ask)));
+                let request = WhatIfAsk::Cancel(what_if::number(&target.id)?);
+                return Ok(Action::Call(Call::WhatIf(request)));
             }
-            Operation::Forecast => Ask::Forecast(Box::new(decode::silence(body).map_err(refuse)?)),
+            Operation::Forecast => {
+                QueryKind::Forecast(Box::new(decode::silence(body).map_err(refuse)?))
+            }
             Operation::ExpireSilence => {
                 let id = silence_id(&target.id)?;
                 return Ok(Action::Call(Call::ExpireSilence(Id::from(id))));
             }
-            Operation::Silence => Ask::Silence(silence_id(&target.id)?.to_string()),
-            Operation::Explain => Ask::Explain(target.id.to_string()),
-            Operation::Status => Ask::Status,
-            Operation::Health => Ask::Health,
-            Operation::History(form) if !self.storage.is_empty() => {
-                Ask::History(Box::new(Question::read(&mut params, form)?))
+            Operation::Silence => QueryKind::Silence(silence_id(&target.id)?.to_string()),
+            Operation::Explain => QueryKind::Explain(target.id.to_string()),
+            Operation::Status => QueryKind::Status,
+            Operation::Health => QueryKind::Health,
+            Operation::History(resource) if !self.storage.is_empty() => {
+                QueryKind::History(Box::new(HistoryQuery::read(&mut params, resource)?))
             }
             Operation::History(_) => return Err(no_history()),
-            Operation::Receivers => Ask::Receivers(params.receiver_matchers()?),
-            Operation::Alerts => Ask::Alerts(params.alert_filter()?),
-            Operation::Groups => Ask::Groups(params.alert_filter()?),
+            Operation::Receivers => QueryKind::Receivers(params.receiver_matchers()?),
+            Operation::Alerts => QueryKind::Alerts(params.alert_filter()?),
+            Operation::Groups => QueryKind::Groups(params.alert_filter()?),
             Operation::Silences => {
                 let (states, filter) = params.silences()?;
-                Ask::Silences(states, filter)
+                QueryKind::Silences(states, filter)
             }
         };
         events.append(&mut params.events);
         let handler = target.handler;
         let allowed = self.origins.allowed(head);
-        Ok(Action::Query(Query { ask, handler, allowed, past: None }))
+        Ok(Action::Query(Query { kind, handler, allowed, history: None }))
     }
 }
 
-/// Tells what became of each of many silences: their ids in the order of the request, and what was
-/// wrong with those that have none.
-fn imported(results: &[Result<Id, String>]) -> String {
+/// Returns the result of a silence import as JSON: the IDs in request order, and the errors of the
+/// rejected silences.
+fn import_results(results: &[Result<Id, String>]) -> String {
     let mut json = Json::new(Escape::Separators);
     json.object(|json| {
         let ids = results.iter().map(|result| result.as_ref().map_or("", |id| &*id.0));
@@ -469,7 +474,7 @@ fn imported(results: &[Result<Id, String>]) -> String {
     json.text
 }
 
-/// What is left of the body is not read, so the connection is of no more use.
+/// Returns a 413 response. It closes the connection, because the rest of the body is not read.
 fn too_large(text: &str) -> Response {
     Response::error(413, 413, text).header("Connection", "close")
 }
@@ -488,7 +493,7 @@ fn refuse(refusal: Refusal) -> Response {
     }
 }
 
-/// Checks that a text looks like a UUID: 8-4-4-4-12 hex digits, or 32 of them.
+/// Checks that `id` looks like a UUID: 8-4-4-4-12 hex digits, or 32 without dashes.
 fn silence_id(id: &str) -> Result<&str, Response> {
     let is_dash = |i: usize| matches!(i, 8 | 13 | 18 | 23);
     let is_hex = |b: u8| b.is_ascii_hexdigit();
@@ -522,8 +527,8 @@ fn refused(head: &Head<'_>, response: &Response) -> Event {
     }
 }
 
-/// Says that all is well, to those who ask only for that.
-fn fine(has_body: bool) -> Response {
+/// Returns the response for a successful health or readiness check.
+fn ok_response(has_body: bool) -> Response {
     let body = if has_body { "OK" } else { "" };
     Response::empty(200).header("Content-Type", "text/plain; charset=utf-8").body(body.into())
 }

@@ -1,8 +1,8 @@
-//! Who may use the web side: users with passwords, and a limit on the rate of requests.
+//! Access control for the HTTP server: basic authentication and rate limiting.
 //!
-//! Checking a bcrypt hash takes tens of milliseconds, so it is left to a worker ([`Proof`]), and
-//! what was right once is remembered by a keyed digest. A user who does not exist costs as much as
-//! one who does, and each user as much as the dearest.
+//! Verifying a bcrypt hash takes tens of milliseconds, so a worker does it ([`Proof`]), and
+//! verified credentials are cached as keyed digests. Every check takes as long as one against the
+//! most expensive hash, whether or not the user exists.
 
 use alloc::{collections::VecDeque, format, string::String, sync::Arc};
 use core::iter;
@@ -18,37 +18,36 @@ use crate::{
     time::Instant,
 };
 
-/// The part of a bcrypt hash behind its cost, of a password that nobody knows: it stands for users
-/// who do not exist.
-const NOBODY: &str = "$Dz0kVYQvK1rq3oT8b5nJYuQ7wXh2mCfE9aLsGiR4tUyPpOlKjHgSe";
+/// The salt and digest of a bcrypt hash whose password is unknown. Used for nonexistent users.
+const DUMMY_HASH: &str = "$Dz0kVYQvK1rq3oT8b5nJYuQ7wXh2mCfE9aLsGiR4tUyPpOlKjHgSe";
 
-/// What is known about the web side's users, and how many requests it takes now.
+/// The authentication and rate limit state of the HTTP server.
 #[derive(Debug)]
 pub struct Guard {
     web: Arc<Web>,
-    /// Makes digests worthless to anyone else.
+    /// The secret key that makes the cached digests useless outside this process.
     key: [u8; 32],
-    proven: VecDeque<[u8; 32]>,
-    /// Proofs that were given out and not settled.
+    verified: VecDeque<[u8; 32]>,
+    /// The number of password checks in progress.
     open: usize,
-    tokens: Option<Tokens>,
+    tokens: Option<TokenBucket>,
 }
 
 #[derive(Debug)]
-struct Tokens {
-    /// In nanoseconds of the interval.
+struct TokenBucket {
+    /// The fill level in nanoseconds; one token equals the rate limit's interval.
     level: u128,
     at: Instant,
 }
 
-/// What becomes of a request.
+/// The result of checking a request.
 #[derive(Debug)]
 pub enum Checked {
-    /// It may go on.
+    /// The request may proceed.
     Pass,
-    /// It gets this response.
+    /// The request is rejected with this response.
     Refuse(Response),
-    /// A password is to be checked first; see [`Guard::settle`].
+    /// A password must be verified first; see [`Guard::settle`].
     Verify(Proof),
 }
 
@@ -56,41 +55,41 @@ pub enum Checked {
 #[derive(Clone, Debug)]
 pub struct Proof {
     hash: Secret,
-    /// The cost of the dearest hash of all users.
+    /// The highest bcrypt cost among all users.
     cost_max: u8,
-    /// The password that was given.
+    /// The password that the client sent.
     pub password: Secret,
-    /// Whether the user exists; otherwise no password is right.
+    /// Whether the user exists. If not, every password is rejected.
     is_user: bool,
     digest: [u8; 32],
 }
 
 impl Proof {
-    /// Returns the bcrypt hashes to check the password against. The first decides; the others only
-    /// make all proofs take the same time.
+    /// Returns the bcrypt hashes to verify the password against. Only the first determines the
+    /// result; the others make all checks take the same time.
     pub fn hashes(&self) -> impl Iterator<Item = Secret> {
-        // Each step costs twice the one before, so these add up to what the first lacks.
-        let rest = (cost(&self.hash)..self.cost_max).map(nobody);
+        // Each cost step doubles the time, so these add up to the difference from the maximum.
+        let rest = (cost(&self.hash)..self.cost_max).map(dummy_hash);
         iter::once(self.hash.clone()).chain(rest)
     }
 }
 
 impl Guard {
-    /// Makes a guard; `key` is 32 random bytes.
+    /// Creates a guard. `key` must be 32 random bytes.
     pub fn new(web: Arc<Web>, key: [u8; 32]) -> Self {
-        Self { web, key, proven: VecDeque::new(), open: 0, tokens: None }
+        Self { web, key, verified: VecDeque::new(), open: 0, tokens: None }
     }
 
-    /// Takes other settings. The rate limit stays as it was at the start, as in Alertmanager.
+    /// Applies new settings. As in Alertmanager, the rate limit keeps its value from startup.
     pub fn replace(&mut self, web: Arc<Web>) {
         if *self.web != *web {
             let rate = self.web.rate;
             self.web = Arc::new(Web { rate, ..(*web).clone() });
-            self.proven.clear();
+            self.verified.clear();
         }
     }
 
-    /// Looks at the head of a request.
+    /// Applies the rate limit and authentication to a request head.
     pub fn check(&mut self, now: Instant, head: &Head<'_>) -> Checked {
         if !self.take_token(now) {
             return Checked::Refuse(self.dress(Response::text(429, "Too Many Requests\n")));
@@ -103,9 +102,9 @@ impl Guard {
         };
         let known = self.web.users.get(&user);
         let cost_max = self.web.users.values().map(cost).max().unwrap_or_default();
-        let hash = known.cloned().unwrap_or_else(|| nobody(cost_max));
+        let hash = known.cloned().unwrap_or_else(|| dummy_hash(cost_max));
         let digest = self.digest(&[&user, hash.expose(), &password]);
-        if known.is_some() && self.proven.contains(&digest) {
+        if known.is_some() && self.verified.contains(&digest) {
             return Checked::Pass;
         }
         let is_user = known.is_some();
@@ -118,24 +117,24 @@ impl Guard {
         Checked::Verify(Proof { hash, cost_max, password, is_user, digest })
     }
 
-    /// Takes the result of a proof: whether the password belongs to the first hash. Every proof is
-    /// to be settled.
+    /// Records whether the password matched the first hash of `proof`. Must be called for every
+    /// [`Proof`].
     ///
     /// # Errors
-    /// The response, when the request may not go on.
+    /// Returns the response to send if the request is rejected.
     pub fn settle(&mut self, proof: &Proof, is_right: bool) -> Result<(), Response> {
         self.open = self.open.saturating_sub(1);
         if !is_right || !proof.is_user {
             return Err(self.unauthorized());
         }
-        if self.proven.len() >= WEB_PROOFS_MAX {
-            self.proven.pop_front();
+        if self.verified.len() >= WEB_PROOFS_MAX {
+            self.verified.pop_front();
         }
-        self.proven.push_back(proof.digest);
+        self.verified.push_back(proof.digest);
         Ok(())
     }
 
-    /// Puts the configured headers on a response, in place of its own.
+    /// Sets the configured headers on a response, replacing those with the same names.
     #[must_use]
     pub fn dress(&self, mut response: Response) -> Response {
         for (name, value) in &self.web.headers {
@@ -150,7 +149,7 @@ impl Guard {
         let interval = rate.interval.as_nanos();
         let full = u128::from(rate.burst);
         let full = full.saturating_mul(interval);
-        let tokens = self.tokens.get_or_insert(Tokens { level: full, at: now });
+        let tokens = self.tokens.get_or_insert(TokenBucket { level: full, at: now });
         let gained = now.since(tokens.at).as_nanos();
         tokens.level = tokens.level.saturating_add(gained).min(full);
         tokens.at = now;
@@ -166,7 +165,8 @@ impl Guard {
         self.dress(response.header("WWW-Authenticate", "Basic"))
     }
 
-    /// Every part is preceded by its length, so that no two lists of parts give the same bytes.
+    /// Hashes `parts`. Each has a length prefix, so that different lists never yield the same
+    /// bytes.
     fn digest(&self, parts: &[&str]) -> [u8; 32] {
         let mut hasher = Sha256::new();
         hasher.update(self.key);
@@ -178,17 +178,17 @@ impl Guard {
     }
 }
 
-/// Returns the cost in a hash, which has the form of one.
+/// Returns the cost of a well-formed bcrypt hash.
 fn cost(hash: &Secret) -> u8 {
     hash.expose().get(4..6).and_then(|digits| digits.parse().ok()).unwrap_or_default()
 }
 
-/// Makes a hash of a cost that no password belongs to.
-fn nobody(cost: u8) -> Secret {
-    Secret::new(format!("$2b${cost:02}{NOBODY}"))
+/// Returns a hash with the given cost that matches no known password.
+fn dummy_hash(cost: u8) -> Secret {
+    Secret::new(format!("$2b${cost:02}{DUMMY_HASH}"))
 }
 
-/// Reads user and password of `Authorization: Basic`.
+/// Parses the user name and password from `Authorization: Basic`.
 fn credentials(head: &Head<'_>) -> Option<(String, String)> {
     let is_it = |(name, _): &&(&str, &str)| name.eq_ignore_ascii_case("authorization");
     let (_, value) = head.headers.iter().find(is_it)?;
@@ -237,10 +237,12 @@ mod tests {
     }
 
     #[test]
-    fn a_password_is_proven_once() {
+    fn a_verified_password_is_cached() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("ann:pass:word"));
-        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else { panic!("unproven") };
+        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else {
+            panic!("expected a password check")
+        };
         assert_eq!(proof.password.expose(), "pass:word");
         assert!(guard.settle(&proof, false).is_err());
         assert!(matches!(check(&mut guard, Some(&value)), Checked::Verify(_)));
@@ -251,16 +253,20 @@ mod tests {
     }
 
     #[test]
-    fn nobody_costs_as_much_as_somebody_and_never_passes() {
+    fn an_unknown_user_costs_the_same_and_is_rejected() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("eve:x"));
-        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else { panic!("unproven") };
+        let Checked::Verify(proof) = check(&mut guard, Some(&value)) else {
+            panic!("expected a password check")
+        };
         let costs = |proof: &Proof| proof.hashes().map(|hash| cost(&hash)).collect::<Vec<_>>();
         assert_eq!(costs(&proof), [8]);
         assert!(proof.hashes().all(|hash| hash.expose().len() == 60));
         let value = format!("Basic {}", STANDARD.encode("ann:x"));
-        let Checked::Verify(cheap) = check(&mut guard, Some(&value)) else { panic!("unproven") };
-        assert_eq!(costs(&cheap), [5, 5, 6, 7], "together as dear as 8");
+        let Checked::Verify(cheap) = check(&mut guard, Some(&value)) else {
+            panic!("expected a password check")
+        };
+        assert_eq!(costs(&cheap), [5, 5, 6, 7], "the total equals cost 8");
         let refused = guard.settle(&proof, true).expect_err("there is no eve");
         assert_eq!(refused.status, 401);
         assert!(refused.headers.iter().any(|(name, _)| *name == "WWW-Authenticate"));
@@ -268,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn proofs_are_bounded() {
+    fn concurrent_password_checks_are_bounded() {
         let mut guard = guard(USERS);
         let value = format!("Basic {}", STANDARD.encode("eve:x"));
         let proofs: Vec<_> = (0..WEB_PROOFS_OPEN_MAX)
@@ -286,12 +292,12 @@ mod tests {
     fn configured_headers_replace_others() {
         let guard = guard(USERS);
         let response = Response::empty(200).header("x-frame-options", "sameorigin");
-        let dressed = guard.dress(response);
-        assert_eq!(dressed.headers, [("X-Frame-Options", "deny".into())]);
+        let updated = guard.dress(response);
+        assert_eq!(updated.headers, [("X-Frame-Options", "deny".into())]);
     }
 
     #[test]
-    fn what_is_no_password_is_refused() {
+    fn missing_or_malformed_credentials_are_rejected() {
         let mut guard = guard(USERS);
         for value in [None, Some("Basic"), Some("Basic !"), Some("Bearer YTpi"), Some("Basic YQ==")]
         {
@@ -301,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_fills_with_time() {
+    fn the_token_bucket_refills_over_time() {
         let mut guard = guard("");
         let rate = Rate { interval: Duration::from_secs(1), burst: 2 };
         guard.web = Arc::new(Web { rate: Some(rate), ..Web::default() });

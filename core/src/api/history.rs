@@ -1,4 +1,4 @@
-//! Questions about what happened, as requests ask them.
+//! History queries: parameters and responses.
 
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
@@ -19,36 +19,36 @@ use crate::{
     wire::json::{Escape, Json},
 };
 
-/// A moment: a time, or so long ago.
+/// An absolute time, or a duration before now.
 #[derive(Clone, Copy, Debug)]
-enum Moment {
+enum TimeSpec {
     At(Timestamp),
     Ago(Duration),
 }
 
-/// What of the past is asked for.
+/// The kind of result that a history query requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum Resource {
     Events,
     Problems,
-    /// The files themselves.
+    /// The raw history files.
     Files,
     Report,
 }
 
-/// A question about the past.
+/// A history query.
 #[derive(Clone, Debug)]
-pub(super) struct Question {
-    form: Form,
-    since: Moment,
-    until: Option<Moment>,
+pub(super) struct HistoryQuery {
+    resource: Resource,
+    since: TimeSpec,
+    until: Option<TimeSpec>,
     asked: Asked,
-    /// The time zone of a report's nights, and whether the report is wanted as CSV.
+    /// The time zone that defines night hours in a report.
     zone: LocalZone,
     is_csv: bool,
 }
 
-impl Moment {
+impl TimeSpec {
     fn read(name: &str, text: &str) -> Result<Self, Response> {
         if let Ok(at) = parse_api(text) {
             return Ok(Self::At(at.at));
@@ -71,8 +71,8 @@ impl Moment {
     }
 }
 
-/// Writes the newest events that are asked for, and which files could not be read. Each file can be
-/// read alone, and most questions need only the last ones.
+/// Writes the newest matching events and the errors of unreadable files. Reads the files one at a
+/// time, newest first, since most queries need only the last few.
 fn events(json: &mut Json, files: Vec<(String, Vec<u8>)>, asked: Asked, until: Timestamp) {
     let (mut spans, total) = (Vec::new(), files.len());
     let skip = asked.skip;
@@ -115,11 +115,11 @@ fn write_gaps(json: &mut Json, spans: &[FileSpan], is_all: bool, period: (Timest
     gaps_json(json, &history::gaps(spans, period.0.max(first), period.1));
 }
 
-/// Returns the latest problems that are asked for. Those that began in some of the files stand in
-/// them whole, so most questions need only the last ones. Also returns whether all were read.
+/// Returns the latest matching firing episodes, and whether all files were read. An episode that
+/// begins within the last files is complete in them, so most queries need only those.
 fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Problem>, bool) {
     let wanted = asked.skip.saturating_add(asked.limit);
-    // What few alerts did is found soonest in one go.
+    // A query about a few alerts is fastest in a single pass.
     let mut count = if asked.is_about_some() { files.len() } else { 1 };
     loop {
         let is_all = count >= files.len();
@@ -144,21 +144,21 @@ fn problems(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> (Past, Vec<Prob
     }
 }
 
-impl Question {
-    /// Reads what a request asks.
-    pub(super) fn read(params: &mut Params, form: Form) -> Result<Self, Response> {
+impl HistoryQuery {
+    /// Parses the query parameters.
+    pub(super) fn read(params: &mut Params, resource: Resource) -> Result<Self, Response> {
         let last = |params: &Params, name: &str| {
             params.all(name).last().filter(|text| !text.is_empty()).map(String::from)
         };
-        let number = |params: &Params, name: &str, usual: usize| match last(params, name) {
-            None => Ok(usual),
+        let number = |params: &Params, name: &str, default: usize| match last(params, name) {
+            None => Ok(default),
             Some(text) => text.parse().map_err(|_| {
                 let text = format!("{name} in query must be a number: {}", quote(&text));
                 Response::error(422, 601, &text)
             }),
         };
         let since = last(params, "since")
-            .unwrap_or_else(|| if form == Form::Report { "7d" } else { "24h" }.into());
+            .unwrap_or_else(|| if resource == Resource::Report { "7d" } else { "24h" }.into());
         let until = last(params, "until");
         let receiver = last(params, "receiver").map(|pattern| {
             Regex::anchored(&pattern).map_err(|e| {
@@ -181,7 +181,7 @@ impl Question {
             })
         });
         let words = last(params, "q").unwrap_or_default().to_lowercase();
-        let of_report = |name| last(params, name).filter(|_| form == Form::Report);
+        let of_report = |name| last(params, name).filter(|_| resource == Resource::Report);
         let zone = of_report("timezone").unwrap_or_default();
         let zone = LocalZone::parse(&zone).ok_or_else(|| {
             let text =
@@ -197,11 +197,11 @@ impl Question {
             }
         };
         Ok(Self {
-            form,
+            resource,
             zone,
             is_csv,
-            since: Moment::read("since", &since)?,
-            until: until.map(|text| Moment::read("until", &text)).transpose()?,
+            since: TimeSpec::read("since", &since)?,
+            until: until.map(|text| TimeSpec::read("until", &text)).transpose()?,
             asked: Asked {
                 receiver: receiver.transpose()?,
                 words: words.split_whitespace().map(String::from).collect(),
@@ -215,10 +215,10 @@ impl Question {
         })
     }
 
-    /// Returns since when files are needed.
+    /// Returns the earliest time for which history files are needed.
     pub(super) fn since(&self, now: Timestamp) -> Timestamp {
         let (since, until) = (self.since.resolve(now), self.end(now));
-        if self.form == Form::Report { noise::needed_since(since, until) } else { since }
+        if self.resource == Resource::Report { noise::needed_since(since, until) } else { since }
     }
 
     /// Returns the end of the period, which is never in the future.
@@ -247,17 +247,17 @@ impl Question {
         Response { compressible: true, ..response }
     }
 
-    /// Answers from the files of that time.
-    pub(super) fn answer(
+    /// Builds the response from the history files of the period.
+    pub(super) fn respond(
         &self,
         files: Vec<(String, Vec<u8>)>,
         view: &View,
         now: Timestamp,
     ) -> Response {
-        if self.form == Form::Report {
+        if self.resource == Resource::Report {
             return self.report(files, view, now);
         }
-        if self.form == Form::Files {
+        if self.resource == Resource::Files {
             let response = Response::empty(200).header("Content-Type", "application/octet-stream");
             return Response { body: bundle::pack(&files), compressible: true, ..response };
         }
@@ -265,7 +265,7 @@ impl Question {
         let until = self.until.map(|until| until.resolve(now));
         let asked = Asked { since, until, ..self.asked.clone() };
         let mut json = Json::new(Escape::Separators);
-        if self.form == Form::Problems {
+        if self.resource == Resource::Problems {
             let (past, problems, is_all) = problems(files, &asked);
             json.object(|json| {
                 json.key("problems");

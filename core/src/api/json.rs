@@ -1,19 +1,19 @@
-//! A pull parser of JSON request bodies with the rules of Go's `encoding/json`.
+//! A pull parser for JSON request bodies that follows the rules of Go's `encoding/json`.
 //!
-//! Clients rely on those rules, and no parser of the ecosystem has them: keys match in any case,
-//! of a repeated key the last one counts, `null` leaves a field as it was, what follows the value
-//! is ignored, and what is not UTF-8 (bytes or lone surrogates) reads as U+FFFD. Texts are borrowed
-//! from the body wherever they have no escapes.
+//! Clients rely on those rules, and no Rust parser implements them: keys are case-insensitive, the
+//! last of repeated keys wins, `null` leaves a field unchanged, data after the value is ignored,
+//! and invalid UTF-8 (bytes or lone surrogates) becomes U+FFFD. Strings without escapes are
+//! borrowed from the body.
 
 use alloc::{borrow::Cow, format, string::String};
 
 use crate::{label::quote::quote, limits::JSON_DEPTH_MAX, word};
 
-/// Why a body cannot be read, in Go's words.
+/// A parse error, worded as in Go.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Fault(pub(super) String);
+pub(super) struct ParseError(pub(super) String);
 
-/// What a value is, by its first byte.
+/// The type of a JSON value, determined by its first byte.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Array,
@@ -25,7 +25,7 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    /// Returns Go's word for it, as in "cannot unmarshal number".
+    /// Returns Go's name for the type, as in "cannot unmarshal number".
     const fn as_str(self) -> &'static str {
         match self {
             Self::Array => "array",
@@ -38,8 +38,8 @@ impl Kind {
     }
 }
 
-/// Reads a body as a text, without a byte-order mark. What is not UTF-8 is replaced as Go does:
-/// every bad byte becomes one U+FFFD.
+/// Converts a body to a string and strips any byte-order mark. As in Go, each byte of invalid UTF-8
+/// becomes one U+FFFD.
 pub(super) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     if let Ok(text) = core::str::from_utf8(bytes) {
@@ -53,9 +53,9 @@ pub(super) fn lossy(bytes: &[u8]) -> Cow<'_, str> {
     Cow::Owned(out)
 }
 
-/// Tells whether a key names a field: letters match in either case, as do the two letters outside
-/// ASCII that Unicode folds into it.
-pub(super) fn names(key: &str, field: &str) -> bool {
+/// Returns whether a key matches a field name, ignoring case. This includes the two non-ASCII
+/// letters that Unicode folds to ASCII.
+pub(super) fn key_matches(key: &str, field: &str) -> bool {
     let fold = |c: char| match c {
         '\u{17f}' => 's',
         '\u{212a}' => 'k',
@@ -66,7 +66,7 @@ pub(super) fn names(key: &str, field: &str) -> bool {
             && key.chars().map(fold).eq(field.chars().map(|c| c.to_ascii_lowercase())))
 }
 
-/// Reads one value from the start of a text.
+/// Parses one JSON value from the start of a string.
 pub(super) struct Parser<'a> {
     text: &'a str,
     at: usize,
@@ -78,20 +78,20 @@ impl<'a> Parser<'a> {
         Self { text, at: 0, depth: 0 }
     }
 
-    /// Returns how many bytes are read.
+    /// Returns the number of bytes consumed.
     pub(super) const fn at(&self) -> usize {
         self.at
     }
 
-    /// Tells whether there is nothing but white space.
+    /// Returns whether only whitespace remains.
     pub(super) fn is_blank(&mut self) -> bool {
         self.space();
         self.at == self.text.len()
     }
 
-    /// Looks at the next value without reading it.
+    /// Returns the type of the next value without consuming it.
     #[inline]
-    pub(super) fn kind(&mut self) -> Result<Kind, Fault> {
+    pub(super) fn kind(&mut self) -> Result<Kind, ParseError> {
         self.space();
         match self.byte() {
             Some(b'"') => Ok(Kind::String),
@@ -104,9 +104,9 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a text; `None` for `null`. `target` names the Go type for the fault.
+    /// Reads a string; `None` for `null`. `target` names the Go type for error messages.
     #[inline]
-    pub(super) fn text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, Fault> {
+    pub(super) fn text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, ParseError> {
         self.space();
         match self.plain() {
             Some(text) => Ok(Some(Cow::Borrowed(text))),
@@ -115,7 +115,7 @@ impl<'a> Parser<'a> {
     }
 
     #[cold]
-    fn any_text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, Fault> {
+    fn any_text(&mut self, target: &str) -> Result<Option<Cow<'a, str>>, ParseError> {
         match self.kind()? {
             Kind::String => self.string().map(Some),
             Kind::Null => self.literal("null").map(|()| None),
@@ -123,8 +123,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a truth value; `None` for `null`.
-    pub(super) fn bool(&mut self, target: &str) -> Result<Option<bool>, Fault> {
+    /// Reads a boolean; `None` for `null`.
+    pub(super) fn bool(&mut self, target: &str) -> Result<Option<bool>, ParseError> {
         match self.kind()? {
             Kind::Bool if self.byte() == Some(b't') => self.literal("true").map(|()| Some(true)),
             Kind::Bool => self.literal("false").map(|()| Some(false)),
@@ -137,22 +137,22 @@ impl<'a> Parser<'a> {
     pub(super) fn object(
         &mut self,
         target: &str,
-        mut member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<(), Fault>,
-    ) -> Result<bool, Fault> {
+        mut member: impl FnMut(&mut Self, Cow<'a, str>) -> Result<(), ParseError>,
+    ) -> Result<bool, ParseError> {
         self.members(target, |this| {
             let key = this.key()?;
             member(this, key)
         })
     }
 
-    /// Reads an object of texts, of which `null` reads as the empty one. Returns false for `null`.
-    /// `of` names the Go type of a text for the fault.
+    /// Reads an object of strings, in which a `null` value is the empty string. Returns false if
+    /// the object itself is `null`. `of` names the Go type of a value for error messages.
     pub(super) fn texts(
         &mut self,
         target: &str,
         of: &str,
         mut member: impl FnMut(&str, &str),
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, ParseError> {
         self.members(target, |this| {
             if let Some((name, value)) = this.plain_member() {
                 member(name, value);
@@ -173,8 +173,8 @@ impl<'a> Parser<'a> {
     fn members(
         &mut self,
         target: &str,
-        mut member: impl FnMut(&mut Self) -> Result<(), Fault>,
-    ) -> Result<bool, Fault> {
+        mut member: impl FnMut(&mut Self) -> Result<(), ParseError>,
+    ) -> Result<bool, ParseError> {
         match self.kind()? {
             Kind::Object => {}
             Kind::Null => return self.literal("null").map(|()| false),
@@ -201,8 +201,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Reads a key and the colon behind it.
-    fn key(&mut self) -> Result<Cow<'a, str>, Fault> {
+    /// Reads a key and the following colon.
+    fn key(&mut self) -> Result<Cow<'a, str>, ParseError> {
         if self.byte() != Some(b'"') {
             return Err(self.unexpected("looking for beginning of object key string"));
         }
@@ -215,8 +215,8 @@ impl<'a> Parser<'a> {
         Ok(key)
     }
 
-    /// Reads a key and a text that come next, have no escapes, and no white space between them.
-    /// Nothing else is read.
+    /// Fast path for a key and a string value that have no escapes and no whitespace between them.
+    /// Consumes nothing in any other case.
     #[inline(always)]
     fn plain_member(&mut self) -> Option<(&'a str, &'a str)> {
         let rest = self.text.as_bytes().get(self.at..)?.strip_prefix(b"\"")?;
@@ -233,8 +233,8 @@ impl<'a> Parser<'a> {
     pub(super) fn array(
         &mut self,
         target: &str,
-        mut element: impl FnMut(&mut Self, usize) -> Result<(), Fault>,
-    ) -> Result<bool, Fault> {
+        mut element: impl FnMut(&mut Self, usize) -> Result<(), ParseError>,
+    ) -> Result<bool, ParseError> {
         match self.kind()? {
             Kind::Array => {}
             Kind::Null => return self.literal("null").map(|()| false),
@@ -259,8 +259,8 @@ impl<'a> Parser<'a> {
         Ok(true)
     }
 
-    /// Reads a value that nobody asked for.
-    pub(super) fn skip(&mut self) -> Result<(), Fault> {
+    /// Skips the next value.
+    pub(super) fn skip(&mut self) -> Result<(), ParseError> {
         match self.kind()? {
             Kind::String => self.string().map(drop),
             Kind::Object => self.object("", |this, _| this.skip()).map(drop),
@@ -283,11 +283,13 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn enter(&mut self) -> Result<(), Fault> {
+    fn enter(&mut self) -> Result<(), ParseError> {
         self.at += 1;
         self.depth += 1;
         if self.depth > JSON_DEPTH_MAX {
-            return Err(Fault(format!("values are nested deeper than {JSON_DEPTH_MAX} levels")));
+            return Err(ParseError(format!(
+                "values are nested deeper than {JSON_DEPTH_MAX} levels"
+            )));
         }
         Ok(())
     }
@@ -297,7 +299,7 @@ impl<'a> Parser<'a> {
         self.depth -= 1;
     }
 
-    fn literal(&mut self, word: &'static str) -> Result<(), Fault> {
+    fn literal(&mut self, word: &'static str) -> Result<(), ParseError> {
         for expected in word.chars() {
             if self.byte() != Some(expected as u8) {
                 let place = format!("in literal {word} (expecting '{expected}')");
@@ -308,7 +310,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn number(&mut self) -> Result<(), Fault> {
+    fn number(&mut self) -> Result<(), ParseError> {
         if self.byte() == Some(b'-') {
             self.at += 1;
         }
@@ -331,7 +333,7 @@ impl<'a> Parser<'a> {
         Ok(())
     }
 
-    fn digits(&mut self, place: &str) -> Result<(), Fault> {
+    fn digits(&mut self, place: &str) -> Result<(), ParseError> {
         if !self.byte().is_some_and(|b| b.is_ascii_digit()) {
             return Err(self.unexpected(place));
         }
@@ -343,14 +345,14 @@ impl<'a> Parser<'a> {
 
     /// Reads a string; the opening quote is next.
     #[inline]
-    fn string(&mut self) -> Result<Cow<'a, str>, Fault> {
+    fn string(&mut self) -> Result<Cow<'a, str>, ParseError> {
         match self.plain() {
             Some(text) => Ok(Cow::Borrowed(text)),
             None => self.escaped().map(Cow::Owned),
         }
     }
 
-    /// Reads a string that comes next and has no escapes, as nearly all are. Nothing else is read.
+    /// Fast path for a string without escapes, the common case. Consumes nothing otherwise.
     #[inline(always)]
     fn plain(&mut self) -> Option<&'a str> {
         let length = plain_length(self.text.as_bytes().get(self.at..)?.strip_prefix(b"\"")?)?;
@@ -359,9 +361,9 @@ impl<'a> Parser<'a> {
         Some(&self.text[start..start + length])
     }
 
-    /// Reads a string that has escapes or a fault; the opening quote is next.
+    /// Reads a string that has escapes or is invalid; the opening quote is next.
     #[cold]
-    fn escaped(&mut self) -> Result<String, Fault> {
+    fn escaped(&mut self) -> Result<String, ParseError> {
         self.at += 1;
         let start = self.at;
         self.plain_run();
@@ -381,13 +383,13 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Passes over what a string holds up to a quote, a backslash or a control character.
+    /// Advances within a string to the next quote, backslash or control character.
     fn plain_run(&mut self) {
         self.at += word::run(&self.text.as_bytes()[self.at..], run_ends);
     }
 
     /// Reads an escape; the backslash is next.
-    fn escape(&mut self) -> Result<char, Fault> {
+    fn escape(&mut self) -> Result<char, ParseError> {
         self.at += 1;
         let c = match self.byte() {
             Some(c @ (b'"' | b'\\' | b'/')) => char::from(c),
@@ -407,7 +409,7 @@ impl<'a> Parser<'a> {
     }
 
     /// Reads the digits of `\u`, and of a second one that completes a surrogate pair.
-    fn unicode(&mut self) -> Result<char, Fault> {
+    fn unicode(&mut self) -> Result<char, ParseError> {
         let first = self.hex4()?;
         if let Some(c) = char::from_u32(first) {
             return Ok(c);
@@ -420,13 +422,13 @@ impl<'a> Parser<'a> {
                 let code = 0x1_0000 + ((first - 0xd800) << 10) + (second - 0xdc00);
                 return Ok(char::from_u32(code).unwrap_or(char::REPLACEMENT_CHARACTER));
             }
-            // The second escape stands for itself.
+            // The second escape is not a low surrogate, so it is parsed separately.
             self.at = before;
         }
         Ok(char::REPLACEMENT_CHARACTER)
     }
 
-    fn hex4(&mut self) -> Result<u32, Fault> {
+    fn hex4(&mut self) -> Result<u32, ParseError> {
         let mut code = 0;
         for _ in 0..4 {
             let digit = self.byte().and_then(|b| char::from(b).to_digit(16));
@@ -439,11 +441,11 @@ impl<'a> Parser<'a> {
         Ok(code)
     }
 
-    /// Makes the fault of a byte that does not belong here.
-    fn unexpected(&self, place: &str) -> Fault {
-        // Go shows the first byte of a character as if it were one.
+    /// Returns the error for an unexpected byte.
+    fn unexpected(&self, place: &str) -> ParseError {
+        // Go reports the first byte of a character as if it were the whole character.
         let rest = self.text.get(self.at..).unwrap_or_default();
-        let Some(c) = rest.chars().next() else { return Fault("unexpected EOF".into()) };
+        let Some(c) = rest.chars().next() else { return ParseError("unexpected EOF".into()) };
         let shown = match c {
             '\'' => String::from("'\\''"),
             '"' => String::from("'\"'"),
@@ -452,18 +454,18 @@ impl<'a> Parser<'a> {
                 format!("'{}'", &quoted[1..quoted.len() - 1])
             }
         };
-        let advice = match c {
+        let hint = match c {
             '“' | '”' | '„' | '‟' | '«' | '»' | '＂' => {
                 "; JSON strings need straight quotes (\")"
             }
             _ => "",
         };
-        Fault(format!("invalid character {shown} {place}{advice}"))
+        ParseError(format!("invalid character {shown} {place}{hint}"))
     }
 }
 
-/// Returns how long a text is up to its quote, if nothing else ends it before. At the very end of
-/// the body, where less than a word is left, nobody needs to know.
+/// Returns the length of a string up to its closing quote. Returns `None`, which selects the slow
+/// path, if an escape or a control character comes first or fewer than eight bytes remain.
 #[inline(always)]
 fn plain_length(bytes: &[u8]) -> Option<usize> {
     let mut rest = bytes;
@@ -484,9 +486,9 @@ const fn run_ends(word: u64) -> u64 {
     word::below(word, b' ') | word::equal(word, b'"') | word::equal(word, b'\\')
 }
 
-/// Makes the fault of a value of the wrong kind.
-pub(super) fn mismatch(kind: Kind, target: &str) -> Fault {
-    Fault(format!("json: cannot unmarshal {} into Go {target}", kind.as_str()))
+/// Returns the error for a value of the wrong type.
+pub(super) fn mismatch(kind: Kind, target: &str) -> ParseError {
+    ParseError(format!("json: cannot unmarshal {} into Go {target}", kind.as_str()))
 }
 
 #[cfg(test)]
@@ -499,16 +501,16 @@ mod tests {
 
     fn skip(text: &str) -> Result<usize, String> {
         let mut parser = Parser::new(text);
-        parser.skip().map(|()| parser.at).map_err(|fault| fault.0)
+        parser.skip().map(|()| parser.at).map_err(|error| error.0)
     }
 
     fn string(text: &str) -> String {
-        Parser::new(text).text("").expect("valid").expect("a text").into_owned()
+        Parser::new(text).text("").expect("valid").expect("a string").into_owned()
     }
 
     #[test]
-    fn faults_are_worded_as_gos() {
-        for (text, fault) in [
+    fn error_messages_match_go() {
+        for (text, error) in [
             ("", "unexpected EOF"),
             ("[", "unexpected EOF"),
             ("x", "invalid character 'x' looking for beginning of value"),
@@ -526,10 +528,10 @@ mod tests {
             ("1e+", "unexpected EOF"),
             ("1ex", "invalid character 'x' in exponent of numeric literal"),
         ] {
-            assert_eq!(skip(text), Err(fault.to_string()), "{text}");
+            assert_eq!(skip(text), Err(error.to_string()), "{text}");
         }
         let deep = "[".repeat(JSON_DEPTH_MAX + 1);
-        assert!(skip(&deep).is_err_and(|fault| fault.starts_with("values are nested deeper")));
+        assert!(skip(&deep).is_err_and(|error| error.starts_with("values are nested deeper")));
         let allowed = "[".repeat(JSON_DEPTH_MAX) + &"]".repeat(JSON_DEPTH_MAX);
         assert_eq!(skip(&allowed), Ok(2 * JSON_DEPTH_MAX));
     }
@@ -540,8 +542,8 @@ mod tests {
         assert_eq!(string(r#""\ud800x\udc00\ud800\ud83d\ude00""#), "\u{fffd}x\u{fffd}\u{fffd}😀");
         assert_eq!(string(r#""\ud800\u0041""#), "\u{fffd}A");
         assert_eq!(lossy(b"a\xff\xed\xa0\x80\xc3"), "a\u{fffd}\u{fffd}\u{fffd}\u{fffd}\u{fffd}");
-        assert!(names("StartsAt", "startsAt") && names("label\u{17f}", "labels"));
-        assert!(!names("label", "labels") && !names("labelsx", "labels"));
+        assert!(key_matches("StartsAt", "startsAt") && key_matches("label\u{17f}", "labels"));
+        assert!(!key_matches("label", "labels") && !key_matches("labelsx", "labels"));
     }
 
     proptest! {
@@ -549,7 +551,7 @@ mod tests {
         fn reads_what_serde_reads(text in "[\\[\\]{}:,\"\\\\aun0-9e+. -]{0,24}|\\PC{0,12}") {
             let serde: Result<serde::de::IgnoredAny, _> = serde_json::from_str(&text);
             match skip(&text) {
-                // What follows the value is ignored here.
+                // This parser ignores data after the value.
                 Ok(at) => {
                     let value = &text[..at];
                     let read: Result<serde::de::IgnoredAny, _> = serde_json::from_str(value);

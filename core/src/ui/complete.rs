@@ -1,4 +1,4 @@
-//! What could be meant by a text that is being typed, and what is wrong with it so far.
+//! Autocompletion and validation for input fields.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -18,8 +18,8 @@ use crate::{
     wire::json::Json,
 };
 
-/// Questions to the alert itself that filters may ask; a text that ends open is gone on with.
-const ASKS: [&str; 8] = [
+/// The suggested `@` filters. Those that end in `=` need a value.
+const AT_FILTERS: [&str; 8] = [
     "@age>1h",
     "@age<15m",
     "@state=active",
@@ -30,9 +30,9 @@ const ASKS: [&str; 8] = [
     "@fingerprint=",
 ];
 
-/// Returns `{"error": text or null, "words": [..]}`: what the whole text could become, the most
-/// frequent first. `of` says what the text is: a `filter`, a list of `matchers`, `labels`, label
-/// `names`, or a `receiver`.
+/// Returns `{"error": text or null, "words": [..]}`, where `words` are completions of the whole
+/// input, the most frequent first. `of` is the kind of input: `search`, `filter`, `matchers`,
+/// `labels`, label `names` or `receiver`.
 pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String {
     let (head, last) = split(text);
     let words = match of {
@@ -51,9 +51,9 @@ pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String 
         }
         _ => {
             let filters = Filters::parse(mode, &[text.to_owned()]);
-            let asks = of != "filter" && text.trim_start().starts_with('@');
-            let asks = asks.then(|| "@ filters work only in the alert list".to_owned());
-            filters.errors.into_iter().next().map(|(_, why)| why).or(asks)
+            let misplaced = of != "filter" && text.trim_start().starts_with('@');
+            let misplaced = misplaced.then(|| "@ filters work only in the alert list".to_owned());
+            filters.errors.into_iter().next().map(|(_, why)| why).or(misplaced)
         }
     };
     let words = words.iter().filter(|word| word.len() <= CHIP_LINK_MAX).take(COMPLETIONS_MAX);
@@ -70,7 +70,7 @@ pub(super) fn complete(mode: Mode, view: &View, of: &str, text: &str) -> String 
     json.text
 }
 
-/// Texts with how often they occur.
+/// Strings with their frequencies.
 struct Counted<'a>(BTreeMap<&'a str, u32>);
 
 impl Counted<'_> {
@@ -109,10 +109,10 @@ fn receivers(view: &View, text: &str) -> Vec<String> {
     fitting.map(|name| quote_meta(name)).collect()
 }
 
-fn matchers(view: &View, head: &str, last: &str, may_ask: bool) -> Vec<String> {
+fn matchers(view: &View, head: &str, last: &str, allows_at: bool) -> Vec<String> {
     if last.starts_with('@') {
-        let fitting = ASKS.iter().filter(|ask| may_ask && begins(ask, last));
-        return fitting.map(|ask| (*ask).to_owned()).collect();
+        let fitting = AT_FILTERS.iter().filter(|at_filter| allows_at && begins(at_filter, last));
+        return fitting.map(|at_filter| (*at_filter).to_owned()).collect();
     }
     let last = last.strip_prefix('{').unwrap_or(last);
     let Some(at) = last.find(['=', '!']) else {
@@ -130,7 +130,7 @@ fn matchers(view: &View, head: &str, last: &str, may_ask: bool) -> Vec<String> {
     values(view, name, value).map_words(|value| format!("{head}{name}{op}{value:?}"))
 }
 
-/// Completes what is searched for: the last word becomes a label that has it, or a name of one.
+/// Completes the last word of a search to a label name, or to a label whose value contains it.
 fn search(view: &View, text: &str) -> Vec<String> {
     let begin = text.rfind(char::is_whitespace).map_or(0, |at| at + 1);
     let (head, last) = text.split_at(begin);
@@ -150,7 +150,7 @@ fn search(view: &View, text: &str) -> Vec<String> {
                 *counts.entry((name, value)).or_default() += 1;
             }
         }
-        // Of very many texts the first ones are as good as any.
+        // With this many candidates, the first ones are as good as any.
         if counts.len() > 100 * COMPLETIONS_MAX {
             break;
         }
@@ -163,7 +163,7 @@ fn search(view: &View, text: &str) -> Vec<String> {
     names.into_iter().take(COMPLETIONS_MAX / 2).chain(pairs).collect()
 }
 
-/// Splits what is typed behind its last comma that is not within quotes.
+/// Splits the input after its last unquoted comma.
 fn split(text: &str) -> (&str, &str) {
     let mut at = 0;
     let mut quoted = false;
@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_are_split_behind_the_last_comma() {
+    fn input_is_split_after_the_last_comma() {
         for (text, head, last) in [
             ("", "", ""),
             ("sev", "", "sev"),

@@ -1,4 +1,4 @@
-//! The form for a new silence and for changing one, and what it would silence.
+//! The form that creates or edits a silence, and its preview of the affected alerts.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -12,12 +12,12 @@ use maud::{Markup, html};
 
 use super::{
     Context, Rendered,
-    conditions::{self, WAYS},
+    conditions::{self, OPERATORS},
     filter::Filters,
-    layout::{self, Head, Tab, errors, severity_sign},
-    problems::{Together, which, worst_first},
-    told,
-    words::{plural, severity_of, short},
+    formatting::{plural, severity_of, short},
+    layout::{self, Head, Tab, errors, severity_icon},
+    notified,
+    problems::{GroupingLabels, short_name, worst_first},
 };
 use crate::{
     alert::Entry,
@@ -29,9 +29,9 @@ use crate::{
     wire::json::Json,
 };
 
-/// How long a silence lasts unless its maker says otherwise.
+/// The default duration of a silence.
 const DURATION: Duration = Duration::from_secs(2 * 3600);
-/// Ends that are one click away.
+/// The preset durations.
 const ENDS: [(&str, &str); 7] = [
     ("1h", "1 hour"),
     ("2h", "2 hours"),
@@ -41,42 +41,42 @@ const ENDS: [(&str, &str); 7] = [
     ("1w", "1 week"),
     ("own", "custom…"),
 ];
-/// As many alerts are seldom meant.
-const MANY: usize = 50;
+/// The form shows a warning if a silence matches more alerts than this.
+const MANY_ALERTS: usize = 50;
 
-/// What the form shows at first.
+/// The initial contents of the silence form.
 #[derive(Clone, Debug, Default)]
 pub struct Prefill {
-    /// The sets of conditions as they were typed.
-    sets: Vec<Typed>,
-    /// The fingerprint of an alert that is to be silenced.
+    /// The matcher sets as entered.
+    sets: Vec<RawSet>,
+    /// The fingerprint of the alert to silence.
     alert: Option<String>,
-    /// Whether all labels of that alert are conditions.
+    /// Whether to match all labels of that alert.
     is_exact: bool,
     creator: String,
     comment: String,
     /// Annotations, each `name=value`.
     annotations: Vec<String>,
-    /// A condition to leave out, as `SET.PLACE`.
+    /// The matcher to remove, given as `SET.INDEX`.
     without: Option<(usize, usize)>,
-    /// A label of the alert to put back.
+    /// The name of an alert label to add as a matcher.
     with: Option<String>,
-    /// The silence that is changed.
+    /// The ID of the silence being edited.
     pub(super) edits: Option<String>,
 }
 
-/// One set of conditions, as the form sends it or an address has it.
+/// One matcher set, as submitted by the form or given in a URL.
 #[derive(Clone, Debug, Default)]
-struct Typed {
-    /// Each a label, a way to compare and a value.
-    said: Vec<[String; 3]>,
-    /// Matchers.
+struct RawSet {
+    /// Matchers as label name, operator in words and value.
+    entries: Vec<[String; 3]>,
+    /// Matchers in matcher syntax.
     filters: Vec<String>,
 }
 
 impl Prefill {
-    /// Reads the parameters, in their order: `set` begins a set, in which follow `name`, `way` and
-    /// `value` of each condition. Without `set` each `filter` is a set of its own.
+    /// Parses the query parameters in order. `set` starts a matcher set, followed by the `name`,
+    /// `way` and `value` of each matcher. Without `set`, each `filter` is a separate set.
     pub(super) fn read(pairs: &[(String, String)]) -> Self {
         let mut prefill = Self::default();
         let mut is_grouped = false;
@@ -85,14 +85,14 @@ impl Prefill {
             match &**name {
                 "set" => {
                     is_grouped = true;
-                    prefill.sets.push(Typed::default());
+                    prefill.sets.push(RawSet::default());
                 }
                 "name" | "way" | "value" => {
                     let Some(set) = prefill.sets.last_mut() else { continue };
                     match &**name {
-                        "name" => set.said.push([value, "is".to_owned(), String::new()]),
-                        "way" => _ = set.said.last_mut().map(|last| last[1] = value),
-                        _ => _ = set.said.last_mut().map(|last| last[2] = value),
+                        "name" => set.entries.push([value, "is".to_owned(), String::new()]),
+                        "way" => _ = set.entries.last_mut().map(|last| last[1] = value),
+                        _ => _ = set.entries.last_mut().map(|last| last[2] = value),
                     }
                 }
                 "filter" if value.trim().is_empty() => {}
@@ -101,7 +101,7 @@ impl Prefill {
                     last.expect("a set has begun").filters.push(value);
                 }
                 "filter" => {
-                    prefill.sets.push(Typed { filters: Vec::from([value]), ..Typed::default() });
+                    prefill.sets.push(RawSet { filters: Vec::from([value]), ..RawSet::default() });
                 }
                 "alert" => prefill.alert = Some(value).filter(|value| !value.is_empty()),
                 "exact" => prefill.is_exact = true,
@@ -115,24 +115,24 @@ impl Prefill {
                         place.and_then(|(set, at)| Some((set.parse().ok()?, at.parse().ok()?)));
                 }
                 "with" => prefill.with = Some(value),
-                "more" => prefill.sets.push(Typed::default()),
+                "more" => prefill.sets.push(RawSet::default()),
                 _ => {}
             }
         }
         prefill
     }
 
-    /// Asks for the form that changes a silence.
+    /// Returns the prefill for editing the silence `id`.
     pub(super) fn edit(id: &str) -> Self {
         Self { edits: Some(id.into()), ..Self::default() }
     }
 }
 
-/// What is to be silenced.
+/// The parsed matcher sets of the form.
 struct Sets {
     sets: Vec<Vec<Matcher>>,
     errors: Vec<(String, String)>,
-    /// Labels of the alert that are no conditions.
+    /// The alert's labels that have no matcher.
     left_out: Labels,
 }
 
@@ -144,15 +144,15 @@ impl Sets {
         let mut sets: Vec<Vec<Matcher>> = Vec::new();
         for typed in &prefill.sets {
             let mut set = Vec::new();
-            for [name, way, value] in &typed.said {
-                match conditions::read(name, way, value) {
+            for [name, operator, value] in &typed.entries {
+                match conditions::read(name, operator, value) {
                     Ok(matcher) => set.push(matcher),
-                    Err(why) => errors.push((format!("{name} {way} {value}"), why)),
+                    Err(why) => errors.push((format!("{name} {operator} {value}"), why)),
                 }
             }
             let read = Filters::parse(cx.about.mode, &typed.filters);
             errors.extend(read.errors.iter().cloned());
-            if read.asks() > 0 {
+            if read.at_filters() > 0 {
                 let why = "silences do not support @ filters; use label matchers".to_owned();
                 errors.push((typed.filters.join(", "), why));
             }
@@ -165,11 +165,11 @@ impl Sets {
             set.remove(at);
         }
         if let Some((id, entry)) = entry.filter(|_| sets.is_empty()) {
-            // Those that are told together are mostly meant together.
+            // Alerts that are notified together are usually meant to be silenced together.
             let mut packed = entry.alert.labels.as_bytes().to_vec();
             if !prefill.is_exact {
                 let routes = cx.view.routes(id, entry);
-                Together::default().pack(cx.view, &routes, &entry.alert.labels, &mut packed);
+                GroupingLabels::default().pack(cx.view, &routes, &entry.alert.labels, &mut packed);
             }
             let labels = Labels::from_packed(&packed);
             sets.push(
@@ -203,7 +203,7 @@ impl Sets {
         })
     }
 
-    /// Writes the sets as the API takes them; `None` if they cannot be read.
+    /// Returns the sets in the API's JSON format; `None` if a matcher is invalid.
     fn json(&self) -> Option<String> {
         let mut json = Json::default();
         let sets = self.sets.iter().filter(|set| !set.is_empty());
@@ -212,7 +212,7 @@ impl Sets {
     }
 }
 
-/// What the fields hold.
+/// The values of the form's other fields.
 struct Fields {
     starts: Timestamp,
     ends: Timestamp,
@@ -222,7 +222,7 @@ struct Fields {
     is_active: bool,
 }
 
-/// Makes the page with the form.
+/// Renders the form page.
 pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
     let edited = prefill.edits.as_ref().map(|id| cx.view.silences.get(id));
     if let Some(None) = edited {
@@ -264,7 +264,7 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
         form.split #silence method="get" action=(cx.link("/silences/new", &[]))
             data-id=[&prefill.edits] {
             div {
-                // What Enter presses.
+                // The default button, which Enter activates.
                 button.hide type="submit" tabindex="-1" aria-hidden="true" name="show" value="" {
                     "Show"
                 }
@@ -272,7 +272,7 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
                     input type="hidden" name="alert" value=(alert);
                 }
                 @if let Some(id) = &prefill.edits { input type="hidden" name="edits" value=(id); }
-                section.card #must { (must(&sets)) }
+                section.card #must { (matcher_fields(&sets)) }
                 (times(cx, &fields, prefill.edits.is_some()))
                 (texts(&fields))
             }
@@ -283,21 +283,21 @@ pub(super) fn page(cx: Context<'_>, prefill: &Prefill) -> Rendered {
                     button.main #send type="button" { "Silence" }
                     a.btn href=(cx.link("/", &[])) { "Cancel" }
                 }
-                div.no-script { (by_hand(&sets)) }
+                div.no-script { (cli_fallback(&sets)) }
             }
         }
     };
     Rendered::html(200, layout::frame(cx, Head::new(Tab::Form, title), &main))
 }
 
-/// Makes what follows each change of the conditions.
+/// Renders the fragments that are updated whenever the matchers change.
 pub(super) fn preview(cx: Context<'_>, prefill: &Prefill) -> Markup {
     let sets = Sets::new(cx, prefill);
-    html! { section #must { (must(&sets)) } div #hits { (affected(cx, &sets)) } }
+    html! { section #must { (matcher_fields(&sets)) } div #hits { (affected(cx, &sets)) } }
 }
 
-/// Says how to make the silence where scripts are off.
-fn by_hand(sets: &Sets) -> Markup {
+/// Shows the `campanactl` commands that create the silence, for browsers without JavaScript.
+fn cli_fallback(sets: &Sets) -> Markup {
     let quoted = |matcher: &Matcher| format!("'{}'", matcher.to_string().replace('\'', "'\\''"));
     html! {
         button type="submit" name="show" value="" { "Preview affected alerts" }
@@ -314,7 +314,7 @@ fn by_hand(sets: &Sets) -> Markup {
     }
 }
 
-fn must(sets: &Sets) -> Markup {
+fn matcher_fields(sets: &Sets) -> Markup {
     html! {
         @for (place, set) in sets.sets.iter().enumerate() {
             fieldset.field {
@@ -354,16 +354,16 @@ fn must(sets: &Sets) -> Markup {
 }
 
 fn condition(matcher: &Matcher, place: &str) -> Markup {
-    let (way, value) = conditions::say(matcher);
+    let (operator, value) = conditions::to_words(matcher);
     let name = matcher.name();
     html! {
         li.chip {
             i { bdi { (short(name, 60)) } }
             input type="hidden" name="name" value=(name);
             select name="way" aria-label=(format!("Operator for {name}")) {
-                @for each in WAYS { option selected[each == way] { (each) } }
+                @for each in OPERATORS { option selected[each == operator] { (each) } }
             }
-            // Fields for one line would lose what is no letter.
+            // A single-line input would drop control characters.
             @if value.chars().any(char::is_control) {
                 input type="hidden" name="value" value=(value);
                 b { bdi { (short(&value.escape_debug().to_string(), CHIP_TEXT_MAX)) } }
@@ -379,7 +379,7 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
     }
 }
 
-/// Writes a time for the browser's own fields.
+/// Formats a time for a `datetime-local` input.
 fn local(cx: Context<'_>, at: Timestamp) -> String {
     let it = Civil::at(at, cx.offset);
     format!("{:04}-{:02}-{:02}T{:02}:{:02}", it.year, it.month, it.day, it.hour, it.minute)
@@ -458,7 +458,7 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
     let affected = sets.affected(cx);
     let is_empty = sets.sets.iter().all(Vec::is_empty);
     let first = sets.sets.iter().find(|set| !set.is_empty());
-    let past = first.filter(|_| cx.remembers).map(|set| {
+    let past = first.filter(|_| cx.has_history).map(|set| {
         let filters: Vec<String> = set.iter().map(|matcher| matcher.to_string()).collect();
         let mut pairs = Vec::from([("since", "7d"), ("limit", "1000")]);
         pairs.extend(filters.iter().map(|filter| ("filter", &**filter)));
@@ -480,12 +480,12 @@ fn affected(cx: Context<'_>, sets: &Sets) -> Markup {
 
 /// Shows the alerts that a silence mutes.
 pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup {
-    let marks = told::marks(cx.view, cx.now);
-    let unattended = affected.iter().filter(|entry| {
+    let acks = notified::acks(cx.view, cx.now);
+    let unacked = affected.iter().filter(|entry| {
         severity_of(&entry.alert.labels) == "critical"
-            && told::on_it(&marks, &entry.alert).is_none()
+            && notified::find_ack(&acks, &entry.alert).is_none()
     });
-    let unattended = unattended.count();
+    let unacked = unacked.count();
     let shown = worst_first(affected.to_vec());
     let count = affected.len();
     html! {
@@ -502,14 +502,17 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
                     @let labels = &entry.alert.labels;
                     @let name = labels.get("alertname").unwrap_or("no name");
                     li {
-                        (severity_sign(severity_of(labels)))
+                        (severity_icon(severity_of(labels)))
                         span {
                             a href=(cx.link(&format!("/alerts/{}", entry.fingerprint), &[])) {
                                 b { bdi { (short(name, CHIP_TEXT_MAX)) } }
                             }
                             small {
                                 bdi {
-                                    (short(&which(labels, &Labels::from_pairs([("alertname", name)])), 80))
+                                    (short(&short_name(
+                                        labels,
+                                        &Labels::from_pairs([("alertname", name)]),
+                                    ), 80))
                                 }
                                 " · " (cx.age(entry.alert.starts_at.at))
                             }
@@ -519,16 +522,16 @@ pub(super) fn hits(cx: Context<'_>, affected: &[&Entry], is_now: bool) -> Markup
             }
             (layout::and_more(count.saturating_sub(PREVIEW_ALERTS_MAX), "alert"))
             p.soft #before hidden {}
-            @if is_now && count > MANY {
+            @if is_now && count > MANY_ALERTS {
                 p.warnline {
-                    (severity_sign("warning"))
+                    (severity_icon("warning"))
                     span { "This silence matches many alerts. Check that this is intended." }
                 }
             }
-            @if is_now && unattended > 0 {
-                p.warnline { (severity_sign("warning")) span {
-                    @if unattended == 1 { "1 alert is critical and not acknowledged." }
-                    @else { (unattended) " alerts are critical and not acknowledged." }
+            @if is_now && unacked > 0 {
+                p.warnline { (severity_icon("warning")) span {
+                    @if unacked == 1 { "1 alert is critical and not acknowledged." }
+                    @else { (unacked) " alerts are critical and not acknowledged." }
                 } }
             }
         }

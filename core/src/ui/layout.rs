@@ -1,4 +1,4 @@
-//! The frame of all pages: bar, signs, messages about filters, last line.
+//! The layout that all pages share: navigation bar, icons, filter errors and footer.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -8,10 +8,10 @@ use alloc::{
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::{Context, words::grouped};
+use super::{Context, formatting::grouped};
 use crate::time::rfc3339::utc_millis;
 
-/// The pages of the bar.
+/// The tabs of the navigation bar.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Tab {
     Alerts,
@@ -19,31 +19,31 @@ pub(super) enum Tab {
     History,
     WhatIf,
     Status,
-    /// The form for silences, which is one of the pages about them.
+    /// The silence form, which belongs to the silences tab.
     Form,
     None,
 }
 
-/// What a page is called, and where it stands.
+/// The title and navigation state of a page.
 #[derive(Clone, Copy)]
 pub(super) struct Head<'a> {
     pub(super) tab: Tab,
     pub(super) title: &'a str,
-    /// How many there are of what it is about, for the title and the sign.
+    /// The number of items, shown in the title and on the favicon.
     pub(super) count: Option<usize>,
-    /// Where the first key leads, and what is there.
+    /// The target and the label of the skip link.
     pub(super) skip: (&'a str, &'a str),
 }
 
 impl<'a> Head<'a> {
-    /// Names a page without a count.
+    /// Creates the head of a page without a count.
     pub(super) const fn new(tab: Tab, title: &'a str) -> Self {
         Self { tab, title, count: None, skip: ("#main", "Skip to the content") }
     }
 }
 
-/// All signs, drawn once and used by their names.
-const SIGNS: &str = concat!(
+/// The SVG sprite with all icons, which pages reference by name.
+const ICONS: &str = concat!(
     "<svg class=\"sprite\" aria-hidden=\"true\">",
     "<symbol id=\"bell\" viewBox=\"0 0 16 16\"><path d=\"M8 1a5 5 0 0 0-5 5v3l-1.5 3h13L13 9V6a5 5 0 \
      0 0-5-5zM6 13a2 2 0 0 0 4 0z\"/></symbol>",
@@ -72,19 +72,19 @@ const SIGNS: &str = concat!(
     "</svg>",
 );
 
-/// Shows a sign that says nothing a text does not say as well.
-pub(super) fn sign(name: &str) -> Markup {
-    // Names are written in this program only.
+/// Renders a decorative icon, which is hidden from screen readers.
+pub(super) fn icon(name: &str) -> Markup {
+    // Icon names are constants, so they need no escaping.
     PreEscaped(format!("<svg class=\"i\" aria-hidden=\"true\"><use href=\"#{name}\"/></svg>"))
 }
 
-/// Shows a sign with what it means.
-pub(super) fn sign_for(name: &str, meaning: &str) -> Markup {
+/// Renders an icon with an accessible label.
+pub(super) fn labelled_icon(name: &str, meaning: &str) -> Markup {
     html! { svg.i role="img" aria-label=(meaning) { use href=(format!("#{name}")) {} } }
 }
 
-/// Shows how bad something is, by shape and colour.
-pub(super) fn severity_sign(class: &str) -> Markup {
+/// Renders the icon of a severity, which differs in both shape and colour.
+pub(super) fn severity_icon(class: &str) -> Markup {
     let meaning = if class == "other" { "no severity" } else { class };
     html! {
         svg class=(format!("i sev {class}")) role="img" aria-label=(meaning) {
@@ -93,7 +93,7 @@ pub(super) fn severity_sign(class: &str) -> Markup {
     }
 }
 
-/// Puts a page into its frame.
+/// Wraps the main content in the page layout.
 pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     let tabs = [
         (Tab::Alerts, "/", "Alerts", "ring"),
@@ -103,7 +103,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
         (Tab::Status, "/status", "Status", "pulse"),
     ];
     let number = head.count.filter(|count| *count > 0).map(|count| count.to_string());
-    let icon = match &number {
+    let favicon = match &number {
         Some(number) => cx.link("/icon.svg", &[("count", number)]),
         None => cx.link("/assets/icon.svg", &[]),
     };
@@ -111,7 +111,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
     html! {
         (DOCTYPE)
         html lang="en" data-prefix=(cx.about.prefix) data-now=(utc_millis(cx.now))
-            data-history[cx.remembers] {
+            data-history[cx.has_history] {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -120,14 +120,14 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                     @if let Some(number) = &number { "(" (number) ") " }
                     (head.title) " · campana"
                 }
-                link rel="icon" type="image/svg+xml" href=(icon);
+                link rel="icon" type="image/svg+xml" href=(favicon);
                 link rel="stylesheet" href=(cx.link("/assets/style.css", &[]));
-                // Before the first picture, for the reader's colours.
+                // Loaded before the first paint, to apply the user's theme.
                 script src=(cx.link("/assets/app.js", &[])) {}
             }
             body {
                 a.skip href=(head.skip.0) { (head.skip.1) }
-                (PreEscaped(SIGNS))
+                (PreEscaped(ICONS))
                 header.top {
                     div {
                         a.brand href=(cx.link("/", &[])) {
@@ -137,7 +137,7 @@ pub(super) fn frame(cx: Context<'_>, head: Head<'_>, main: &Markup) -> Markup {
                             @for (tab, path, name, picture) in tabs {
                                 a href=(cx.link(path, &[]))
                                     aria-current=[(tab == here).then_some("page")] {
-                                    (sign(picture)) (name)
+                                    (icon(picture)) (name)
                                 }
                             }
                         }
@@ -178,8 +178,8 @@ fn footer(cx: Context<'_>) -> Markup {
     }
 }
 
-/// Returns the sign for the browser's tab, with a number on it.
-pub(super) fn icon(count: &str) -> String {
+/// Returns the favicon with a count on it.
+pub(super) fn favicon(count: &str) -> String {
     let number = match count.parse::<u64>() {
         Ok(0) | Err(_) => return include_str!("icon.svg").to_owned(),
         Ok(number @ ..100) => format!("{number}"),
@@ -193,7 +193,7 @@ pub(super) fn icon(count: &str) -> String {
     )
 }
 
-/// Shows conditions that could not be read, with what was typed.
+/// Shows the invalid filters with their errors.
 pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     html! {
         @for (text, why) in errors {
@@ -202,12 +202,12 @@ pub(super) fn errors(errors: &[(String, String)]) -> Markup {
     }
 }
 
-/// Shows hidden fields that keep parameters in a form.
+/// Renders hidden inputs that preserve query parameters in a form.
 pub(super) fn keep(pairs: &[(&str, &str)]) -> Markup {
     html! { @for (name, value) in pairs { input type="hidden" name=(name) value=(value); } }
 }
 
-/// Says that only the beginning of a list is shown.
+/// Shows the number of items omitted from a truncated list.
 pub(super) fn and_more(count: usize, what: &str) -> Markup {
     html! {
         @if count > 0 {

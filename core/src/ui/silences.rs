@@ -1,4 +1,4 @@
-//! The silences, and one of them.
+//! The silence list and the silence detail page.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -9,10 +9,10 @@ use super::{
     Context, conditions,
     filter::Filters,
     filters, form,
-    layout::{self, Head, Tab, errors, keep, sign},
+    formatting::{linked, plural, short},
+    layout::{self, Head, Tab, errors, icon, keep},
+    notified,
     paging::Part,
-    told,
-    words::{linked, plural, short},
 };
 use crate::{
     label::Matchers,
@@ -22,7 +22,7 @@ use crate::{
     wire::json::Json,
 };
 
-/// What the address of the list asks for.
+/// The query parameters of the silence list.
 #[derive(Clone, Debug)]
 pub struct Choice {
     filters: Vec<String>,
@@ -32,7 +32,7 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Reads the parameters.
+    /// Parses the query parameters.
     pub(super) fn read(last: &dyn Fn(&str) -> Option<String>, filters: Vec<String>) -> Self {
         let state = match last("state").as_deref() {
             Some("pending") => State::Pending,
@@ -58,13 +58,13 @@ impl Choice {
     }
 }
 
-/// Returns a matcher set in the form that links carry.
+/// Formats a matcher set for use in a link.
 pub(super) fn set_text(set: &Matchers) -> String {
     let matchers: Vec<String> = set.iter().map(|matcher| format!("{matcher}")).collect();
     format!("{{{}}}", matchers.join(", "))
 }
 
-/// Returns how many alerts each of some silences mutes now.
+/// Returns the number of firing alerts that each silence matches.
 fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
     let mut counts = alloc::vec![0; silences.len()];
     for (_, entry) in cx.view.alerts.iter().filter(|(_, entry)| !entry.alert.is_resolved(cx.now)) {
@@ -75,7 +75,7 @@ fn hits(cx: Context<'_>, silences: &[&Arc<Silence>]) -> Vec<usize> {
     counts
 }
 
-/// Makes the list.
+/// Renders the silence list.
 pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
     let filters = filters(cx.about, &choice.filters);
     let all = States { active: true, pending: true, expired: true };
@@ -84,7 +84,7 @@ pub(super) fn list(cx: Context<'_>, choice: &Choice) -> Markup {
         .silences
         .list(cx.now, all, &filters.matchers)
         .into_iter()
-        .filter(|silence| !told::is_mark(silence) && choice.finds(silence))
+        .filter(|silence| !notified::is_ack(silence) && choice.finds(silence))
         .collect();
     found.sort_by(|a, b| a.ends_at.cmp(&b.ends_at).then_with(|| a.id.cmp(&b.id)));
     let of = |state: State| found.iter().filter(move |silence| silence.state(cx.now) == state);
@@ -177,7 +177,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Markup {
         form.find #search role="search" method="get" action=(cx.link("/silences", &[])) {
             (keep(&kept)) (keep(state))
             div.box {
-                (sign("find"))
+                (icon("find"))
                 @for (at, text) in filters.shown.iter().enumerate() {
                     @let shown = short(text, CHIP_TEXT_MAX);
                     span.chip {
@@ -194,7 +194,7 @@ fn search(cx: Context<'_>, choice: &Choice, filters: &Filters) -> Markup {
     }
 }
 
-/// Returns what a silence is called: its comment, or its conditions.
+/// Returns the title of a silence: the first line of its comment, or else its matchers.
 fn title(silence: &Silence) -> String {
     let comment = silence.comment.lines().map(str::trim).find(|line| !line.is_empty());
     comment
@@ -234,23 +234,25 @@ fn row(cx: Context<'_>, silence: &Silence, hits: Option<usize>) -> Markup {
                     }
                     (cx.brief_time(at))
                 }
-                span.line { (quick(cx, silence, state)) }
+                span.line { (quick_actions(cx, silence, state)) }
             }
         }
     }
 }
 
-fn quick(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
+fn quick_actions(cx: Context<'_>, silence: &Silence, state: State) -> Markup {
     html! {
-        @if state == State::Expired { a.btn.bare href=(again(cx, silence)) { "Recreate" } } @else {
+        @if state == State::Expired {
+            a.btn.bare href=(recreate_link(cx, silence)) { "Recreate" }
+        } @else {
             button.bare.only-script type="button" data-longer { "+1h" }
             button.bare.only-script type="button" data-end { "Expire" }
         }
     }
 }
 
-/// Returns a link to the form with all that a silence has.
-fn again(cx: Context<'_>, silence: &Silence) -> String {
+/// Returns a link to the silence form, prefilled from `silence`.
+fn recreate_link(cx: Context<'_>, silence: &Silence) -> String {
     let sets: Vec<String> = silence.matcher_sets.iter().map(set_text).collect();
     let annotations: Vec<String> =
         silence.annotations.iter().map(|(name, value)| format!("{name}={value}")).collect();
@@ -263,7 +265,7 @@ fn again(cx: Context<'_>, silence: &Silence) -> String {
     cx.link("/silences/new", &pairs)
 }
 
-/// Writes a silence as the API takes it back, for the script.
+/// Serializes a silence in the format that the script posts back to the API.
 fn as_json(silence: &Silence) -> String {
     let mut json = Json::default();
     json.object(|json| {
@@ -285,7 +287,7 @@ fn as_json(silence: &Silence) -> String {
     json.text
 }
 
-/// Makes the page of one silence.
+/// Renders the detail page of a silence.
 pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     let Some(silence) = cx.view.silences.get(id) else {
         let main = html! {
@@ -305,7 +307,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
         }
         div.lead {
             h1 { bdi { (title) } }
-            p.verdict { (sign("hush")) span {
+            p.verdict { (icon("hush")) span {
                 @match state {
                     State::Active => {
                         b { "Active" }
@@ -326,12 +328,13 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
             @if !silence.comment.is_empty() { p.text { bdi { (linked(&silence.comment)) } } }
         }
         div.acts data-silence=(as_json(silence)) {
-            @if state == State::Expired { a.btn.main href=(again(cx, silence)) { "Recreate" } }
-            @else {
+            @if state == State::Expired {
+                a.btn.main href=(recreate_link(cx, silence)) { "Recreate" }
+            } @else {
                 a.btn.main href=(cx.link(&format!("/silences/{id}/edit"), &[])) { "Edit" }
                 button.only-script type="button" data-longer { "+1h" }
                 button.only-script type="button" data-end { "Expire" }
-                a.btn href=(again(cx, silence)) { "Duplicate" }
+                a.btn href=(recreate_link(cx, silence)) { "Duplicate" }
             }
         }
         div.split {
@@ -360,7 +363,7 @@ pub(super) fn one(cx: Context<'_>, id: &str) -> Markup {
     layout::frame(cx, Head::new(Tab::Silences, &short(&title, 80)), &main)
 }
 
-/// Tells whether there is a silence that can be shown.
-pub(super) fn is_there(view: &View, id: &str) -> bool {
+/// Returns whether a silence exists.
+pub(super) fn exists(view: &View, id: &str) -> bool {
     view.silences.get(id).is_some()
 }

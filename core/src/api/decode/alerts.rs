@@ -2,11 +2,13 @@
 
 use alloc::{borrow::Cow, boxed::Box, format, string::String};
 
-use super::{Fault, Parser, REQUIRED, Refusal, TYPE, malformed, required, stamp, text_or_keep};
+use super::{
+    ParseError, Parser, REQUIRED, Refusal, TYPE, malformed, required, stamp, text_or_keep,
+};
 use crate::{
     alert::AlertBatch,
     api::{
-        json::{lossy, names},
+        json::{key_matches, lossy},
         uri::is_request_uri,
     },
     label::{LabelsBuilder, Mode, quote::quote},
@@ -14,7 +16,7 @@ use crate::{
     time::Stamp,
 };
 
-/// Go's names for a set of pairs and for a value of it, which faults show.
+/// Go's names for a label set and for one of its values, as they appear in error messages.
 const LABELS: [&str; 2] = [
     "struct field Alert.labels of type models.LabelSet",
     "struct field Alert.labels of type string",
@@ -26,9 +28,9 @@ const ANNOTATIONS: [&str; 2] = [
 
 /// Reads the posted alerts into one batch.
 ///
-/// What is wrong with an alert's labels or annotations is kept in the batch, because the owner
-/// checks the times first. The builders are used again for each alert, so an alert costs no
-/// allocation beyond the growth of the batch.
+/// Label and annotation errors are stored in the batch, because the event loop checks the
+/// timestamps first. The builders are reused, so an alert needs no allocation beyond the growth of
+/// the batch.
 pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refusal> {
     let text = lossy(body);
     let mut parser = Parser::new(&text);
@@ -38,17 +40,17 @@ pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refu
     let mut batch = AlertBatch::for_body(text.len());
     let mut labels = Pairs::default();
     let mut annotations = Pairs::default();
-    let mut seen = Seen::default();
+    let mut previous = Previous::default();
     let mut invalid = None;
     let mut too_many = false;
     let read = parser.array("value of type models.PostableAlerts", |parser, index| {
         if index == ALERTS_PER_POST_MAX {
             too_many = true;
-            return Err(Fault(String::new()));
+            return Err(ParseError(String::new()));
         }
-        let alert = read_alert(parser, index, mode, &mut labels, &mut annotations, &mut seen)?;
+        let alert = read_alert(parser, index, mode, &mut labels, &mut annotations, &mut previous)?;
         if invalid.is_none() {
-            invalid = check(&alert, index, labels.is_present, &seen.generator_url).err();
+            invalid = check(&alert, index, labels.is_present, &previous.generator_url).err();
         }
         let problem = labels.settle_labels(mode);
         let minor = annotations.settle();
@@ -59,14 +61,14 @@ pub(in crate::api) fn alerts(body: &[u8], mode: Mode) -> Result<AlertBatch, Refu
             (alert.starts_at, alert.ends_at),
             problem.or(minor),
         );
-        seen.generator_url = alert.generator_url;
+        previous.generator_url = alert.generator_url;
         Ok(())
     });
     match (read, invalid) {
         (Err(_), _) if too_many => Err(Refusal::TooMany(format!(
             "too many alerts: the limit is {ALERTS_PER_POST_MAX} per request"
         ))),
-        (Err(fault), _) => Err(malformed("alerts", &fault)),
+        (Err(error), _) => Err(malformed("alerts", &error)),
         (Ok(_), Some(refusal)) => Err(refusal),
         (Ok(_), None) => {
             batch.complete();
@@ -83,12 +85,12 @@ struct Posted<'a> {
     ends_at: Option<Stamp>,
 }
 
-/// What the alert before had, which is often what the next one has too.
+/// A cache of the previous alert's values, which the next alert often repeats.
 #[derive(Default)]
-struct Seen<'a> {
+struct Previous<'a> {
     starts_at: Option<(&'a str, Stamp)>,
     ends_at: Option<(&'a str, Stamp)>,
-    /// Nothing, or one that was checked, unless the post is refused anyway.
+    /// Empty or already validated, unless the request is rejected anyway.
     generator_url: Cow<'a, str>,
 }
 
@@ -102,7 +104,7 @@ enum Field {
     GeneratorUrl,
 }
 
-/// Finds the field that a key names. Nearly every key is written as the schema has it.
+/// Returns the field for a JSON key. Tries an exact match first, since nearly every key is one.
 #[inline]
 fn field(key: &str) -> Option<Field> {
     const FIELDS: [(&str, Field); 5] = [
@@ -113,7 +115,9 @@ fn field(key: &str) -> Option<Field> {
         ("generatorURL", Field::GeneratorUrl),
     ];
     let exact = FIELDS.iter().find(|(name, _)| *name == key);
-    exact.or_else(|| FIELDS.iter().find(|(name, _)| names(key, name))).map(|&(_, field)| field)
+    exact
+        .or_else(|| FIELDS.iter().find(|(name, _)| key_matches(key, name)))
+        .map(|&(_, field)| field)
 }
 
 fn read_alert<'a>(
@@ -122,8 +126,8 @@ fn read_alert<'a>(
     mode: Mode,
     labels: &mut Pairs,
     annotations: &mut Pairs,
-    seen: &mut Seen<'a>,
-) -> Result<Posted<'a>, Fault> {
+    previous: &mut Previous<'a>,
+) -> Result<Posted<'a>, ParseError> {
     let mut alert = Posted::default();
     labels.is_present = false;
     let is_object = parser.object("value of type models.PostableAlert", |parser, key| {
@@ -131,10 +135,10 @@ fn read_alert<'a>(
             Some(Field::Labels) => labels.read(parser, &LABELS, mode, false)?,
             Some(Field::Annotations) => annotations.read(parser, &ANNOTATIONS, mode, true)?,
             Some(Field::StartsAt) => {
-                alert.starts_at = time_again(parser, &mut seen.starts_at)?.or(alert.starts_at);
+                alert.starts_at = cached_time(parser, &mut previous.starts_at)?.or(alert.starts_at);
             }
             Some(Field::EndsAt) => {
-                alert.ends_at = time_again(parser, &mut seen.ends_at)?.or(alert.ends_at);
+                alert.ends_at = cached_time(parser, &mut previous.ends_at)?.or(alert.ends_at);
             }
             Some(Field::GeneratorUrl) => {
                 text_or_keep(parser, "value of type string", &mut alert.generator_url)?;
@@ -143,14 +147,14 @@ fn read_alert<'a>(
         }
         Ok(())
     })?;
-    if is_object { Ok(alert) } else { Err(Fault(format!("alert {index} is null"))) }
+    if is_object { Ok(alert) } else { Err(ParseError(format!("alert {index} is null"))) }
 }
 
-/// Reads a time as [`time`](super::time) does, which costs nothing where the last one is repeated.
-fn time_again<'a>(
+/// Reads a timestamp like [`time`](super::time), but skips parsing if it repeats the previous one.
+fn cached_time<'a>(
     parser: &mut Parser<'a>,
     last: &mut Option<(&'a str, Stamp)>,
-) -> Result<Option<Stamp>, Fault> {
+) -> Result<Option<Stamp>, ParseError> {
     let Some(text) = parser.text("value of type string")? else { return Ok(None) };
     if let Some((known, at)) = *last
         && known == text
@@ -164,7 +168,7 @@ fn time_again<'a>(
     Ok(Some(at))
 }
 
-/// Checks what the schema asks for, in the order of its field names.
+/// Validates an alert against the schema, in the order of the field names.
 fn check(
     alert: &Posted<'_>,
     index: usize,
@@ -189,20 +193,20 @@ struct Pairs {
     builder: LabelsBuilder,
     is_present: bool,
     count: usize,
-    /// The first name that is not allowed, of a pair that stays.
+    /// The first invalid name among the pairs that are kept.
     bad_name: Option<String>,
     has_empty_value: bool,
 }
 
 impl Pairs {
-    /// Reads an object of texts. A second one adds to the first, and `null` takes it back.
+    /// Reads an object of strings. A repeated key adds to the earlier object, and `null` clears it.
     fn read(
         &mut self,
         parser: &mut Parser<'_>,
         targets: &[&str; 2],
         mode: Mode,
         keep_empty: bool,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), ParseError> {
         let is_present = parser.texts(targets[0], targets[1], |name, value| {
             self.count += 1;
             if self.count > LABELS_PER_ALERT_MAX {
@@ -229,10 +233,10 @@ impl Pairs {
         self.settle();
     }
 
-    /// Drops labels without a value and returns what is wrong with the rest.
+    /// Drops labels with an empty value and returns the validation error of the rest, if any.
     fn settle_labels(&mut self, mode: Mode) -> Option<Box<str>> {
         if self.has_empty_value {
-            // Only now is it known which value of a repeated name is the last.
+            // The last value of a repeated name is known only now.
             self.bad_name = None;
             for (name, value) in self.builder.finish().iter().filter(|(_, v)| !v.is_empty()) {
                 if !mode.allows_name(name) && self.bad_name.is_none() {
@@ -248,7 +252,7 @@ impl Pairs {
         self.problem("invalid label set")
     }
 
-    /// Returns what is wrong, and gets ready for the next alert but for the builder.
+    /// Returns the validation error, if any, and resets all but the builder for the next alert.
     fn settle(&mut self) -> Option<Box<str>> {
         self.problem("invalid annotations")
     }

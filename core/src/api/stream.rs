@@ -1,8 +1,8 @@
-//! Lists of alerts, groups and silences, written a piece at a time.
+//! Streams lists of alerts, groups and silences in chunks.
 //!
-//! An answer with 100,000 alerts has 100 MB. Nobody needs them at once: whoever sends it asks for
-//! the next piece when the last one is on its way. Until then the list itself is kept, some 24
-//! bytes an alert, and the view it comes from.
+//! A response with 100,000 alerts is 100 MB. It is never held in memory at once: the runtime
+//! requests the next chunk after it has sent the previous one. Only the list (about 24 bytes per
+//! alert) and its view are retained in the meantime.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::ops::Range;
@@ -19,22 +19,21 @@ use crate::{
     wire::json::{Escape, Json, write_bytes, write_packed},
 };
 
-/// About the length of an alert or a silence in an answer. Room for all at once spares copying what
-/// is written.
+/// The approximate JSON size of an alert or a silence. Used to preallocate, which avoids copying.
 pub(super) const ITEM_BYTES: usize = 1024;
 
-/// Bytes of receivers that are kept written.
-const NAMES_BYTES_MAX: usize = 64 * 1024;
+/// The maximum size of the cache of serialized receiver lists, in bytes.
+const RECEIVER_CACHE_BYTES_MAX: usize = 64 * 1024;
 
-/// The part of an answer that is not written yet.
+/// The part of a streamed response that has not been written yet.
 #[derive(Debug)]
 pub struct Rest {
     list: List,
-    /// How many alerts, groups or silences were written.
+    /// The number of alerts, groups or silences written so far.
     done: usize,
-    /// How many alerts of the next group were written.
+    /// The number of alerts written from the current group.
     within: usize,
-    pen: Pen,
+    caches: Caches,
 }
 
 #[derive(Debug)]
@@ -70,10 +69,10 @@ impl Rest {
     }
 
     fn new(list: List) -> Self {
-        Self { list, done: 0, within: 0, pen: Pen::default() }
+        Self { list, done: 0, within: 0, caches: Caches::default() }
     }
 
-    /// Returns about how many bytes all of it has.
+    /// Returns the estimated size of the whole body in bytes.
     pub(super) fn likely_len(&self) -> usize {
         let items = match &self.list {
             List::Alerts(_, rows) => rows.as_slice().len(),
@@ -83,23 +82,23 @@ impl Rest {
         ITEM_BYTES * items + 3
     }
 
-    /// Appends the next piece of the body and tells whether more is left. The piece ends with the
-    /// alert or silence with which `out` reaches so many bytes, at least one, or with the body.
+    /// Appends the next chunk of the body and returns whether more remains. The chunk ends with the
+    /// alert or silence that brings `out` to `bytes` bytes (at least 1), or with the body.
     pub fn write(&mut self, out: &mut Vec<u8>, bytes: usize) -> bool {
-        let Self { list, done, within, pen } = self;
+        let Self { list, done, within, caches } = self;
         match list {
             List::Alerts(view, rows) => {
                 for row in rows.as_slice().get(*done..).unwrap_or_default() {
                     if out.len() >= bytes {
                         return true;
                     }
-                    part(out, *done);
-                    alert(out, view, (rows, row), &[], pen);
+                    separator(out, *done);
+                    alert(out, view, (rows, row), &[], caches);
                     *done += 1;
                 }
             }
             List::Groups(view, listed) => {
-                pen.names.is_sorted = true;
+                caches.names.is_sorted = true;
                 while let Some(one) = listed.groups.get(*done) {
                     let Some(group) = view.groups.get(one.id.0) else { break };
                     for row in listed.alerts(one).skip(*within) {
@@ -107,14 +106,14 @@ impl Rest {
                             return true;
                         }
                         if *within == 0 {
-                            part(out, *done);
+                            separator(out, *done);
                             out.extend_from_slice(b"{\"alerts\":");
                         }
-                        part(out, *within);
-                        alert(out, view, (&listed.rows, row), &one.muted_by, pen);
+                        separator(out, *within);
+                        alert(out, view, (&listed.rows, row), &one.muted_by, caches);
                         *within += 1;
                     }
-                    end_of_group(out, view, group, &mut pen.rest_of_group);
+                    end_of_group(out, view, group, &mut caches.rest_of_group);
                     (*done, *within) = (*done + 1, 0);
                 }
             }
@@ -123,8 +122,8 @@ impl Rest {
                     if out.len() >= bytes {
                         return true;
                     }
-                    part(out, *done);
-                    silence(out, it, *now, pen);
+                    separator(out, *done);
+                    silence(out, it, *now, caches);
                     *done += 1;
                 }
             }
@@ -134,41 +133,41 @@ impl Rest {
     }
 }
 
-/// What is kept between one alert and the next.
+/// Caches and buffers that are reused from one alert to the next.
 #[derive(Debug)]
-struct Pen {
+struct Caches {
     starts_at: Millis,
     ends_at: Millis,
     updated_at: Millis,
-    names: Names,
-    /// What follows the alerts of a group.
+    names: ReceiverCache,
+    /// A buffer for the fields that follow a group's alerts.
     rest_of_group: Json,
 }
 
-impl Default for Pen {
+impl Default for Caches {
     fn default() -> Self {
         Self {
             starts_at: Millis::default(),
             ends_at: Millis::default(),
             updated_at: Millis::default(),
-            names: Names::default(),
+            names: ReceiverCache::default(),
             rest_of_group: Json::new(Escape::Separators),
         }
     }
 }
 
-/// The receivers of alerts, each list of them written once.
+/// A cache of receiver lists, so that each is serialized only once.
 #[derive(Debug, Default)]
-struct Names {
+struct ReceiverCache {
     is_sorted: bool,
     bytes: Vec<u8>,
     known: Map<u32, Range<usize>>,
 }
 
-impl Names {
-    /// Returns what stands between the fingerprint of an alert and its start.
+impl ReceiverCache {
+    /// Returns the JSON between an alert's `fingerprint` and `startsAt` values.
     fn of(&mut self, view: &View, rows: &Rows, row: &Row) -> &[u8] {
-        if self.bytes.len() > NAMES_BYTES_MAX {
+        if self.bytes.len() > RECEIVER_CACHE_BYTES_MAX {
             (self.bytes, self.known) = Default::default();
         }
         let Self { is_sorted, bytes, known } = self;
@@ -199,18 +198,18 @@ fn alert(
     view: &View,
     (rows, row): (&Rows, &Row),
     muted_by: &[Arc<str>],
-    pen: &mut Pen,
+    caches: &mut Caches,
 ) {
     let Entry { alert, fingerprint, .. } =
         view.alerts.get(row.id.0).expect("the list comes from this view");
     out.extend_from_slice(b"{\"annotations\":");
     write_packed(out, alert.annotations.as_bytes());
     out.extend_from_slice(b",\"endsAt\":\"");
-    out.extend_from_slice(pen.ends_at.text(alert.ends_at));
+    out.extend_from_slice(caches.ends_at.text(alert.ends_at));
     out.extend_from_slice(b"\",\"fingerprint\":\"");
     out.extend_from_slice(&fingerprint.digits());
-    out.extend_from_slice(pen.names.of(view, rows, row));
-    out.extend_from_slice(pen.starts_at.text(alert.starts_at));
+    out.extend_from_slice(caches.names.of(view, rows, row));
+    out.extend_from_slice(caches.starts_at.text(alert.starts_at));
     out.extend_from_slice(b"\",\"status\":{\"inhibitedBy\":[");
     let muting = rows.muting(row);
     if muting.is_muted() || !muted_by.is_empty() {
@@ -219,7 +218,7 @@ fn alert(
         out.extend_from_slice(b"],\"mutedBy\":[],\"silencedBy\":[],\"state\":\"active");
     }
     out.extend_from_slice(b"\"},\"updatedAt\":\"");
-    out.extend_from_slice(pen.updated_at.text(Stamp::utc(alert.updated_at)));
+    out.extend_from_slice(caches.updated_at.text(Stamp::utc(alert.updated_at)));
     out.push(b'"');
     if !alert.generator_url.is_empty() {
         out.extend_from_slice(b",\"generatorURL\":");
@@ -230,7 +229,7 @@ fn alert(
     out.push(b'}');
 }
 
-/// Goes on within the list of alerts that inhibit one.
+/// Writes the status of a suppressed alert, starting inside the `inhibitedBy` array.
 fn suppressed(out: &mut Vec<u8>, view: &View, muting: &Muting, muted_by: &[Arc<str>]) {
     if let Some(source) = muting.inhibited_by.and_then(|id| view.alerts.get(id.0)) {
         out.push(b'"');
@@ -244,7 +243,7 @@ fn suppressed(out: &mut Vec<u8>, view: &View, muting: &Muting, muted_by: &[Arc<s
     out.extend_from_slice(b",\"state\":\"suppressed");
 }
 
-/// Writes what follows the alerts of a group.
+/// Writes the fields that follow a group's alerts.
 fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) {
     let route = view.config.tree.route(group.route);
     json.text.clear();
@@ -254,7 +253,7 @@ fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) 
     if group.flushes > 0 {
         json.map("routeLabels", group.route_labels.iter());
     } else {
-        // Templates are rendered when there is something to tell.
+        // Templated labels have no value until the first flush renders them.
         let plain = route.labels.iter().filter(|(_, value)| !is_template(value));
         json.map("routeLabels", plain.map(|(name, value)| (&**name, &**value)));
     }
@@ -263,15 +262,15 @@ fn end_of_group(out: &mut Vec<u8>, view: &View, group: &Group, json: &mut Json) 
     out.push(b'}');
 }
 
-/// Writes a silence on its own, with its newline.
+/// Serializes a single silence, with a trailing newline.
 pub(super) fn one_silence(it: &Silence, now: Timestamp) -> Vec<u8> {
     let mut out = Vec::with_capacity(ITEM_BYTES);
-    silence(&mut out, it, now, &mut Pen::default());
+    silence(&mut out, it, now, &mut Caches::default());
     out.push(b'\n');
     out
 }
 
-fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) {
+fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, caches: &mut Caches) {
     let field = |out: &mut Vec<u8>, key: &[u8], value: &str| {
         out.extend_from_slice(key);
         write_bytes(out, value.as_bytes());
@@ -279,7 +278,7 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
     field(out, b"{\"id\":", &silence.id.0);
     field(out, b",\"status\":{\"state\":", silence.state(now).as_str());
     out.extend_from_slice(b"},\"updatedAt\":\"");
-    out.extend_from_slice(pen.updated_at.text(Stamp::utc(silence.updated_at)));
+    out.extend_from_slice(caches.updated_at.text(Stamp::utc(silence.updated_at)));
     out.push(b'"');
     if !silence.annotations.is_empty() {
         out.extend_from_slice(b",\"annotations\":");
@@ -292,9 +291,9 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
     field(out, b",\"comment\":", &silence.comment);
     field(out, b",\"createdBy\":", &silence.created_by);
     out.extend_from_slice(b",\"endsAt\":\"");
-    out.extend_from_slice(pen.ends_at.text(Stamp::utc(silence.ends_at)));
-    // The schema knows one set only. Of a silence with several (peers can bring one) the first
-    // stands there, so that clients can read the list, and all of them in a field of our own.
+    out.extend_from_slice(caches.ends_at.text(Stamp::utc(silence.ends_at)));
+    // The schema has only one matcher set, but peers can gossip a silence with several. `matchers`
+    // holds the first, so that clients can parse the list, and the extension `matcherSets` all.
     out.extend_from_slice(b"\",\"matchers\":");
     let sets = &silence.matcher_sets;
     matcher_set(out, sets.first().unwrap_or(&Matchers::default()));
@@ -303,7 +302,7 @@ fn silence(out: &mut Vec<u8>, silence: &Silence, now: Timestamp, pen: &mut Pen) 
         list(out, sets, matcher_set);
     }
     out.extend_from_slice(b",\"startsAt\":\"");
-    out.extend_from_slice(pen.starts_at.text(Stamp::utc(silence.starts_at)));
+    out.extend_from_slice(caches.starts_at.text(Stamp::utc(silence.starts_at)));
     out.extend_from_slice(b"\"}");
 }
 
@@ -324,13 +323,13 @@ fn matcher_set(out: &mut Vec<u8>, set: &Matchers) {
 
 fn list<T>(out: &mut Vec<u8>, items: &[T], mut write: impl FnMut(&mut Vec<u8>, &T)) {
     for (i, item) in items.iter().enumerate() {
-        part(out, i);
+        separator(out, i);
         write(out, item);
     }
     out.extend_from_slice(if items.is_empty() { b"[]" } else { b"]" });
 }
 
-/// Begins the first element of a list, or a further one.
-fn part(out: &mut Vec<u8>, index: usize) {
+/// Writes `[` before the first element of a list and `,` before any other.
+fn separator(out: &mut Vec<u8>, index: usize) {
     out.push(if index == 0 { b'[' } else { b',' });
 }

@@ -1,8 +1,8 @@
-//! Answers to queries: JSON written straight from the view.
+//! Responses to queries: JSON written directly from the view.
 //!
-//! Keys come in Alertmanager's order: alphabetical, but of composed types the own ones first.
-//! Texts of alerts and silences, which [`rest`](super::rest) writes, have `<`, `>` and `&` escaped,
-//! the others do not, as there.
+//! Keys are in Alertmanager's order: alphabetical, except that a composed type lists its own fields
+//! first. As in Alertmanager, `<`, `>` and `&` are escaped only in the strings of alerts and
+//! silences, which [`stream`](super::stream) writes.
 
 use alloc::{
     string::{String, ToString as _},
@@ -11,9 +11,9 @@ use alloc::{
 };
 
 use super::{
-    Ahead, Query, Response, Side, Site, ahead, health,
-    query::Ask,
-    rest::{self, ITEM_BYTES, Rest},
+    Ahead, Query, Response, Side, Site, forecast, health,
+    query::QueryKind,
+    stream::{self, ITEM_BYTES, Rest},
 };
 use crate::{
     label::Matcher,
@@ -24,7 +24,8 @@ use crate::{
 };
 
 impl Query {
-    /// Answers from a view, at the wall clock's `now`. Pure, and too long for the owner's thread.
+    /// Builds the complete response from a view at wall-clock time `now`. Has no side effects, and
+    /// is too slow for the event loop thread.
     pub fn answer(
         &self,
         site: &Site,
@@ -35,8 +36,8 @@ impl Query {
         self.begin(site, view, now, side, usize::MAX).0
     }
 
-    /// Answers, of a long list only the beginning: when the body has `piece` bytes, the list goes
-    /// on in what is returned beside it. The length of the body is not known then.
+    /// Builds the response, or only the first chunk of a long list. Once the body reaches `piece`
+    /// bytes, the remainder is returned as a [`Rest`], and the total length is unknown.
     pub fn begin(
         &self,
         site: &Site,
@@ -45,81 +46,81 @@ impl Query {
         side: &Side<'_>,
         piece: usize,
     ) -> (Response, Option<Rest>) {
-        let response = match &self.ask {
-            Ask::Metrics(names) => {
+        let response = match &self.kind {
+            QueryKind::Metrics(names) => {
                 return (metrics(view, now, side, names).handler(self.handler), None);
             }
-            Ask::Ready { has_body } => {
+            QueryKind::Ready { has_body } => {
                 return (ready(view, *has_body).handler(self.handler), None);
             }
-            Ask::Status => Response::json(200, status(site, view)),
-            Ask::History(question) => question.answer(self.history_files(view, now), view, now),
-            Ask::Health => Response::json(200, health::health(view, now)),
-            Ask::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
-            Ask::Alerts(filter) => {
+            QueryKind::Status => Response::json(200, status(site, view)),
+            QueryKind::History(query) => query.respond(self.history_files(view, now), view, now),
+            QueryKind::Health => Response::json(200, health::health(view, now)),
+            QueryKind::Receivers(matchers) => Response::json(200, receivers(view, matchers)),
+            QueryKind::Alerts(filter) => {
                 let list = Rest::alerts(view.clone(), filter, now, side.give_way);
                 return self.list(site, list, piece);
             }
-            Ask::Groups(filter) => {
+            QueryKind::Groups(filter) => {
                 let list = Rest::groups(view.clone(), filter, now, side.give_way);
                 return self.list(site, list, piece);
             }
-            Ask::Silences(states, filter) => {
+            QueryKind::Silences(states, filter) => {
                 let silences = view.silences.list(now, *states, filter);
                 return self.list(site, Rest::silences(silences, now), piece);
             }
-            Ask::Page(page, offset, prefix) => {
+            QueryKind::Page(page, offset, prefix) => {
                 let page = (&**page, *offset, &**prefix);
                 let response = super::page::render(site, self, page, view, now, side.foresee);
                 return (response.handler(self.handler), None);
             }
-            Ask::Asset(asset) => {
+            QueryKind::Asset(asset) => {
                 return (super::page::asset(*asset).handler(self.handler), None);
             }
-            Ask::Explain(fingerprint) => {
+            QueryKind::Explain(fingerprint) => {
                 let alert = view.alert_by_print(fingerprint);
                 let forecast = alert.map(|(id, _)| (side.foresee)(view, now, Ahead::Alert(id)));
                 let text = explain(view, now, fingerprint, forecast.as_ref(), |json, forecast| {
                     json.key("forecast");
-                    ahead::of_alert(json, view, now, forecast);
+                    forecast::of_alert(json, view, now, forecast);
                 });
                 text.map_or_else(|| Response::empty(404), |text| Response::json(200, text))
             }
-            Ask::Forecast(draft) => {
+            QueryKind::Forecast(draft) => {
                 if let Err(error) = draft.check(now, site.mode) {
-                    return (self.dressed(site, Response::message(400, &error.to_string())), None);
+                    return (self.finish(site, Response::message(400, &error.to_string())), None);
                 }
                 let mut json = Json::default();
                 let forecast = (side.foresee)(view, now, Ahead::Silence(draft));
-                ahead::of_silence(&mut json, view, draft, &forecast);
+                forecast::of_silence(&mut json, view, draft, &forecast);
                 Response::json(200, json.text)
             }
-            Ask::Silence(id) => match view.silences.get(id) {
-                Some(it) => Response::json_bytes(200, rest::one_silence(it, now)),
+            QueryKind::Silence(id) => match view.silences.get(id) {
+                Some(it) => Response::json_bytes(200, stream::one_silence(it, now)),
                 None => Response::empty(404),
             },
         };
-        (self.dressed(site, response), None)
+        (self.finish(site, response), None)
     }
 
-    /// Begins a list.
+    /// Writes the first chunk of a list.
     fn list(&self, site: &Site, mut rest: Rest, piece: usize) -> (Response, Option<Rest>) {
         let mut body = Vec::with_capacity(rest.likely_len().min(piece.saturating_add(ITEM_BYTES)));
         let is_long = rest.write(&mut body, piece);
-        (self.dressed(site, Response::json_bytes(200, body)), is_long.then_some(rest))
+        (self.finish(site, Response::json_bytes(200, body)), is_long.then_some(rest))
     }
 
-    fn dressed(&self, site: &Site, response: Response) -> Response {
-        site.origins.dress(response.handler(self.handler), self.allowed.clone())
+    fn finish(&self, site: &Site, response: Response) -> Response {
+        site.origins.add_api_headers(response.handler(self.handler), self.allowed.clone())
     }
 }
 
-/// Tells whether this instance has what the other members know. Who replaces them one by one waits
-/// for it: the last one that has the silences must not end before. As long as the members are only
-/// being counted it is ready, as Alertmanager always is.
+/// Responds to a readiness check. The instance is not ready while it waits for the state of its
+/// peers, so that a rolling restart does not stop the last member that has the silences. While
+/// gossip is merely settling it is ready, as Alertmanager always is.
 fn ready(view: &View, has_body: bool) -> Response {
     if !view.cluster.as_ref().is_some_and(|cluster| cluster.awaits_state) {
-        return super::fine(has_body);
+        return super::ok_response(has_body);
     }
     let text = "Waiting for cluster state sync (silences and notification log).\n";
     let response = Response::empty(503).header("Content-Type", "text/plain; charset=utf-8");
@@ -168,7 +169,7 @@ fn status(site: &Site, view: &View) -> String {
     json.text
 }
 
-/// The cluster as its members see it; the name is left out where there is none.
+/// Writes the cluster status. The name is omitted if clustering is disabled.
 fn cluster(json: &mut Json, cluster: Option<&ClusterView>) {
     let Some(cluster) = cluster else {
         json.texts("peers", []);
