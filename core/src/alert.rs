@@ -1,4 +1,4 @@
-//! Alerts: what clients post, and the store that merges it.
+//! Alerts as clients post them, and the store that merges the posts.
 
 mod batch;
 mod limit;
@@ -18,19 +18,19 @@ use crate::{
     time::{Stamp, Timestamp},
 };
 
-/// One alert as stored: identity, description and its life so far.
+/// A stored alert: its labels, annotations and times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {
-    /// What identifies the alert. Never empty, no empty values.
+    /// The labels, which identify the alert. Never empty, and without empty values.
     pub labels: Labels,
-    /// What describes it. May hold empty values.
+    /// The annotations. Values may be empty.
     pub annotations: Labels,
     /// Link to the rule that caused it; empty when there is none.
     #[serde(deserialize_with = "read_shared")]
     pub generator_url: Arc<str>,
-    /// Since when the alert fires.
+    /// When the alert started firing.
     pub starts_at: Stamp,
-    /// When the alert ended, or will be taken as ended if nobody posts it again.
+    /// When the alert resolved, or will resolve unless it is posted again.
     pub ends_at: Stamp,
     /// When the alert was last posted.
     pub updated_at: Timestamp,
@@ -39,7 +39,7 @@ pub struct Alert {
 }
 
 impl Alert {
-    /// Tells whether the alert has ended at `now`.
+    /// Returns whether the alert is resolved at `now`.
     pub fn is_resolved(&self, now: Timestamp) -> bool {
         !self.ends_at.at.is_zero() && self.ends_at.at <= now
     }

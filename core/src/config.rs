@@ -1,9 +1,9 @@
-//! The configuration file: raw as typed, then resolved.
+//! The configuration file: parsed as written, then resolved.
 //!
-//! [`load`] reads Alertmanager's file format in two phases. The first ([`raw`]) reads each section
-//! by itself, with the place of everything; the second looks names up across sections and builds
-//! what the node runs on. A file that needs a part this version does not have is refused, never
-//! half obeyed.
+//! [`load`] reads Alertmanager's file format in two phases. The first ([`raw`]) parses each section
+//! separately and records source locations; the second resolves names across sections and builds
+//! the configuration that the node runs on. A file that needs a feature which this version lacks is
+//! rejected, never partly applied.
 
 mod advice;
 mod client;
@@ -60,7 +60,7 @@ use crate::{
 pub struct Config {
     /// The effective configuration as YAML: defaults filled in, secrets shown as `<secret>`.
     pub original: Arc<str>,
-    /// The number that `alertmanager_config_hash` shows, made of the text as loaded.
+    /// The value of `alertmanager_config_hash`, computed from the file as loaded.
     pub hash: u64,
     /// How long an alert without an end stays active after its last post.
     pub resolve_timeout: Duration,
@@ -72,29 +72,30 @@ pub struct Config {
     pub inhibit_rules: Vec<inhibit::Rule>,
     /// All named time intervals.
     pub intervals: Intervals,
-    /// The patterns of the files with templates, in the order of the file.
+    /// The glob patterns of the template files, in the order of the file.
     pub template_globs: Vec<String>,
-    /// The templates of all texts; `None` until [`Config::complete`] has taken in the files.
+    /// The template definitions; `None` until [`Config::complete`] has parsed the template files.
     pub templates: Option<template::Set>,
-    /// How traces are exported, if they are.
+    /// The trace export settings, if tracing is configured.
     pub tracing: Option<raw::tracing::Tracing>,
     /// Where events are recorded, if the feature is on.
     pub event_recorder: Option<raw::recorder::EventRecorder>,
-    /// What is suspicious but legal, to be logged.
+    /// Warnings about valid but suspicious settings, to be logged.
     pub warnings: Vec<Warning>,
-    /// What of the warnings and of the [advice](advise) means that somebody will not be told, or
-    /// not as it is written.
+    /// The warnings and [lint warnings](advise) which mean that a notification will not be sent, or
+    /// not as configured.
     pub untold: Vec<Warning>,
     /// How many templates of receivers in use are certain to fail.
     pub broken_templates: usize,
-    /// The document, for the places of what [`Config::complete`] finds.
+    /// The YAML document, for the source locations of warnings from [`Config::complete`].
     document: Option<Arc<yaml::Node>>,
-    /// The zone of the host, for the templates that [`Config::complete`] reads.
+    /// The host's time zone, for the templates that [`Config::complete`] parses.
     local: LocalZone,
 }
 
 impl Config {
-    /// Makes `Local` stand for `local` in time intervals and templates. It is UTC otherwise.
+    /// Sets the time zone that `Local` refers to in time intervals and templates. The default is
+    /// UTC.
     #[must_use]
     pub fn in_zone(mut self, local: &LocalZone) -> Self {
         self.intervals.localize(local);
@@ -103,8 +104,8 @@ impl Config {
         self
     }
 
-    /// Returns the time intervals that mute the groups of a route at a time: those outside of which
-    /// it is not active, or those that say so.
+    /// Returns the time intervals that mute a route's groups at a given time: its active time
+    /// intervals if none of them matches, otherwise its mute time intervals that match.
     pub fn muted_by(&self, route: &route::Route, at: Timestamp) -> Vec<Arc<str>> {
         let active = &route.active_time_intervals;
         if !active.is_empty() && self.intervals.holding(active, at).is_empty() {
@@ -113,80 +114,80 @@ impl Config {
         self.intervals.holding(&route.mute_time_intervals, at)
     }
 
-    /// Returns the receiver of a name.
+    /// Returns the receiver with this name.
     pub fn receiver(&self, name: &str) -> Option<&Receiver> {
         self.receivers.iter().find(|receiver| *receiver.name == *name)
     }
 
-    /// Returns [`untold`](Self::untold) as [`ConfigError`] prints what is wrong: a line for each,
-    /// with the name of the file; empty if there is nothing.
+    /// Formats [`untold`](Self::untold) like a [`ConfigError`]: one line per warning, with the file
+    /// name. The result is empty if there is no such warning.
     pub fn untold_text(&self, file: &str) -> String {
         let problems = self.untold.iter().map(|Warning(problem)| problem.clone()).collect();
         ConfigError { file: file.to_owned(), problems }.to_string()
     }
 }
 
-/// A receiver and its ways to notify.
+/// A receiver and its integrations.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Receiver {
     /// Its name.
     pub name: Arc<str>,
     /// Its labels, always with `name`.
     pub labels: Labels,
-    /// Whether the end of an alert that it was told of is told even while the alert is muted.
+    /// Whether a delivered alert gets its resolved notification even while the alert is muted.
     pub resolve_muted: bool,
-    /// Who is told what it cannot be told.
+    /// The fallback receiver for alerts that this receiver cannot deliver.
     pub on_failure: Option<OnFailure>,
     /// Its integrations in the order in which they are built.
     pub integrations: Vec<Arc<Integration>>,
-    /// Whether a route refers to it, or a receiver that is used and fails.
+    /// Whether a route refers to it, or it is the fallback of a receiver in use.
     pub used: bool,
 }
 
-/// Who is told what a receiver cannot be told, and when.
+/// The fallback for alerts that a receiver cannot deliver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OnFailure {
-    /// The name of the other receiver.
+    /// The name of the fallback receiver.
     pub receiver: Arc<str>,
-    /// How long the first one is tried before.
+    /// How long the original receiver is tried before the fallback is notified.
     pub after: Duration,
 }
 
 /// Where a configuration comes from.
 #[derive(Clone, Copy, Debug)]
 pub struct Origin<'a> {
-    /// What messages call the file.
+    /// The name of the file in messages.
     pub file: &'a str,
-    /// The folder that relative paths start from; empty leaves them as they are.
+    /// The base directory of relative paths; if empty, they are left unchanged.
     pub directory: &'a str,
 }
 
-/// What the flags say about reading a configuration.
+/// The flags that affect how a configuration is loaded.
 #[derive(Clone, Copy, Debug)]
 pub struct Rules {
-    /// How names and matchers are read.
+    /// How label names and matchers are parsed.
     pub mode: Mode,
-    /// How long alerts and notifications are remembered.
+    /// How long alerts and notification log entries are retained.
     pub retention: Duration,
 }
 
-/// Reads a configuration. One that [needs](Config::needs) something from the disk is ready only
-/// when [`Config::complete`] has been called.
+/// Loads a configuration. One that [needs](Config::needs) files from disk is ready only after
+/// [`Config::complete`] has been called.
 ///
 /// # Errors
-/// The text is too long, not UTF-8, not YAML, or breaks a rule; see [`ConfigError`].
+/// The input is too long, not UTF-8, not YAML, or fails validation; see [`ConfigError`].
 pub fn load(text: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, ConfigError> {
     let config = read(text, origin, rules)
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })?;
     if config.needs().is_empty() { config.complete(&[]) } else { Ok(config) }
 }
 
-/// Makes the error of a configuration that is sound, and cannot be used.
+/// Creates the error for a configuration that is valid but cannot be used.
 pub fn refuse(origin: &Origin<'_>, text: &str) -> ConfigError {
     ConfigError { file: origin.file.to_owned(), problems: Vec::from([whole(text.to_owned())]) }
 }
 
-/// What messages call the configuration of a server that was given no file.
+/// The name of the configuration in messages when the server was given no file.
 pub const EMBEDDED: &str = "(embedded default configuration)";
 
 /// Returns the configuration used without a file: alerts are grouped by name and printed to the
@@ -252,7 +253,7 @@ fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
     })
 }
 
-/// A problem of the file as a whole.
+/// Creates a problem that concerns the file as a whole.
 fn whole(text: String) -> Problem {
     Problem { line: 1, column: 1, path: String::new(), text }
 }

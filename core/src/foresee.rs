@@ -1,10 +1,9 @@
-//! A node on virtual time: who is told what, when and why.
+//! Simulates a node in virtual time: which receivers are notified of which alerts, when and why.
 //!
-//! A [`Run`] is a node whose time passes at once, in a [`World`] that answers what it asks for.
-//! [`foresee`] is the short way: it lets things happen to a node whose receivers take everything,
-//! and returns what they were told. [`reload`] compares two such nodes, [`past`] plays what
-//! happened once more, [`what_if`] does so with another configuration, and [`forecast`] goes on
-//! from what a server knows now.
+//! A [`Run`] is a node in virtual time, in a [`World`] that executes its outputs. [`foresee`] is
+//! the shortcut: it feeds inputs to a node whose receivers accept everything, and returns their
+//! notifications. [`reload`] compares two such nodes, [`past`] replays history, [`what_if`] replays
+//! it with another configuration, and [`forecast`] continues from a server's current state.
 //!
 //! ```
 //! use std::{sync::Arc, time::Duration};
@@ -68,9 +67,9 @@ use crate::{
 
 pub use crate::view::ahead::Told;
 
-/// What is around a node in a run: its disk, its receivers, and whoever reads its answers.
+/// The environment of a simulated node: its disk, its receivers and its API clients.
 pub trait World {
-    /// Carries out an output, and returns what comes of it; `None` if nothing does, or not yet.
+    /// Executes an output and returns the resulting input; `None` if there is none, or none yet.
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input>;
 
     /// Does work that the node runs within its turn.
@@ -78,32 +77,32 @@ pub trait World {
         work.run()
     }
 
-    /// Returns when it answers next what it did not answer at once.
+    /// Returns when the next delayed response is due.
     fn next(&self) -> Option<Instant> {
         None
     }
 
-    /// Returns an answer whose time has come.
+    /// Returns a delayed response that is due.
     fn answer(&mut self, _now: Instant) -> Option<Input> {
         None
     }
 }
 
-/// A node whose time passes at once.
+/// A node that runs in virtual time.
 #[derive(Debug)]
 pub struct Run<W> {
     /// The node.
     pub node: Node,
-    /// What is around it.
+    /// Its environment.
     pub world: W,
-    /// Its clocks. The wall clock may be set at will.
+    /// Its clocks. The wall clock may be changed freely.
     pub now: Now,
-    /// What has happened and the node has not taken yet.
+    /// The inputs that the node has not processed yet.
     pub inputs: VecDeque<Input>,
 }
 
 impl<W: World> Run<W> {
-    /// Begins with a node that was just made.
+    /// Starts a run with a new node.
     pub fn begin(now: Now, start: Start, world: W) -> Self {
         Self::of(now, Node::new(now, start), world)
     }
@@ -114,13 +113,13 @@ impl<W: World> Run<W> {
         run
     }
 
-    /// Lets something happen, and what follows from it at the same moment.
+    /// Processes an input and everything that follows from it at the same instant.
     pub fn input(&mut self, input: Input) {
         self.inputs.push_back(input);
         self.settle();
     }
 
-    /// Lets the node take what has happened, and what comes of that, until nothing is left.
+    /// Processes the queued inputs, and those that result from them, until none is left.
     pub fn settle(&mut self) {
         loop {
             self.turn(usize::MAX);
@@ -130,7 +129,7 @@ impl<W: World> Run<W> {
         }
     }
 
-    /// Plays one turn, with at most so many of the inputs.
+    /// Runs one turn of the event loop, with at most `inputs_max` of the inputs.
     pub fn turn(&mut self, inputs_max: usize) {
         let Self { node, world, now, inputs } = self;
         let mut outputs = Outputs(Vec::new(), world);
@@ -140,28 +139,28 @@ impl<W: World> Run<W> {
             inputs.pop_front()
         };
         drive::turn(node, *now, next, &mut outputs);
-        // What one turn did not take comes before what it asked for.
+        // Inputs left over from a turn come before the results of its outputs.
         let Outputs(outputs, world) = outputs;
         for output in outputs {
             inputs.extend(world.carry_out(*now, output));
         }
     }
 
-    /// Returns when something is due next.
+    /// Returns when the next deadline or response is due.
     pub fn next(&self) -> Option<Instant> {
         let deadline = self.node.deadline().map(|deadline| deadline.at);
         let next = deadline.into_iter().chain(self.world.next()).min();
         next.map(|next| next.max(self.now.instant))
     }
 
-    /// Lets time pass until a moment, stopping wherever something is due.
+    /// Advances time to `end`, stopping at each deadline and response.
     pub fn play_until(&mut self, end: Instant) {
         let mut stops = usize::MAX;
         self.play_for(end, &mut stops);
     }
 
-    /// As [`play_until`](Self::play_until), as long as stops are left. Tells whether the moment is
-    /// reached.
+    /// As [`play_until`](Self::play_until), but each stop decrements `stops`, and zero ends the
+    /// call. Returns whether `end` was reached.
     pub fn play_for(&mut self, end: Instant, stops: &mut usize) -> bool {
         while let Some(next) = self.next().filter(|next| *next <= end) {
             let Some(left) = stops.checked_sub(1) else { return false };
@@ -176,7 +175,7 @@ impl<W: World> Run<W> {
         true
     }
 
-    /// Lets time pass without anybody noticing.
+    /// Advances both clocks to `at` without running the node.
     pub fn set(&mut self, at: Instant) {
         let passed = at.since(self.now.instant);
         self.now = Now { instant: self.now.instant + passed, wall: self.now.wall + passed };
@@ -195,8 +194,8 @@ impl<W: World> Execute for Outputs<'_, W> {
     }
 }
 
-/// Returns what comes of an output where everything works: receivers take what they are sent, and
-/// disks what is written. Of files there are none.
+/// Returns the result of an output in an environment where receivers accept every notification and
+/// every disk write succeeds. There are no files to read.
 pub fn smoothly(output: Output) -> Option<Input> {
     let taken = |status| Ok(Answer { status, ..Answer::default() });
     Some(match output {
@@ -220,18 +219,18 @@ pub fn smoothly(output: Output) -> Option<Input> {
     })
 }
 
-/// Receivers that take everything, and what they were told. For a node whose integrations
-/// [print](printing).
+/// Receivers that accept everything and record their notifications. For a node whose integrations
+/// [only log](printing).
 #[derive(Clone, Debug, Default)]
 pub struct Ears {
     /// What they were told, in that order.
     pub told: Vec<Told>,
-    /// What was printed last, and is still to be counted as told.
+    /// The last logged notification, which counts as sent once its success is logged.
     printed: Option<Told>,
 }
 
 impl Ears {
-    /// Takes an event of the log.
+    /// Processes a log event.
     pub fn hear(&mut self, now: Now, event: Event) {
         match event {
             Event::Notification {
@@ -255,7 +254,7 @@ impl Ears {
                     alerts,
                 });
             }
-            // What has nothing to say is a success as well, and prints nothing.
+            // An attempt with nothing to send succeeds too, but logs no notification.
             Event::NotifySuccess { integration, .. } => {
                 let told = self.printed.take().map(|told| Told { integration, ..told });
                 self.told.extend(told);
@@ -277,20 +276,21 @@ impl World for Ears {
     }
 }
 
-/// Replaces what integrations do by printing, and lets nothing else leave. When they are due
-/// depends on names and numbers only, and on whether they tell of what has ended.
+/// Replaces every integration with one that logs, and disables tracing and the event recorder.
+/// Timing is unaffected: it depends only on the names and indexes of integrations, and on
+/// `send_resolved`.
 #[must_use]
 pub fn printing(config: Config) -> Config {
     doing(config, |_, integration| print_of(integration))
 }
 
-/// Returns what prints in the place of an integration.
+/// Returns the logging replacement of an integration.
 fn print_of(integration: &Integration) -> Kind {
     Kind::Log(Box::new(LogConfig { send_resolved: integration.send_resolved }))
 }
 
-/// Replaces what the integrations of each receiver, given by its name, do, and lets nothing else
-/// leave.
+/// Replaces each integration with the result of `kind`, which also gets the receiver's name, and
+/// disables tracing and the event recorder.
 #[must_use]
 pub fn doing(mut config: Config, kind: impl Fn(&str, &Integration) -> Kind) -> Config {
     for receiver in &mut config.receivers {
@@ -303,8 +303,8 @@ pub fn doing(mut config: Config, kind: impl Fn(&str, &Integration) -> Kind) -> C
     config
 }
 
-/// Returns flags for a run of which only matters who is told what: it tells everything, at once
-/// after its start, and writes nothing.
+/// Returns options for a run in which only the notifications matter: the node logs everything,
+/// notifies without a start delay, and writes nothing to disk.
 #[must_use]
 pub fn undisturbed(options: &Options) -> Options {
     let mut options = options.clone();
@@ -318,23 +318,23 @@ pub fn undisturbed(options: &Options) -> Options {
     options
 }
 
-/// What [`foresee`] is asked.
+/// The input of [`foresee`].
 #[derive(Debug)]
 pub struct Question {
     /// The configuration.
     pub config: Config,
-    /// What the node knows when it begins.
+    /// The initial state of the node.
     pub saved: Saved,
-    /// When it begins, by the wall clock.
+    /// The wall clock time at which the simulation starts.
     pub begins: Timestamp,
-    /// What happens, each so long after that.
+    /// The inputs, each with its offset from the start.
     pub happenings: Vec<(Duration, Input)>,
-    /// How long to look.
+    /// How long to simulate.
     pub lasts: Duration,
 }
 
 impl Question {
-    /// Asks about a node that begins without a past, and to which nothing happens.
+    /// Creates a simulation of a node without saved state and without inputs.
     pub fn new(config: Config, begins: Timestamp) -> Self {
         let saved = Saved::default();
         let happenings = Vec::new();
@@ -343,7 +343,7 @@ impl Question {
     }
 }
 
-/// Says who would be told what, in the order of time.
+/// Runs a simulation and returns the notifications that would be sent, in chronological order.
 pub fn foresee(question: Question) -> Vec<Told> {
     let Question { config, saved, begins, mut happenings, lasts } = question;
     let start = Start {

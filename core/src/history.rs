@@ -1,11 +1,10 @@
 //! History: alerts that fired and resolved, silences, configurations, cluster members and
 //! notifications. It is stored in small files, for queries and for [`foresee`](crate::foresee).
 //!
-//! A file has its records in the order of time, in blocks that are appended. Strings are stored
-//! once, or a few times if they are many, and are referred to by numbers, so a week of 35,000
-//! alerts takes a few megabytes. Each file begins with the state at that time and can be read
-//! alone. A crash can tear only the last block; a file that is damaged elsewhere is read up to the
-//! damage.
+//! A file holds its records in chronological order, in appended blocks. Strings are stored once, or
+//! a few times if there are many, and are referred to by number, so a week of 35,000 alerts takes a
+//! few megabytes. Each file begins with the state at that time and can be read alone. A crash can
+//! tear only the last block; a file that is damaged elsewhere is read up to the damage.
 //!
 //! ```text
 //! file   "camphist" | version u32 | began i64 (µs) | blocks
@@ -47,19 +46,19 @@ pub use self::{
 
 const NAME: &str = "campana.history.";
 
-/// Returns the name of a file of history.
+/// Returns the name of a history file.
 pub fn file_name(number: u64) -> String {
     format!("{NAME}{number:08}")
 }
 
-/// Returns the number of a file of history; `None` if the name is that of another file.
+/// Returns the number of a history file; `None` if the name belongs to another kind of file.
 pub fn number_of(name: &str) -> Option<u64> {
     let digits = name.strip_prefix(NAME)?;
     digits.parse().ok().filter(|number| file_name(*number) == name)
 }
 
-/// Looks at a file by its name, its length and its first [`HEADER`] bytes; `None` if it is no
-/// history that this version can go on from.
+/// Identifies a history file by its name, its length and its first [`HEADER`] bytes. Returns `None`
+/// if it is not a history file that this version supports.
 pub fn look(name: &str, bytes: u64, head: &[u8]) -> Option<HistoryFile> {
     let began = format::began(head).ok()?;
     Some(HistoryFile { number: number_of(name)?, bytes, began })

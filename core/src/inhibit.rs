@@ -21,9 +21,9 @@ use crate::label::{Labels, Matchers};
 pub struct Rule {
     /// The rule's name, if it has one; names need not be unique.
     pub name: Option<Arc<str>>,
-    /// What selects the alerts that mute. An empty list selects all.
+    /// The matchers that select the inhibiting alerts. An empty list selects all.
     pub source: Matchers,
-    /// What selects the alerts that are muted. An empty list selects all.
+    /// The matchers that select the muted alerts. An empty list selects all.
     pub target: Matchers,
     /// The labels in which source and target must agree; a missing label counts as empty.
     pub equal: Vec<Arc<str>>,

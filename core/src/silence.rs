@@ -1,8 +1,8 @@
-//! Silences: what users muted, for how long, and which of them mute an alert.
+//! Silences: their storage and lifecycle, and which of them mute an alert.
 //!
-//! [`Silences`] owns the state and its rules (create, update, expire, merge, forget); [`Table`] is
-//! the read side, which readers share and which answers for an alert at a cost that follows the
-//! silences that match it, not their total.
+//! [`Silences`] owns the state and its rules (create, update, expire, merge, garbage collect).
+//! [`Table`] is the read side, which readers share. The cost of a lookup depends on the number of
+//! silences that match the alert, not on their total.
 
 mod set;
 mod size;
@@ -28,7 +28,7 @@ use crate::{
     wire::mesh,
 };
 
-/// A silence's name: a UUID when it was made here, any text when a peer or a file brought it.
+/// A silence's ID: a UUID if it was created here, or any string if it came from a peer or a file.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Id(pub Arc<str>);
 
@@ -44,7 +44,7 @@ impl From<&str> for Id {
     }
 }
 
-/// Ids are looked up by their text without making an `Id` first.
+/// Allows lookups by string without creating an `Id`.
 impl Borrow<str> for Id {
     fn borrow(&self) -> &str {
         &self.0
@@ -54,39 +54,39 @@ impl Borrow<str> for Id {
 /// One silence: it mutes the alerts that match one of its matcher sets while it is active.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Silence {
-    /// Its name.
+    /// Its ID.
     pub id: Id,
-    /// The conditions: an alert must satisfy every matcher of at least one set.
+    /// The matcher sets: an alert must satisfy every matcher of at least one set.
     pub matcher_sets: Vec<Matchers>,
     /// When it begins to mute.
     pub starts_at: Timestamp,
     /// When it ends; at this instant it mutes no longer.
     pub ends_at: Timestamp,
-    /// When it was last written: of two versions the later one counts.
+    /// When it was last written; of two versions, the later one wins.
     pub updated_at: Timestamp,
-    /// Who made it.
+    /// Its author.
     #[serde(deserialize_with = "read_shared")]
     pub created_by: Arc<str>,
-    /// Why it was made.
+    /// The reason for the silence.
     #[serde(deserialize_with = "read_shared")]
     pub comment: Arc<str>,
-    /// Free names and values that other tools keep with it.
+    /// Arbitrary key-value pairs that other tools store with it.
     pub annotations: BTreeMap<Arc<str>, Arc<str>>,
 }
 
-/// Where a silence stands at one moment.
+/// The state of a silence at a given time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum State {
-    /// It mutes.
+    /// It mutes matching alerts.
     Active,
-    /// It will mute.
+    /// It has not started yet.
     Pending,
     /// It has ended.
     Expired,
 }
 
 impl State {
-    /// Returns the API's word for it.
+    /// Returns the name of the state in the API.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Active => "active",
@@ -103,7 +103,7 @@ impl fmt::Display for State {
 }
 
 impl Silence {
-    /// Returns where the silence stands at `now`.
+    /// Returns the state of the silence at `now`.
     pub fn state(&self, now: Timestamp) -> State {
         if now < self.starts_at {
             State::Pending
@@ -114,24 +114,25 @@ impl Silence {
         }
     }
 
-    /// Tells whether it mutes a label set while it is active: whether that satisfies one of the
-    /// matcher sets.
+    /// Returns whether the silence mutes a label set while active, that is, whether the labels
+    /// satisfy one of the matcher sets.
     ///
-    /// A set without matchers, which only a peer or a file can bring, selects nothing here: a
-    /// damaged silence must not mute everything. Nor must one for some receivers mute all.
+    /// A set without matchers, which can come only from a peer or a file, matches nothing: a
+    /// damaged silence must not mute everything. Nor may a silence for some receivers mute all of
+    /// them.
     pub fn matches(&self, labels: &Labels) -> bool {
         self.matcher_sets.iter().any(|set| !set.is_empty() && set.matches(labels))
             && !self.is_for_some_receivers()
     }
 
-    /// Tells whether it is for some receivers only, by a field of later versions that says which.
+    /// Returns whether a field from a later version restricts the silence to some receivers.
     pub fn is_for_some_receivers(&self) -> bool {
         let others = self.annotations.get(wire::OTHERS);
         others.is_some_and(|text| mesh::is_for_some_receivers(&mesh::from_digits(text)))
     }
 
-    /// Orders two versions of one silence: the later update is the greater one; versions of one
-    /// instant are ordered by their content, so that all peers keep the same.
+    /// Orders two versions of one silence: the later update is greater. Versions with the same
+    /// update time are ordered by content, so that all peers keep the same one.
     pub fn cmp_version(&self, other: &Self) -> Ordering {
         self.updated_at.cmp(&other.updated_at).then_with(|| {
             if self == other {
@@ -146,18 +147,18 @@ impl Silence {
 /// A silence as it was posted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Draft {
-    /// The silence to change; `None` makes a new one.
+    /// The ID of the silence to update; `None` creates a new one.
     pub id: Option<Arc<str>>,
-    /// The conditions.
+    /// The matcher sets.
     pub matcher_sets: Vec<Matchers>,
-    /// When it shall begin; [`Timestamp::ZERO`] means now.
+    /// The requested start; [`Timestamp::ZERO`] means now.
     pub starts_at: Timestamp,
-    /// When it shall end.
+    /// The requested end.
     pub ends_at: Timestamp,
-    /// Who makes it.
+    /// The author.
     pub created_by: Arc<str>,
-    /// Why.
+    /// The reason for the silence.
     pub comment: Arc<str>,
-    /// Free names and values; they replace the stored ones.
+    /// Arbitrary key-value pairs; they replace the stored ones.
     pub annotations: BTreeMap<Arc<str>, Arc<str>>,
 }

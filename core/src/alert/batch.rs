@@ -1,7 +1,7 @@
-//! One decoded POST: all label texts in one buffer, spans into it.
+//! One decoded POST request: all label strings in one buffer, with ranges into it.
 //!
-//! The connection's own task decodes, validates, sorts and fingerprints; the owner of the node then
-//! compares bytes. A refresh of a known alert thus costs the owner no allocation at all.
+//! The connection's task decodes, validates, sorts and fingerprints; the event loop then only
+//! compares bytes. Refreshing a known alert therefore allocates nothing on the event loop.
 
 use alloc::{boxed::Box, vec::Vec};
 use core::ops::Range;
@@ -15,27 +15,27 @@ use crate::{
 /// How many fingerprints are computed at once.
 pub(super) const ABREAST: usize = 4;
 
-/// The alerts of one request, in its order.
+/// The alerts of one request, in request order.
 #[derive(Clone, Debug, Default)]
 pub struct AlertBatch {
     bytes: Vec<u8>,
     posted: Vec<Posted>,
 }
 
-/// One posted alert: where its texts are, and the times the client gave.
+/// One posted alert: the ranges of its strings in the buffer, and the times the client gave.
 #[derive(Clone, Debug)]
 pub struct Posted {
     labels: Range<u32>,
     annotations: Range<u32>,
     generator_url: Range<u32>,
-    /// Known once [`ABREAST`] alerts can be done together; the last few are done when asked for.
+    /// Computed for [`ABREAST`] alerts at a time; for the last few alerts, on demand.
     fingerprint: Option<Fingerprint>,
     starts_at: Option<Stamp>,
     ends_at: Option<Stamp>,
     invalid: Option<Box<str>>,
 }
 
-/// One posted alert, with its texts at hand.
+/// One posted alert, with its strings borrowed from the batch.
 #[derive(Clone, Copy, Debug)]
 pub struct PostedRef<'a> {
     /// Labels in packed form (see [`Labels::as_bytes`]).
@@ -46,17 +46,17 @@ pub struct PostedRef<'a> {
     pub generator_url: &'a str,
     /// The labels' fingerprint.
     pub fingerprint: Fingerprint,
-    /// `startsAt`, where the client gave one.
+    /// `startsAt`, if the client gave one.
     pub starts_at: Option<Stamp>,
-    /// `endsAt`, where the client gave one.
+    /// `endsAt`, if the client gave one.
     pub ends_at: Option<Stamp>,
-    /// Why labels or annotations are unusable; decided by the decoder, answered by the owner after
-    /// its own checks of the times, since the first failure wins.
+    /// Why the labels or annotations are invalid. The decoder sets it, and the event loop reports
+    /// it after its own checks of the times, because the first failure wins.
     pub invalid: Option<&'a str>,
 }
 
 impl AlertBatch {
-    /// Makes a batch that posts a known alert with some start and end.
+    /// Creates a batch that posts an existing alert with the given start and end.
     pub(crate) fn of(alert: &super::Alert, times: (Option<Stamp>, Option<Stamp>)) -> Self {
         let mut batch = Self::new();
         batch.push_labels(&alert.labels, &alert.annotations, &alert.generator_url, times);
@@ -68,10 +68,10 @@ impl AlertBatch {
         Self::default()
     }
 
-    /// Makes an empty batch with room for the alerts of a body of this length.
+    /// Creates an empty batch with capacity for the alerts of a request body of this length.
     pub fn for_body(length: usize) -> Self {
-        // Most of an ordinary body is texts that are kept, and an alert has some hundred bytes.
-        // Unordinary ones grow the buffers as they need it.
+        // Most of a typical body is strings that are kept, and an alert takes a few hundred bytes.
+        // For other bodies the buffers grow as needed.
         let length = length.min(64 << 10);
         Self { bytes: Vec::with_capacity(length), posted: Vec::with_capacity(length / 512) }
     }
@@ -90,7 +90,7 @@ impl AlertBatch {
         self.note(labels, annotations, generator_url, times, invalid);
     }
 
-    /// Adds an alert of finished label sets, for callers that have them.
+    /// Adds an alert whose label sets are already built.
     pub fn push_labels(
         &mut self,
         labels: &Labels,
@@ -103,8 +103,8 @@ impl AlertBatch {
         self.note(labels, annotations, generator_url, times, None);
     }
 
-    /// Computes what is known of the last few alerts only when it is asked for, which the owner
-    /// does more than once. Call when no alert is to come.
+    /// Computes the fingerprints of the last few alerts, which would otherwise be recomputed each
+    /// time the event loop needs them. Call it after the last alert was added.
     pub fn complete(&mut self) {
         let rest = self.posted.len() % ABREAST;
         let first = self.posted.len() - rest;
@@ -127,7 +127,7 @@ impl AlertBatch {
         })
     }
 
-    /// Returns what identifies each alert: its fingerprint and its packed labels.
+    /// Returns the identity of each alert: its fingerprint and its packed labels.
     pub fn keys(&self) -> impl Iterator<Item = (Fingerprint, &[u8])> {
         let key = |posted| (self.fingerprint(posted), slice(&self.bytes, &posted.labels));
         self.posted.iter().map(key)
@@ -143,7 +143,7 @@ impl AlertBatch {
         self.posted.len()
     }
 
-    /// Tells whether the batch holds no alert.
+    /// Returns whether the batch holds no alert.
     pub fn is_empty(&self) -> bool {
         self.posted.is_empty()
     }

@@ -7,7 +7,7 @@ use alloc::{
 
 use crate::{hash::Fingerprint, label::Labels, time::Timestamp};
 
-/// One bucket per alert name, each ordered by when its members end.
+/// One bucket per alert name, each ordered by the end times of its alerts.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NameLimit {
     max: usize,
@@ -15,7 +15,7 @@ pub(super) struct NameLimit {
 }
 
 impl NameLimit {
-    /// Makes a limit of `max` members a name; zero switches it off.
+    /// Creates a limit of `max` alerts per name; zero disables it.
     pub(super) fn new(max: usize) -> Self {
         Self { max, buckets: BTreeMap::new() }
     }
@@ -24,10 +24,10 @@ impl NameLimit {
         self.max
     }
 
-    /// Asks for a place for an alert that ends at `ends_at`; `old` is when the store's copy ends.
+    /// Tries to admit an alert that ends at `ends_at`; `old` is the end of the stored version.
     ///
-    /// A known member keeps its place. In a full bucket a newcomer takes the place of the member
-    /// that ended first, if one has ended; the store keeps that alert all the same.
+    /// An alert that is already in the bucket stays there. In a full bucket, a new alert evicts the
+    /// one that resolved first, if any has resolved; the evicted alert remains in the store.
     pub(super) fn admit(
         &mut self,
         labels: &Labels,
@@ -55,7 +55,7 @@ impl NameLimit {
         true
     }
 
-    /// Forgets an alert that left the store.
+    /// Releases the slot of an alert that was removed from the store.
     pub(super) fn release(
         &mut self,
         labels: &Labels,

@@ -15,7 +15,7 @@ use crate::{
     time::{Stamp, Timestamp},
 };
 
-/// One stored alert with what is derived from its labels.
+/// One stored alert, with the data derived from its labels.
 #[derive(Clone, Debug)]
 pub struct Entry {
     /// The alert.
@@ -26,13 +26,13 @@ pub struct Entry {
     pub nflog_hash: u64,
     /// The routes its labels match, shared between alerts that match the same ones.
     pub routes: Arc<[RouteId]>,
-    /// What the last flush of one of its groups found.
+    /// Its status at the last flush of one of its groups.
     pub mark: Mark,
-    /// In how many groups the alert is; it cannot be collected before this is zero.
+    /// The number of groups that contain the alert; it is not garbage collected until this is zero.
     pub groups: u32,
-    /// Whether it left a group while it was muted, so that a receiver has not heard of its end.
+    /// Whether it left a group while muted, so that a receiver was not notified of its resolution.
     pub is_unheard: bool,
-    /// What is known about an alert that has not been posted since a restart or a process pause.
+    /// The state of an alert that has not been posted since a restart or a process pause.
     pub(crate) restored: Restored,
     next_same: Option<AlertId>,
 }
@@ -45,7 +45,7 @@ pub(crate) struct Restored {
     pub(crate) is_unconfirmed: bool,
     /// Whether it expired while the process did not run.
     pub(crate) has_expired: bool,
-    /// If its end was extended: from when on it fires only because of that, in Unix seconds.
+    /// If its end was extended: the time from which it fires only because of that, in Unix seconds.
     pub(crate) stale_at: Option<NonZeroU32>,
 }
 
@@ -61,63 +61,64 @@ impl Entry {
     }
 }
 
-/// What the last flush found out about an alert.
+/// The status of an alert at the last flush.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mark {
     /// No flush has seen it yet.
     #[default]
     Unprocessed,
-    /// It was free to notify.
+    /// It was neither silenced nor inhibited.
     Active,
     /// It was silenced or inhibited.
     Suppressed,
 }
 
-/// How an upsert went.
+/// The result of an upsert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Upserted {
     /// The alert was not known.
     New(AlertId),
-    /// The alert was known; its times and texts are up to date now.
+    /// The alert was known; its times, annotations and generator URL are now up to date.
     Known(AlertId, Change),
 }
 
-/// How much a post changed an alert. The order is that of the changes' weight.
+/// How much a post changed an alert, from the least to the most significant change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Change {
-    /// Nothing but when it was last posted.
+    /// Only the time of the last post changed.
     Nothing,
-    /// It goes on, and ends later.
+    /// The alert keeps firing, and its end moved later.
     End,
-    /// It began, ended, or says something else.
+    /// The alert started or resolved, or its other times, annotations or generator URL changed.
     Life,
 }
 
-/// Why an alert was refused. The store did not change.
+/// Why an alert was rejected. The store is unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejected {
     /// The bucket of its alert name is full of alerts that still fire.
     NameLimit {
-        /// The limit in force.
+        /// The configured limit.
         max: usize,
     },
 }
 
-/// All alerts, each once.
+/// The store of all alerts, with one entry per label set.
 #[derive(Clone, Debug)]
 pub struct Store {
     entries: cow::Slab<Entry>,
     by_fingerprint: Map<Fingerprint, AlertId>,
     limit: NameLimit,
     no_routes: Arc<[RouteId]>,
-    /// The link that came last. The alerts of a rule have the same one and come in a row.
+    /// The most recent generator URL. The alerts of one rule share it and arrive consecutively.
     last_url: Arc<str>,
-    /// The annotations that came last, which are the same, too, unless they name the alert.
+    /// The most recent annotations. The alerts of one rule share them too, unless they mention the
+    /// individual alert.
     last_annotations: Labels,
 }
 
 impl Store {
-    /// Makes an empty store; `name_limit` alerts per alert name, zero for no limit.
+    /// Creates an empty store that allows `name_limit` alerts per alert name; zero means no limit.
     pub fn new(name_limit: usize) -> Self {
         Self {
             entries: cow::Slab::new(),
@@ -129,11 +130,10 @@ impl Store {
         }
     }
 
-    /// Makes a store that goes on from what a snapshot holds, under the same ids and without a
-    /// limit.
+    /// Creates a store with the alerts of a snapshot, under the same ids and without a limit.
     pub fn from_snapshot(alerts: &cow::Snapshot<Entry>) -> Self {
         let mut store = Self { entries: cow::Slab::from(alerts), ..Self::new(0) };
-        // Where several have one fingerprint, the first of their chain is the one that none names.
+        // The head of a collision chain is the entry that no other entry links to.
         let named: BTreeSet<AlertId> =
             alerts.iter().filter_map(|(_, entry)| entry.next_same).collect();
         store.by_fingerprint.reserve(alerts.len());
@@ -147,7 +147,7 @@ impl Store {
 
     /// Stores a posted alert, or merges it with the one of the same labels.
     ///
-    /// `starts_at`, `ends_at` and `timeout` are what [`times`] made of the client's times.
+    /// `starts_at`, `ends_at` and `timeout` are the result of [`times`] for the client's times.
     ///
     /// # Errors
     /// The alert name's bucket is full. The store is unchanged.
@@ -160,8 +160,8 @@ impl Store {
         self.upsert_found(None, posted, times, now)
     }
 
-    /// As [`upsert`](Self::upsert), where [`find_all`](Self::find_all) has looked already. `None`
-    /// is looked up again: the alert may have come earlier in the batch.
+    /// As [`upsert`](Self::upsert), with the result of [`find_all`](Self::find_all) as `known`.
+    /// `None` is looked up again, because the alert may have occurred earlier in the batch.
     ///
     /// # Errors
     /// The alert name's bucket is full. The store is unchanged.
@@ -191,8 +191,8 @@ impl Store {
         Ok(Upserted::New(self.insert(alert, posted.fingerprint)))
     }
 
-    /// Puts back the alerts of a checkpoint, and returns their ids. Of two with the same labels the
-    /// first stays.
+    /// Restores the alerts of a checkpoint and returns their ids. Of two alerts with the same
+    /// labels, the first is kept.
     pub fn restore(&mut self, alerts: Vec<Alert>, now: Timestamp) -> Vec<AlertId> {
         let mut ids = Vec::with_capacity(alerts.len());
         let fingerprints = fingerprints(&alerts);
@@ -212,14 +212,14 @@ impl Store {
         if self.find(fingerprint, alert.labels.as_bytes()).is_some() {
             return None;
         }
-        // The limit was asked when the alert came in; it must not drop what was accepted then.
+        // The limit was checked when the alert arrived; it must not drop an accepted alert now.
         self.limit.admit(&alert.labels, fingerprint, None, alert.ends_at.at, now);
         share(&mut alert.generator_url, &mut self.last_url);
         share(&mut alert.annotations, &mut self.last_annotations);
         Some(self.insert(alert, fingerprint))
     }
 
-    /// Removes the alerts that have ended and are in no group, and hands them to `gone`.
+    /// Removes the resolved alerts that are in no group, and passes each to `gone`.
     pub fn sweep(&mut self, now: Timestamp, gone: impl FnMut(AlertId, &Entry)) -> usize {
         self.sweep_some(now, 0..self.end(), gone)
     }
@@ -263,7 +263,7 @@ impl Store {
         alert.ends_at.at = end;
     }
 
-    /// Returns an alert for change.
+    /// Returns a mutable reference to an alert.
     pub fn get_mut(&mut self, id: AlertId) -> Option<&mut Entry> {
         self.entries.get_mut(id.0)
     }
@@ -280,8 +280,8 @@ impl Store {
 
     /// Finds the alerts of a batch. Empties `out` first.
     ///
-    /// Among many alerts each one is a wait for memory. Two short loops let the processor wait for
-    /// several at once, where one long loop waits for each in turn.
+    /// In a large store each lookup is a cache miss. Two short loops let the CPU overlap several
+    /// misses, whereas one long loop would wait for each in turn.
     pub fn find_all(&self, batch: &AlertBatch, out: &mut Vec<Option<AlertId>>) {
         out.clear();
         let heads = batch.keys().map(|(fingerprint, _)| self.by_fingerprint.get(&fingerprint));
@@ -291,7 +291,7 @@ impl Store {
         }
     }
 
-    /// Returns the alert with these labels in a chain of one fingerprint.
+    /// Returns the alert with these labels from the collision chain of one fingerprint.
     fn find_from(&self, mut at: Option<AlertId>, labels: &[u8]) -> Option<AlertId> {
         while let Some(id) = at {
             let entry = self.entries.get(id.0)?;
@@ -318,19 +318,19 @@ impl Store {
         self.entries.len()
     }
 
-    /// Tells whether there is no alert.
+    /// Returns whether the store is empty.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Returns the present state for readers.
+    /// Returns a snapshot of the store for readers.
     pub fn snapshot(&self) -> cow::Snapshot<Entry> {
         self.entries.snapshot()
     }
 
     fn insert(&mut self, alert: Alert, fingerprint: Fingerprint) -> AlertId {
-        // FNV-1a collides when a client wants it to: alerts of one fingerprint form a chain, so
-        // that no client can overwrite another's alert.
+        // A client can construct FNV-1a collisions. Alerts with the same fingerprint form a chain,
+        // so that no client can overwrite another's alert.
         let next_same = self.by_fingerprint.get(&fingerprint).copied();
         let id = AlertId(self.entries.insert(Entry {
             fingerprint,
@@ -405,7 +405,7 @@ impl Store {
     }
 }
 
-/// Computes the fingerprints of alerts, some side by side.
+/// Computes the fingerprints of alerts, several at a time.
 fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
     let mut out = Vec::with_capacity(alerts.len());
     let (blocks, rest) = alerts.as_chunks::<ABREAST>();
@@ -416,8 +416,8 @@ fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
     out
 }
 
-/// Shares a text with whoever had the last one, where they are equal. The empty one takes no
-/// memory.
+/// Returns `text`, sharing the allocation of `last` if they are equal. The empty string does not
+/// allocate.
 fn shared(text: &str, last: &mut Arc<str>) -> Arc<str> {
     if text.is_empty() {
         return Arc::default();
@@ -436,7 +436,7 @@ fn shared_set(packed: &[u8], last: &mut Labels) -> Labels {
     last.clone()
 }
 
-/// Judges what new times do to an alert.
+/// Classifies the change that new times make to an alert.
 fn change_of(old: &Alert, (start, end, timeout): (Stamp, Stamp, bool), now: Timestamp) -> Change {
     let was_over = old.is_resolved(now);
     let is_over = end.at <= now;
@@ -451,11 +451,11 @@ fn change_of(old: &Alert, (start, end, timeout): (Stamp, Stamp, bool), now: Time
     }
 }
 
-/// Fills in the times a client left out: a missing start is the end, or now; a missing end is
-/// `resolve_timeout` from now, and remembered as such.
+/// Fills in the times that a client omitted. A missing start defaults to the end, or to now. A
+/// missing end is `resolve_timeout` from now, in which case the returned flag is true.
 ///
 /// # Errors
-/// The end lies before the start.
+/// The end is before the start.
 pub fn times(
     starts_at: Option<Stamp>,
     ends_at: Option<Stamp>,
@@ -476,10 +476,10 @@ pub fn times(
     Ok((start, end, timeout))
 }
 
-/// Decides start and end of a known alert that is posted again.
+/// Returns the start and end of a known alert that is posted again.
 ///
-/// Lives that overlap are one life: the earlier start stays, and the end of whichever of the two
-/// the rules prefer. Lives that do not overlap are two, and the new one replaces the old.
+/// Overlapping firing periods are merged: the earlier start is kept, and the merge rules choose one
+/// of the two ends. If the periods do not overlap, the new one replaces the old.
 fn merged_times(old: &Alert, start: Stamp, end: Stamp, now: Timestamp) -> (Stamp, Stamp) {
     let within = |at: Timestamp| at > old.starts_at.at && at < old.ends_at.at;
     if !within(end.at) && !within(start.at) {
@@ -495,7 +495,7 @@ fn merged_times(old: &Alert, start: Stamp, end: Stamp, now: Timestamp) -> (Stamp
     (earlier, if keep_old_end { old.ends_at } else { end })
 }
 
-/// Collects the routes of alerts so that equal lists are stored once.
+/// Interns the route lists of alerts, so that equal lists are stored once.
 #[derive(Clone, Debug, Default)]
 pub struct RouteLists(Vec<Arc<[RouteId]>>);
 

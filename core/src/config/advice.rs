@@ -1,5 +1,5 @@
-//! Advice on a configuration that is legal and still likely not what was meant: parts that can
-//! never act, and timings that come out differently than they read.
+//! Lint warnings for a configuration that is valid but probably not as intended: parts that can
+//! never take effect, and timings that behave differently than they read.
 
 mod comment;
 mod logic;
@@ -23,9 +23,9 @@ use crate::{
     yaml::{self, Node, Problem},
 };
 
-/// Returns what is worth a second look, in the order of the file's sections.
+/// Returns the lint warnings, in the order of the file's sections.
 ///
-/// `text` is what the configuration was read from; the advice points to places in it.
+/// `text` is the source of the configuration; the warnings refer to locations in it.
 pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
     let text = decode(text).unwrap_or_default();
     let root = yaml::load(&text).ok().flatten();
@@ -43,7 +43,7 @@ pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
     found
 }
 
-/// Returns what of the advice means that somebody will not be told.
+/// Returns the lint warnings which mean that a notification will not be sent.
 pub(super) fn untold(config: &Config, document: &Node) -> Vec<Warning> {
     look_at(config, Some(document)).untold
 }
@@ -65,7 +65,7 @@ fn look_at<'a>(config: &Config, document: Option<&'a Node>) -> Advisor<'a> {
     advisor
 }
 
-/// Why the services of some integrations will not tell anybody, or not where it is expected.
+/// Warnings about services that will not deliver notifications, or not to the expected place.
 const CONNECTORS: &str = "Microsoft has retired Teams connectors, so no message is delivered; \
              create a workflow in Teams and use its URL in msteamsv2_configs";
 const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Management accepts the \
@@ -74,9 +74,9 @@ const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Manage
 struct Advisor<'d> {
     document: Option<&'d Node>,
     found: Vec<Warning>,
-    /// What of that means that somebody will not be told.
+    /// The subset of `found` which means that a notification will not be sent.
     untold: Vec<Warning>,
-    /// How many more pairs of routes are compared.
+    /// How many more pairs of routes may be compared.
     pairs_left: usize,
 }
 
@@ -87,7 +87,7 @@ impl Advisor<'_> {
         self.found.push(Warning(Problem { line, column, path: path.to_owned(), text }));
     }
 
-    /// Looks at services that are gone, or go by less than they are told.
+    /// Checks for services that are retired or that ignore some of their settings.
     fn services(&mut self, config: &Config) {
         let mut channels: Vec<(&str, &str)> = Vec::new();
         for (i, receiver) in config.receivers.iter().enumerate() {
@@ -127,7 +127,7 @@ impl Advisor<'_> {
         self.untold.extend(self.found.last().cloned());
     }
 
-    /// Looks at a route and those below it. `above` are the conditions of those above.
+    /// Checks a route and its descendants. `above` holds the matchers of its ancestors.
     fn route<'a>(
         &mut self,
         tree: &'a Tree,
@@ -174,14 +174,14 @@ impl Advisor<'_> {
         above.truncate(before);
     }
 
-    /// Finds the first of some routes that leaves nothing for one with these conditions.
+    /// Returns the first of the `earlier` routes that shadows a route with these matchers.
     fn taken(
         &mut self,
         tree: &Tree,
         earlier: &[RouteId],
         conditions: &[&Matcher],
     ) -> Option<usize> {
-        // What cannot match at all is told as that.
+        // A route that can never match gets its own warning.
         if earlier.is_empty() || logic::contradiction(conditions).is_some() {
             return None;
         }
@@ -192,7 +192,7 @@ impl Advisor<'_> {
         })
     }
 
-    /// Tells of repetitions that come later than they read, where a route sets its own times.
+    /// Warns if a route sets timers that make notifications repeat later than `repeat_interval`.
     fn timing(&mut self, tree: &Tree, route: &Route, path: &str) {
         let times = |route: &Route| (route.group_interval, route.repeat_interval);
         if route.parent.is_some_and(|parent| times(tree.route(parent)) == times(route)) {
@@ -200,7 +200,7 @@ impl Advisor<'_> {
         }
         let (interval, repeat) = times(route);
         let real = real_repeat_interval(interval, repeat);
-        // Shorter ones are told of when the file is read.
+        // A `repeat_interval` below `group_interval` gets its warning when the file is loaded.
         let is_multiple = repeat.as_nanos().checked_rem(interval.as_nanos()).is_none_or(|r| r == 0);
         if repeat > interval && !is_multiple {
             let text = format!(
@@ -233,9 +233,9 @@ impl Advisor<'_> {
     }
 }
 
-/// Returns the time between two notifications that say the same, for an alert that stays: groups
-/// are looked at every `group_interval`, and a look repeats when more than `repeat_interval` has
-/// passed.
+/// Returns the actual time between repeated notifications for an alert that keeps firing. Groups
+/// are flushed every `group_interval`, and a flush repeats the notification once more than
+/// `repeat_interval` has passed.
 pub fn real_repeat_interval(group_interval: Duration, repeat_interval: Duration) -> Duration {
     let interval = group_interval.as_nanos();
     let repeat = repeat_interval.as_nanos();
@@ -244,12 +244,12 @@ pub fn real_repeat_interval(group_interval: Duration, repeat_interval: Duration)
     Duration::from_nanos(u64::try_from(real).unwrap_or(u64::MAX))
 }
 
-/// Joins two matchers for a message.
+/// Formats the message for two matchers that exclude each other.
 fn both(a: &Matcher, b: &Matcher) -> String {
     format!("{a} and {b} exclude each other")
 }
 
-/// Tells whether a URL leads to a domain or below it.
+/// Returns whether the host of a URL is `domain` or one of its subdomains.
 fn is_at(url: &str, domain: &str) -> bool {
     let before = url::host(url).strip_suffix(domain);
     before.is_some_and(|before| before.is_empty() || before.ends_with('.'))

@@ -1,4 +1,4 @@
-//! The file of `--http.config.file`: how a client talks HTTP to a server.
+//! The file of `--http.config.file`: HTTP client settings.
 
 use alloc::{borrow::ToOwned as _, vec::Vec};
 
@@ -10,10 +10,10 @@ use crate::{
     yaml::{self, Abort, At, Log, Problem},
 };
 
-/// Reads how a client talks HTTP. An empty file has the defaults.
+/// Parses HTTP client settings. An empty file gives the defaults.
 ///
 /// # Errors
-/// What is wrong with the file, as of [`load`](super::load).
+/// The file is invalid; see [`load`](super::load).
 pub fn http_client(text: &[u8], origin: &Origin<'_>) -> Result<HttpConfig, ConfigError> {
     invisible::read(text, |text| read(text, origin))
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })

@@ -1,8 +1,8 @@
-//! The effective configuration as text: what the API's status and `config show` print.
+//! The effective configuration as YAML, as the status API and `config show` print it.
 //!
-//! Fields stand in Alertmanager's order, defaults are filled in, secrets are masked. The text can
-//! be read again; so, unlike in Alertmanager, an empty expression prints as an empty text instead
-//! of null. As there, an empty list of ranges, which matches at no time, is left out.
+//! Fields are in Alertmanager's order, defaults are filled in, and secrets are masked. The output
+//! can be loaded again, so, unlike in Alertmanager, an empty expression prints as an empty string
+//! instead of null. As in Alertmanager, an empty list of ranges, which never matches, is omitted.
 
 use alloc::{format, string::String, vec::Vec};
 
@@ -17,7 +17,7 @@ use crate::{
     yaml::{Out, emit::Fields},
 };
 
-/// Writes a file.
+/// Formats a configuration as YAML.
 pub(super) fn dump(file: &File) -> String {
     let mut fields = Fields::default();
     fields.put("global", file.global.print());

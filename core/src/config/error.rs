@@ -1,4 +1,4 @@
-//! Why a configuration is refused.
+//! The error for a rejected configuration.
 
 use alloc::{string::String, vec::Vec};
 use core::fmt;
@@ -6,15 +6,15 @@ use core::fmt;
 use crate::limits::CONFIG_PROBLEMS_MAX;
 use crate::yaml::Problem;
 
-/// Why a configuration is refused: every problem on a line of its own, as
-/// `FILE:LINE:COLUMN: field.path: what is wrong; what would be right`.
+/// Why a configuration is rejected: one problem per line, as
+/// `FILE:LINE:COLUMN: field.path: cause; fix`.
 ///
-/// The phrases of Alertmanager stand in the text, for programs that search for them.
+/// The message contains Alertmanager's phrases, for tools that search for them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError {
-    /// What the file is called.
+    /// The name of the file.
     pub file: String,
-    /// What is wrong, in the order of the document; never empty.
+    /// The problems, in document order; never empty.
     pub problems: Vec<Problem>,
 }
 

@@ -1,26 +1,26 @@
-//! Patterns of file names, as Go's `filepath.Match` reads them.
+//! File name patterns, with the syntax of Go's `filepath.Match`.
 
 /// A pattern that cannot match anything because it is malformed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("syntax error in pattern")]
 pub struct BadPattern;
 
-/// Tells whether a text has a character with a meaning in patterns.
+/// Returns whether a string contains a glob metacharacter.
 pub fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?', '[', '\\'])
 }
 
-/// Matches one part of a path, without slashes, against one part of a pattern: `*` is any run of
-/// characters, `?` any one, `[a-z]` and `[^a-z]` one of a class, `\` takes the next as it is.
+/// Matches one path component against one pattern component: `*` is any sequence of characters, `?`
+/// any single one, `[a-z]` and `[^a-z]` are character classes, and `\` escapes the next character.
 ///
 /// # Errors
-/// The pattern is malformed; that is found even where the name does not match so far.
+/// The pattern is malformed. This is detected even if the name fails to match earlier.
 pub fn matches(pattern: &str, name: &str) -> Result<bool, BadPattern> {
     check(pattern)?;
     Ok(match_from(pattern, name))
 }
 
-/// Matches a whole path, part by part, against a pattern of as many parts.
+/// Matches a whole path, component by component, against a pattern with as many components.
 pub fn matches_path(pattern: &str, path: &str) -> bool {
     let mut names = path.split('/');
     let all = pattern.split('/').all(|part| {
@@ -45,8 +45,8 @@ fn skip(text: &str) -> Option<&str> {
     text.chars().next().map(|c| &text[c.len_utf8()..])
 }
 
-/// Matches with one place to come back to, the last `*`; so the time is at most the product of the
-/// lengths.
+/// Matches with a single backtracking point, the last `*`, so the time is at most the product of
+/// the two lengths.
 fn match_from(pattern: &str, name: &str) -> bool {
     let mut rest = pattern;
     let mut name = name;
@@ -71,7 +71,7 @@ fn match_from(pattern: &str, name: &str) -> bool {
     }
 }
 
-/// Matches one character; returns what is left of pattern and name.
+/// Matches one character; returns the rest of the pattern and of the name.
 fn one<'p, 'n>(pattern: &'p str, name: &'n str) -> Option<(&'p str, &'n str)> {
     let c = name.chars().next()?;
     let left = &name[c.len_utf8()..];
@@ -84,7 +84,8 @@ fn one<'p, 'n>(pattern: &'p str, name: &'n str) -> Option<(&'p str, &'n str)> {
     Some((rest, left))
 }
 
-/// Reads a class; returns whether the character is in it, and what follows. `None` if malformed.
+/// Parses a character class; returns whether `c` is in it, and the rest of the pattern. Returns
+/// `None` if the class is malformed.
 fn class(pattern: &str, c: Option<char>) -> Option<(bool, &str)> {
     let mut rest = pattern.strip_prefix('[')?;
     let negated = rest.starts_with('^');

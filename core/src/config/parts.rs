@@ -1,4 +1,4 @@
-//! Sections of a configuration by themselves, for tools and tests that ask about one only.
+//! Parses individual sections of a configuration, for tools and tests that need only one.
 
 use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 
@@ -14,7 +14,7 @@ use crate::{
 /// Reads a list of calendar rules, as `time_intervals` of a named interval holds them.
 ///
 /// # Errors
-/// The text is not YAML, or breaks a rule.
+/// The input is not YAML, or fails validation.
 pub fn intervals(text: &[u8]) -> Result<Vec<Spec>, ConfigError> {
     list(text, Mode::Fallback, raw::interval::read_spec)
 }
@@ -27,7 +27,7 @@ pub fn print_intervals(specs: &[Spec]) -> String {
 /// Reads a list of inhibition rules, as `inhibit_rules` holds them.
 ///
 /// # Errors
-/// The text is not YAML, or breaks a rule.
+/// The input is not YAML, or fails validation.
 pub fn inhibit_rules(text: &[u8], mode: Mode) -> Result<Vec<inhibit::Rule>, ConfigError> {
     let rules = list(text, mode, raw::inhibit::read)?;
     Ok(rules.iter().map(resolve::build_rule).collect())

@@ -1,4 +1,4 @@
-//! Places in the document, for what is found out after it was read.
+//! Finds source locations in the YAML document, for problems that are detected after parsing.
 
 use alloc::{
     format,
@@ -21,7 +21,7 @@ pub(super) fn find<'a>(root: &'a Node, path: &str) -> Option<&'a Node> {
         node = match (item, &value.value) {
             (Some(item), Value::List(items)) => items.get(item)?,
             (Some(_), _) => return None,
-            // A section is found by its key; what it holds may begin far below.
+            // A section is located by its key, because its content may begin many lines below.
             (None, _) if path.len() == step.len() => found,
             (None, _) => value,
         };
@@ -29,8 +29,8 @@ pub(super) fn find<'a>(root: &'a Node, path: &str) -> Option<&'a Node> {
     Some(node)
 }
 
-/// Finds the texts that read so in a part of the document: the path of each, behind that of the
-/// part, and its node.
+/// Finds the strings equal to `text` in a subtree of the document. Returns the path of each,
+/// prefixed with `path`, and its node.
 pub(super) fn find_texts<'a>(part: &'a Node, path: &str, text: &str) -> Vec<(String, &'a Node)> {
     match &part.value {
         Value::Map(entries) => entries

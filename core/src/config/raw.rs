@@ -1,5 +1,5 @@
-//! The configuration as typed: every section read and checked by itself, nothing looked up across
-//! sections yet.
+//! The configuration as written: each section is parsed and validated separately, and references
+//! between sections are not yet resolved.
 
 pub mod inhibit;
 pub mod interval;
@@ -30,9 +30,10 @@ use crate::{
 pub struct File {
     /// `global`, defaults filled in.
     pub global: Global,
-    /// Where `global` stands.
+    /// The location of `global` in the file.
     pub global_spot: Spot,
-    /// `templates`: patterns, relative ones as seen from the configuration's folder.
+    /// `templates`: glob patterns; relative ones are resolved against the configuration's
+    /// directory.
     pub templates: Vec<String>,
     /// `route`, if there is one.
     pub route: Option<Route>,
@@ -62,10 +63,10 @@ const KEYS: [&str; 9] = [
     "event_recorder",
 ];
 
-/// Reads the document. Mistyped and unknown keys are in the log afterwards.
+/// Parses the document. Type errors and unknown keys are collected in the log.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub fn read(root: &At<'_>, context: &Context<'_>) -> Result<File, Abort> {
     let mut file = File::default();
     root.fields(&KEYS, |key, at| {
@@ -106,7 +107,7 @@ pub fn read(root: &At<'_>, context: &Context<'_>) -> Result<File, Abort> {
     Ok(file)
 }
 
-/// Reads a map of texts; null values are empty.
+/// Reads a map of strings; null values become empty strings.
 fn text_map(at: &At<'_>) -> Result<Vec<(String, String)>, Abort> {
     let mut map = Vec::new();
     at.entries(|key, value| {
@@ -159,7 +160,7 @@ fn bad_classic_name(at: &At<'_>, name: &str) -> Abort {
     ))
 }
 
-/// Adds pairs to those of a map that was merged in.
+/// Adds pairs to those from a YAML merge key, and reports duplicates.
 fn add_pairs(all: &mut Vec<(String, String)>, pairs: Vec<(String, String)>, at: &At<'_>) {
     for (name, value) in pairs {
         if all.iter().any(|(known, _)| *known == name) {
@@ -170,7 +171,7 @@ fn add_pairs(all: &mut Vec<(String, String)>, pairs: Vec<(String, String)>, at: 
     all.sort();
 }
 
-/// Reads a list of matchers, each element one or several; sorted.
+/// Reads a list whose elements each hold one or more matchers, and sorts the result.
 fn add_matchers(all: &mut Vec<Matcher>, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
     at.items(|_, item| {
         let Some(text) = (if item.node.is_null() { Some("") } else { item.text() }) else {

@@ -1,5 +1,5 @@
-//! From the file as typed to what the node runs on: names looked up across sections, options
-//! handed down, integrations made.
+//! Turns the parsed file into the configuration that the node runs on: resolves names across
+//! sections, applies inherited options and builds the integrations.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -31,10 +31,10 @@ use crate::{
     yaml::{Problem, decode::Spot},
 };
 
-/// Resolves a file; the hash is left to the caller, who has the text.
+/// Resolves a file. The caller, which has the source text, sets the hash.
 ///
 /// # Errors
-/// All rules that are broken across sections.
+/// All validation errors that involve several sections.
 pub(super) fn resolve(
     file: &mut File,
     rules: &Rules,
@@ -94,7 +94,7 @@ struct Checks {
 }
 
 impl Checks {
-    /// Fills in what integrations take over from `global`.
+    /// Fills in the settings that integrations inherit from `global`.
     fn inherit(&mut self, file: &mut File) {
         let mut slashed = Vec::new();
         for entry in file.receivers.iter_mut().flat_map(|receiver| &mut receiver.entries) {
@@ -108,7 +108,7 @@ impl Checks {
                 self.problems.push(entry.spot.problem("", text));
             }
         }
-        // As in Alertmanager, a URL that is taken over prints as it is used.
+        // As in Alertmanager, an inherited URL is printed as it is used, with a trailing slash.
         let global = &mut file.global;
         for (name, url) in [
             ("opsgenie", &mut global.opsgenie_api_url),
@@ -150,7 +150,7 @@ impl Checks {
         intervals
     }
 
-    /// Checks what only the root must or must not have.
+    /// Checks the rules that apply only to the root route.
     fn root(&mut self, root: &Route) {
         let mut refuse = |is_wrong: bool, field: &str, text: &str| {
             if is_wrong {
@@ -182,7 +182,7 @@ impl Checks {
         );
     }
 
-    /// Checks the names that a route and those below it refer to.
+    /// Checks the names that a route and its descendants refer to.
     fn route(&mut self, route: &Route, receivers: &BTreeSet<&str>, intervals: &Intervals) {
         if !route.receiver.is_empty() && !receivers.contains(&*route.receiver) {
             let advice = match receivers.len() {
@@ -208,7 +208,7 @@ impl Checks {
         route.routes.iter().for_each(|child| self.route(child, receivers, intervals));
     }
 
-    /// Checks who is told what a receiver cannot be told.
+    /// Checks that fallback receivers are defined and do not form a cycle.
     fn stand_ins(&mut self, file: &File, names: &BTreeSet<&str>) {
         for receiver in &file.receivers {
             let Some(on_failure) = &receiver.on_failure else { continue };
@@ -228,7 +228,7 @@ impl Checks {
         }
     }
 
-    /// Warns of timings that do not do what they seem to.
+    /// Warns about timers that do not behave as they read.
     fn timing(&mut self, route: &Route, parent: (Duration, Duration), retention: Duration) {
         let interval = route.group_interval.unwrap_or(parent.0);
         let repeat = route.repeat_interval.unwrap_or(parent.1);
@@ -265,7 +265,7 @@ impl Checks {
     }
 }
 
-/// Returns who is told in place of a receiver, and who in place of that one, and so on.
+/// Returns the fallback chain of a receiver: its fallback, the fallback of that one, and so on.
 fn stand_ins<'a>(
     file: &'a File,
     name: &str,
@@ -273,7 +273,7 @@ fn stand_ins<'a>(
     let of = |name: &str| {
         file.receivers.iter().find(|it| it.name == name).and_then(|it| it.on_failure.as_ref())
     };
-    // In a circle it would go on for ever.
+    // The length is bounded because a cycle would never end.
     core::iter::successors(of(name), move |it| of(&it.receiver)).take(file.receivers.len())
 }
 
@@ -307,8 +307,8 @@ fn draft(raw: &Route) -> Draft {
     }
 }
 
-/// Joins the three ways to write conditions. Expressions of `match_re` carry their anchors in the
-/// value, since keys of routes and groups show them so.
+/// Combines the three forms of matchers. `match_re` expressions include their anchors in the value,
+/// because route and group keys show them that way.
 fn conditions(
     equal: &[(String, String)],
     regex: &[(String, String)],

@@ -1,4 +1,4 @@
-//! The part of a configuration that may be given away.
+//! The part of a configuration that is safe to share.
 //!
 //! Any setting of an integration can hold a secret: a header value, a token in a URL, a key in a
 //! payload. So only the keys that decide when a receiver is notified are copied.
@@ -11,7 +11,7 @@ use alloc::{
 
 use crate::yaml::{self, Node, Out, Value, emit::Key};
 
-/// The least settings with which each kind of integration loads.
+/// The minimal settings with which each kind of integration loads.
 const PLACEHOLDERS: [(&str, &str); 19] = [
     ("discord_configs", "webhook_url: <secret>"),
     ("email_configs", "to: a@x.invalid, from: a@x.invalid, smarthost: 'x.invalid:25'"),

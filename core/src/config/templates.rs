@@ -1,4 +1,4 @@
-//! The second phase of loading: the files with templates, and a trial of every text.
+//! The second phase of loading: parsing the template files, and a sample render of every template.
 
 use alloc::{
     collections::BTreeSet,
@@ -26,42 +26,42 @@ use crate::{
 /// A file that one of [`Config::template_globs`] matched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TemplateFile {
-    /// Its path, for messages; the part behind the last slash names the template of its text.
+    /// Its path, for messages. The file name is also the name of the file's top-level template.
     pub path: String,
     /// Its content.
     pub text: Vec<u8>,
 }
 
-/// What a configuration needs from the disk before it can be used. One that needs what is not
-/// there is refused by whoever can read files, as Alertmanager does when it builds its receivers.
+/// The files that a configuration needs before it can be used. The caller that has file access
+/// rejects the configuration if one is missing, as Alertmanager does when it builds its receivers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Needs {
-    /// The patterns of the files with templates.
+    /// The glob patterns of the template files.
     pub globs: Vec<String>,
     /// TLS settings that have to be usable.
     pub tls: Vec<TlsConfig>,
     /// Files that have to be readable. They are read again for every attempt.
     pub files: Vec<String>,
-    /// Files with secrets and addresses of receivers. Without one nobody is told there, which is
-    /// worth a word and no reason to refuse the rest.
+    /// Files with secrets and addresses of receivers. If one is missing, its integration cannot
+    /// notify; that deserves a warning but is no reason to reject the rest.
     pub secrets: Vec<String>,
 }
 
 impl Needs {
-    /// Tells whether nothing is needed; secrets may be missing.
+    /// Returns whether no file is required; `secrets` do not count, since they may be missing.
     pub fn is_empty(&self) -> bool {
         self.globs.is_empty() && self.tls.is_empty() && self.files.is_empty()
     }
 }
 
 impl Config {
-    /// Takes in the files with templates, in the order of the patterns and by name within each, and
-    /// tries every text of every receiver in use. What fails then is a warning: it may work with
-    /// other alerts, and a notification leaves without most texts. A configuration that is complete
-    /// stays as it is.
+    /// Parses the template files, in the order of the patterns and by name within each, and renders
+    /// every template of every receiver in use with sample data. A failure is only a warning: the
+    /// template may work with other alerts, and most fields are optional in a notification. A
+    /// configuration that is already complete is returned unchanged.
     ///
     /// # Errors
-    /// A file that is no template.
+    /// A file is not a valid template.
     pub fn complete(mut self, files: &[TemplateFile]) -> Result<Self, ConfigError> {
         if self.templates.is_some() {
             return Ok(self);
@@ -88,7 +88,7 @@ impl Config {
         Ok(self)
     }
 
-    /// Warns of the templates of receivers in use that fail.
+    /// Warns about failing templates of the receivers in use.
     fn try_receivers(&mut self, set: &Set, files: &[TemplateFile]) {
         let document = self.document.take();
         let elsewhere = self.elsewhere(files);
@@ -111,7 +111,7 @@ impl Config {
                 }
             }
         }
-        // A text may have several flaws.
+        // One template may have several errors.
         let broken = self.untold[others..].iter().map(|Warning(problem)| &*problem.path);
         let broken: BTreeSet<&str> = broken.collect();
         self.broken_templates = broken.len();
@@ -124,7 +124,8 @@ impl Config {
         self.template_globs.iter().filter(has_none).cloned().collect()
     }
 
-    /// Says which patterns matched no file, for whoever misses what these define.
+    /// Returns a message suffix that lists the patterns without a matching file, which may explain
+    /// an undefined template.
     fn elsewhere(&self, files: &[TemplateFile]) -> String {
         match &*self.unmatched_globs(files) {
             [] => String::new(),
@@ -134,7 +135,7 @@ impl Config {
         }
     }
 
-    /// Returns what the configuration needs from the disk before it can be used.
+    /// Returns the files that the configuration needs before it can be used.
     pub fn needs(&self) -> Needs {
         let used = self.receivers.iter().filter(|receiver| receiver.used);
         let kinds = || used.clone().flat_map(|it| &it.integrations).map(|it| &it.kind);
@@ -178,7 +179,7 @@ impl Config {
         found
     }
 
-    /// Returns the templates; none before [`complete`](Self::complete).
+    /// Returns the template set, which is empty before [`complete`](Self::complete).
     pub fn template_set(&self) -> Set {
         self.templates.clone().unwrap_or_default()
     }
@@ -190,7 +191,7 @@ pub fn is_undefined_template(error: &str) -> bool {
     error.contains("\" not defined") || error.contains("no such template")
 }
 
-/// Says what is wrong with a text, and what comes of it.
+/// Describes a template error and its effect on notifications.
 fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: &str) -> String {
     let Broken { field, error } = &flaw.broken;
     if !flaw.is_certain {
@@ -211,8 +212,8 @@ fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: 
     format!("receiver {receiver:?}: this template always fails, {end}: {error}{elsewhere}")
 }
 
-/// Returns the paths and nodes of what a flaw of the integration at `path` is about: the texts that
-/// hold the template, or the whole integration where none does.
+/// Returns the paths and nodes of the strings that contain the failing template in the integration
+/// at `path`. If no string contains it, returns the node of the whole integration.
 fn places<'a>(
     document: Option<&'a Node>,
     path: &str,

@@ -1,4 +1,4 @@
-//! How servers speak TLS, and the file of `--cluster.tls-config`: how gossip does.
+//! Server TLS settings, and the file of `--cluster.tls-config`, which configures TLS for gossip.
 
 mod names;
 
@@ -16,64 +16,64 @@ use crate::{
     yaml::{self, Abort, At, Log, Problem},
 };
 
-/// How gossip speaks TLS.
+/// The TLS settings of gossip.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GossipTls {
-    /// Towards peers that connect.
+    /// The settings for connections from peers.
     pub server: ServerTls,
-    /// Towards peers that are connected to.
+    /// The settings for connections to peers.
     pub client: TlsConfig,
 }
 
-/// How a server speaks TLS.
+/// The TLS settings of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServerTls {
     /// Its certificate.
     pub cert: TextSource,
     /// Its key.
     pub key: SecretSource,
-    /// The authorities of clients; always there when certificates are checked.
+    /// The CAs that verify client certificates; always set if the policy verifies them.
     pub client_ca: Option<TextSource>,
     /// Whether clients need a certificate.
     pub client_auth: ClientAuth,
-    /// Names of which a client's certificate must have one; empty means any.
+    /// The SANs of which a client certificate must have one; empty allows any.
     pub client_allowed_sans: Vec<Arc<str>>,
     /// The allowed suites, by Go's names; empty means the defaults. The list restricts TLS 1.2
     /// only, so one with nothing but TLS 1.3 suites turns TLS 1.2 off.
     pub cipher_suites: Vec<Arc<str>>,
-    /// The groups for key exchange, by Go's names; empty means the usual ones.
+    /// The key exchange groups, by Go's names; empty means the defaults.
     pub curves: Vec<Arc<str>>,
-    /// Suites and groups that are asked for and not spoken.
+    /// The configured cipher suites and groups that campana does not support.
     pub unspoken: Vec<Arc<str>>,
-    /// The lowest version to speak; TLS 1.2 unless configured.
+    /// The minimum TLS version; TLS 1.2 unless configured.
     pub min_version: Option<TlsVersion>,
-    /// The highest version to speak.
+    /// The maximum TLS version.
     pub max_version: Option<TlsVersion>,
 }
 
-/// Whether clients need a certificate.
+/// The policy for client certificates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ClientAuth {
-    /// Nobody looks at it.
+    /// No certificate is requested.
     #[default]
     None,
-    /// Clients are asked for one; whose it is does not matter.
+    /// A certificate is requested, but neither required nor verified.
     Request,
-    /// It must be shown; whose it is does not matter.
+    /// A certificate is required, but not verified.
     RequireAny,
-    /// One that is shown must be good.
+    /// A certificate is optional, and verified if presented.
     VerifyIfGiven,
-    /// It must be shown and good.
+    /// A certificate is required and verified.
     Require,
 }
 
 impl ClientAuth {
-    /// Tells whether a client without a certificate is refused.
+    /// Returns whether a client without a certificate is refused.
     pub fn is_mandatory(self) -> bool {
         matches!(self, Self::RequireAny | Self::Require)
     }
 
-    /// Tells whether certificates are checked against authorities.
+    /// Returns whether client certificates are verified against the CAs.
     pub fn is_verified(self) -> bool {
         matches!(self, Self::VerifyIfGiven | Self::Require)
     }
@@ -101,10 +101,10 @@ impl ServerTls {
         (!settings.is_empty()).then_some(event)
     }
 
-    /// Checks the names of a client's certificate, which is given in DER.
+    /// Checks the subject alternative names of a DER-encoded client certificate.
     ///
     /// # Errors
-    /// That it has none of those that are allowed.
+    /// The certificate has none of the allowed names.
     pub fn check_names(&self, certificate: &[u8]) -> Result<(), String> {
         let allowed = &self.client_allowed_sans;
         let names = names::alternative(certificate);
@@ -120,8 +120,8 @@ impl ServerTls {
 /// Reads the TLS settings of gossip.
 ///
 /// # Errors
-/// What is wrong with the file, as of [`load`](super::load); also when a section is missing, and
-/// where it asks for what this version does not have.
+/// The file is invalid (see [`load`](super::load)), lacks a section, or requires a feature that
+/// this version does not support.
 pub fn gossip_tls(text: &[u8], origin: &Origin<'_>) -> Result<GossipTls, ConfigError> {
     invisible::read(text, |text| read(text, origin))
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
@@ -260,11 +260,11 @@ fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
     Err(at.fail(wrong))
 }
 
-/// Words that a list may have.
+/// The values that a list of cipher suites or curves may contain.
 struct Words {
     what: &'static str,
     spoken: &'static [&'static str],
-    /// Those that Alertmanager speaks, and that this program has no code for.
+    /// The values that Alertmanager supports and campana does not implement.
     unspoken: &'static [&'static str],
 }
 
@@ -297,7 +297,7 @@ const SUITES: Words = Words {
     ],
 };
 
-/// The groups for key exchange, by Go's names.
+/// The key exchange groups, by Go's names.
 const CURVES: Words = Words {
     what: "curve",
     spoken: &["X25519", "CurveP256", "CurveP384", "CurveP521", "X25519MLKEM768"],
@@ -324,11 +324,11 @@ impl Words {
     }
 }
 
-/// Reads the TLS of a server that may do without: where nothing is said of certificates it speaks
-/// plain text.
+/// Reads the settings of a server for which TLS is optional. Returns `None`, which means plain
+/// text, if no certificate setting is given.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub(super) fn read_optional_server(
     at: &At<'_>,
     context: &Context<'_>,

@@ -1,4 +1,4 @@
-//! The file of `--web.config.file`: TLS, users, headers and rate of the web side.
+//! The file of `--web.config.file`: TLS, users, headers and rate limit of the web server.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -19,18 +19,18 @@ use crate::{
     yaml::{self, Abort, At, Log, Problem},
 };
 
-/// Who may use the web side, and how it is spoken to.
+/// The access control and protocol settings of the web server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Web {
-    /// How TLS is spoken; `None` is plain HTTP.
+    /// The TLS settings; `None` means plain HTTP.
     pub tls: Option<ServerTls>,
-    /// Whether HTTP/2 is offered where TLS is.
+    /// Whether HTTP/2 is offered over TLS.
     pub http2: bool,
-    /// Header lines that every response has.
+    /// Headers added to every response.
     pub headers: Vec<(&'static str, Arc<str>)>,
-    /// The bcrypt hash of each user's password; nobody needs one when it is empty.
+    /// The bcrypt hash of each user's password; if empty, no authentication is required.
     pub users: BTreeMap<String, Secret>,
-    /// How many requests are answered.
+    /// The request rate limit.
     pub rate: Option<Rate>,
 }
 
@@ -40,12 +40,12 @@ impl Default for Web {
     }
 }
 
-/// A bucket that holds `burst` requests and gets one more each `interval`.
+/// A token bucket that holds `burst` requests and gains one each `interval`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Rate {
-    /// Between two requests in the long run.
+    /// The average time between requests at the sustained rate.
     pub interval: Duration,
-    /// Requests at once.
+    /// The maximum number of requests in a burst.
     pub burst: u64,
 }
 
@@ -58,10 +58,10 @@ const HEADERS: [(&str, &[&str]); 5] = [
     ("X-XSS-Protection", &[]),
 ];
 
-/// Reads the file.
+/// Parses the file of `--web.config.file`.
 ///
 /// # Errors
-/// What is wrong with it, as of [`load`](super::load).
+/// The file is invalid; see [`load`](super::load).
 pub fn web(text: &[u8], origin: &Origin<'_>) -> Result<Web, ConfigError> {
     invisible::read(text, |text| read(text, origin))
         .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })
@@ -133,9 +133,9 @@ fn read_users(at: &At<'_>, users: &mut BTreeMap<String, Secret>) -> Result<(), A
     })
 }
 
-/// Tells whether a text has the form of a bcrypt hash: `$2y$10$`, then 22 characters of salt and 31
-/// of hash, each ending as all tools write it. Costs above 15 take more than two seconds each time
-/// and are refused.
+/// Returns whether a string has the form of a bcrypt hash: `$2y$10$`, then 22 characters of salt
+/// and 31 of hash, each with a canonical last character. Costs above 15 take more than two seconds
+/// per check and are rejected.
 fn is_bcrypt(text: &str) -> bool {
     let bytes = text.as_bytes();
     let [b'$', b'2', kind, b'$', tens @ b'0'..=b'9', ones @ b'0'..=b'9', b'$', rest @ ..] = bytes
@@ -144,7 +144,7 @@ fn is_bcrypt(text: &str) -> bool {
     };
     let cost = (tens - b'0') * 10 + (ones - b'0');
     let is_digit = |b: &u8| b.is_ascii_alphanumeric() || b"./".contains(b);
-    // Both end in a digit of which not all bits count; others than these cannot be right.
+    // The last characters of salt and hash have padding bits, so only these values are valid.
     let ends = |at: usize, digits: &[u8]| rest.get(at).is_some_and(|last| digits.contains(last));
     matches!(kind, b'a' | b'b' | b'x' | b'y')
         && (4..=15).contains(&cost)

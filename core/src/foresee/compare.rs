@@ -1,4 +1,4 @@
-//! What two runs of the same past differ in: who was told what, and when.
+//! Compares two runs of the same history: which receivers got which alerts, and when.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -22,12 +22,12 @@ use crate::{
 
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
 
-/// Tells whether a notification was taken by the receiver.
+/// Returns whether a notification was delivered.
 fn is_taken(told: &Told) -> bool {
     told.error.is_empty()
 }
 
-/// Says so where other members of a cluster told some of it: their places are not known.
+/// Adds a note if other cluster members sent some notifications; their positions are not known.
 pub fn note_peers(comparison: &mut Comparison, course: &Course) {
     if course.had_peers {
         let text =
@@ -36,7 +36,7 @@ pub fn note_peers(comparison: &mut Comparison, course: &Course) {
     }
 }
 
-/// Compares what was told from a time on with what would have been.
+/// Compares the notifications of two runs from `since` on.
 pub fn compare(before: &Past, after: &Past, new: &Config, since: Timestamp) -> Comparison {
     let [before, after] = [before, after].map(|past| {
         let mut tally = Tally::new(since, Timestamp::MAX);
@@ -93,8 +93,8 @@ pub(super) fn compare_tallies(
     comparison
 }
 
-/// Names the receivers of one side. One that has other integrations on the other side is named
-/// with each of them.
+/// Returns the receiver names of one side. A receiver whose integrations differ from those on the
+/// other side is listed once per integration.
 fn names(side: &Received<'_>, other: &Received<'_>) -> Vec<String> {
     let name = |(receiver, integration): &Slot| {
         let is_its = |slot: &&&Slot| slot.0 == *receiver;
@@ -129,7 +129,7 @@ fn differ(was: &Received<'_>, is: &Received<'_>) -> Option<Difference> {
     longest(1).map(Difference::Later).or(gain).or_else(|| longest(-1).map(Difference::Earlier))
 }
 
-/// Says why an alert goes where it goes.
+/// Explains where `config` routes an alert, or why the alert is not delivered.
 fn why(
     config: &Config,
     labels: &Labels,
@@ -163,18 +163,18 @@ fn why(
     reasons.join("; ")
 }
 
-/// Whether a replay told what was told then.
+/// The result of comparing a replay with the recorded notifications.
 #[derive(Clone, Debug, Default)]
 pub struct Verdict {
-    /// How many notifications there were.
+    /// The number of recorded notifications.
     pub told: usize,
-    /// How many of them the replay has.
+    /// How many of them the replay reproduced.
     pub same: usize,
-    /// What it has besides or lacks, in the order of time.
+    /// The notifications that only one side has, in chronological order.
     pub differences: Vec<String>,
 }
 
-/// A notification by what it said.
+/// A delivered notification, identified by its time, integration and alerts.
 struct Notice {
     at: i64,
     who: String,
@@ -205,8 +205,8 @@ fn notices(past: &Past, since: i64, until: i64) -> Vec<Notice> {
         .collect()
 }
 
-/// Holds a replay against what was told then. At the edges of the span a notification may lie on
-/// either side, so `slack` counts as the same time.
+/// Compares a replay with the recorded notifications. Times within `slack` count as equal, because
+/// a notification at the edge of the period may fall on either side of it.
 pub fn verify(
     then: &Past,
     replayed: &Past,
@@ -222,7 +222,7 @@ pub fn verify(
     let mut then = notices(then, since + slack, until - slack);
     let mut now = notices(replayed, since, until);
     let mut verdict = Verdict { told: then.len(), ..Verdict::default() };
-    // Those that say the same, in the order of time.
+    // The replayed notifications with the same integration and alerts, in chronological order.
     let mut alike: BTreeMap<(String, BTreeSet<String>), Vec<usize>> = BTreeMap::new();
     for (place, notice) in now.iter().enumerate() {
         alike.entry((notice.who.clone(), notice.alerts.clone())).or_default().push(place);

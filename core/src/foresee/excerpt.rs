@@ -1,7 +1,7 @@
-//! History from a time on, rewritten to be given away.
+//! An excerpt of history from a given time on, rewritten so that it is safe to share.
 //!
-//! A history file begins up to a day before the time that is asked for. The excerpt replaces that
-//! part with the state which a replay reaches then, and leaves out whatever may hold a secret.
+//! A history file begins up to a day before the requested time. The excerpt replaces that part with
+//! the state that a replay reaches by then, and omits anything that may contain a secret.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -36,7 +36,7 @@ use crate::{
 /// A recorded configuration cannot be read.
 pub fn excerpt(past: &Past, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, String> {
     let since = Timestamp::from_micros(since.as_micros());
-    // Nothing happens in a pause, and what became due in it is needed.
+    // Nothing runs during a pause, and the work that became due in it must be included.
     let mut pauses = past.spans.iter().flat_map(|file| &file.pauses);
     let pause = pauses.find(|(from, to)| (*from..=*to).contains(&since));
     let since = pause.map_or(since, |(from, _)| *from - 4 * TICK);
@@ -82,7 +82,7 @@ struct Copier<'a> {
     /// The shareable form of each recorded configuration.
     configs: BTreeMap<String, String>,
     since: Timestamp,
-    /// The hashes of the alerts that the excerpt has events of.
+    /// The hashes of the alerts that have events in the excerpt.
     hashes: BTreeSet<u64>,
 }
 
@@ -110,7 +110,7 @@ impl<'a> Copier<'a> {
                 Record::Event(_) | Record::Detail(..) => {}
             }
         }
-        // The new files have neither damage nor holes in their numbers.
+        // The new files have neither damage nor missing numbers, so the gap must be marked.
         let cause = past.break_before(file).map(|(_, cause)| cause);
         if skipped == 0 && matches!(cause, Some(GapCause::Damaged | GapCause::Unwritten)) {
             self.writer().detail(span.began, &Detail::AfterGap);
@@ -234,7 +234,7 @@ impl<'a> Copier<'a> {
     }
 }
 
-/// Writes the active silences, the alerts that are in groups, and what was sent about them.
+/// Writes the active silences, the alerts that are in groups, and their notification log entries.
 fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
     for silence in view.silences.iter().filter(|it| it.state(now) != State::Expired) {
         writer.silence(now, &clean_silence(silence), Change::Known);
@@ -245,7 +245,7 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
     for entry in entries.iter().filter(|it| !it.alert.is_resolved(now)) {
         writer.fires(now, &clean_alert(entry.alert.clone()), entry.nflog_hash, true);
     }
-    // The key of an entry has the labels of its group, which may have ended long ago.
+    // The key of an entry has the labels of its group, which may have been removed long ago.
     let hashes: BTreeSet<u64> = entries.iter().map(|it| it.nflog_hash).collect();
     for (key, entry) in view.nflog.iter() {
         if entry.firing.iter().any(|hash| hashes.contains(hash)) {

@@ -152,8 +152,8 @@ impl<'a> Subject<'a> {
         }
     }
 
-    /// Makes a call, and lets the groups continue until `end`, or until `count` notifications or a
-    /// limit of work are reached.
+    /// Makes an API call, then simulates the groups until `end`, or until `count` notifications or
+    /// the work limit are reached.
     fn run(&self, call: Option<Call>, end: Timestamp, count: usize) -> Outcome {
         let (start, mut sent) = (self.view.at, Vec::new());
         if self.groups.is_empty() {

@@ -1,5 +1,5 @@
-//! Replays recorded history through a configuration, on virtual time and with receivers that
-//! respond as they did.
+//! Replays recorded history through a configuration, in virtual time and with receivers that
+//! respond as recorded.
 
 mod world;
 
@@ -36,7 +36,7 @@ use crate::{
 /// A receiver and one of its integrations, such as `webhook[0]`.
 pub(super) type Slot = (String, String);
 
-/// When a replay begins, by the monotonic clock: late enough for all earlier times of its state.
+/// The monotonic time at which a replay starts: late enough for all earlier times in its state.
 const FIRST: Instant = Instant::from_nanos(1 << 58);
 
 /// Reads a configuration for its routing only: the files that it names are on another host.
@@ -86,7 +86,7 @@ fn options_of(restart: &Restart) -> Options {
 pub struct Replay {
     run: Run<Then>,
     script: Arc<Script>,
-    /// The first step that has not happened.
+    /// The index of the next step.
     next: usize,
     /// The configuration that replaces the recorded ones.
     fixed: Option<Config>,
@@ -124,7 +124,7 @@ fn start_node(
 }
 
 impl Replay {
-    /// Begins a course. It runs with its recorded flags, whatever the options say.
+    /// Starts replaying `course` with its recorded flags; the options are ignored.
     ///
     /// # Errors
     /// The recorded configuration is invalid.
@@ -148,7 +148,7 @@ impl Replay {
         Ok(replay)
     }
 
-    /// Begins a script. The node has its first turn when the replay is played.
+    /// Starts a script. The node's first turn runs when the replay is played.
     pub(super) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, String> {
         let (world, first) = (Then::new(&script), &script.first);
         let now = Now { instant: FIRST, wall: first.wall };
@@ -158,7 +158,7 @@ impl Replay {
         Ok(Self { run, script, next: 0, fixed, flags, is_down: false, is_over: false })
     }
 
-    /// Continues for at most so many stops. Returns whether the end is reached.
+    /// Continues for at most `stops` stops. Returns whether the end was reached.
     ///
     /// # Errors
     /// A recorded configuration is invalid.
@@ -170,15 +170,15 @@ impl Replay {
         Ok(is_reached)
     }
 
-    /// Plays for at most so many stops, until `tail` after the end of the script. The node runs in
-    /// that time even if the recorded server did not. Returns whether that time is reached.
+    /// Runs for at most `stops` stops, until `tail` after the end of the script. The node runs
+    /// during the tail even if the recorded server did not. Returns whether that time was reached.
     pub(super) fn play(&mut self, tail: Duration, mut stops: usize) -> Result<bool, String> {
         let script = self.script.clone();
         if !self.run.inputs.is_empty() {
             self.run.settle();
         }
         while let Some(first) = script.steps.get(self.next) {
-            // Steps with the same time were taken in one turn.
+            // Steps with the same time were processed in one turn.
             let rest = &script.steps[self.next..];
             let turn = &rest[..rest.iter().take_while(|it| it.at == first.at).count()];
             let late = turn.iter().map(|it| it.late).max().unwrap_or_default();
@@ -211,7 +211,8 @@ impl Replay {
         }
     }
 
-    /// Lets the node finish what is due now and write its history, and gives it no more turns.
+    /// Lets the node finish the work that is due and write its history, then gives it no more
+    /// turns.
     fn halt(&mut self) {
         self.run.settle();
         self.run.node.flush_history(self.run.now);
@@ -318,7 +319,7 @@ impl Replay {
         Ok(())
     }
 
-    /// Returns how much is done, from 0 to 1.
+    /// Returns the progress, from 0 to 1.
     pub fn done(&self) -> f64 {
         let whole = self.script.course.lasts.as_secs_f64().max(1.0);
         (self.run.now.instant.since(FIRST).as_secs_f64() / whole).min(1.0)
@@ -337,8 +338,8 @@ impl Replay {
     }
 }
 
-/// Runs a whole course. `watch` gets how much is done, from 0 to 1. A course lacks some of the
-/// recorded state; [`repeat`] is exact.
+/// Replays all of `course`. `watch` receives the progress, from 0 to 1. A [`Course`] lacks some of
+/// the recorded state; [`repeat`] is exact.
 ///
 /// # Errors
 /// A recorded configuration is invalid.
@@ -363,8 +364,8 @@ pub struct Repeated {
     pub caveats: Vec<String>,
 }
 
-/// Replays a period of history with the recorded configurations, flags and restarts. `watch` gets
-/// how much is done, from 0 to 1.
+/// Replays a period of history with the recorded configurations, flags and restarts. `watch`
+/// receives the progress, from 0 to 1.
 ///
 /// # Errors
 /// History has no record of the period, or a recorded configuration is invalid.
@@ -409,7 +410,7 @@ mod tests {
         node::Output,
     };
 
-    /// Receivers that take their time, and a disk.
+    /// Receivers that respond with a delay, and a disk.
     #[derive(Default)]
     struct Slow(Then, u64);
 
@@ -434,7 +435,7 @@ mod tests {
         }
     }
 
-    /// Alerts that come and go while their groups are being told.
+    /// Alerts fire and resolve while notifications for their groups are in flight.
     #[test]
     fn what_came_while_a_group_was_told_is_replayed_as_it_was() {
         let text = b"

@@ -1,4 +1,4 @@
-//! What a reload would change: the answer of `POST /-/reload?dry_run=true`.
+//! The reload dry run: the response to `POST /-/reload?dry_run=true`.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -19,8 +19,8 @@ use crate::{
     wire::json::Json,
 };
 
-/// Returns as JSON what changing over to a configuration would do to groups and receivers. Only
-/// what the change itself causes is listed, not what is due anyway.
+/// Returns, as JSON, the effect of a new configuration on groups and receivers. Only the effects of
+/// the change itself are listed, not notifications that are due anyway.
 pub fn answer(rehearsal: Rehearsal) -> String {
     let Rehearsal { view, options, config } = rehearsal;
     let options = Arc::new(undisturbed(&options));
@@ -34,11 +34,11 @@ pub fn answer(rehearsal: Rehearsal) -> String {
     report(&view, &config, &change, &caused)
 }
 
-/// Returns what a node tells if every group has its turn now, after a change of its configuration
-/// if there is one.
+/// Returns the notifications that a node sends if every group flushes now, after applying `config`
+/// if one is given.
 fn told(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> {
     let mut run = Run::of(view.at, node, Ears::default());
-    // Where a large list grows, the allocator may copy it while others wait for memory.
+    // Growing a large list may make the allocator copy it while other threads wait for memory.
     run.world.told.reserve(view.groups.len());
     if let Some(config) = config {
         run.node.apply(view.at, config);
@@ -48,7 +48,7 @@ fn told(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> {
     run.world.told
 }
 
-/// Leaves out what would be told without the change as well.
+/// Removes the notifications that would also be sent without the change.
 fn caused(
     view: &View,
     config: &Config,
@@ -58,7 +58,7 @@ fn caused(
 ) -> Vec<Told> {
     let due: BTreeSet<(&str, &str, &str)> =
         due.iter().map(|it| (&*it.receiver, &*it.integration, &*it.group_key)).collect();
-    // What groups that go on are called now, by what they will be called.
+    // The current key of each surviving group, by its new key.
     let goes_on = change.kept.iter().chain(&change.rekeyed);
     let names: BTreeMap<String, &str> = goes_on
         .filter_map(|next| {
@@ -114,7 +114,7 @@ fn report(view: &View, config: &Config, change: &Change, caused: &[Told]) -> Str
     json.text
 }
 
-/// Writes a list of objects and how long it is; of a long one only the beginning.
+/// Writes the length of a list of objects, and the list itself, truncated if it is long.
 fn list<T>(json: &mut Json, name: &str, items: &[T], mut write: impl FnMut(&mut Json, &T)) {
     json.number(&format!("{name}Count"), items.len());
     json.key(name);

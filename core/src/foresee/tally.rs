@@ -13,7 +13,7 @@ use crate::{
     view::compared::Counts,
 };
 
-/// Which integration received which alert first when, and how many notifications each one got.
+/// When each integration first received each alert, and how many notifications it got.
 #[derive(Debug)]
 pub(super) struct Tally {
     /// The period that counts, in microseconds. After it, only repeats do not count.
@@ -62,8 +62,8 @@ impl Tally {
         }
     }
 
-    /// Adds the alerts that were delivered before a course began, if `config` routes them to the
-    /// same integration. A replay does not send them until they repeat.
+    /// Adds the alerts that were delivered before the replay's start, if `config` routes them to
+    /// the same integration. A replay does not send them until they repeat.
     pub(super) fn add_earlier(&mut self, course: &Course, config: &Config) {
         let alerts = course.saved.alerts.iter();
         let alerts: BTreeMap<u64, _> = alerts.map(|it| (it.labels.nflog_hash(), it)).collect();

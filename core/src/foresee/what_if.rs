@@ -1,4 +1,4 @@
-//! What another configuration would have made of the past, worked out in parts.
+//! What-if: replays history with another configuration, in incremental steps.
 
 mod budget;
 mod recorded;
@@ -75,7 +75,7 @@ impl Job {
         Self::prepare(past, candidate, period, |_, _| Ok(()))
     }
 
-    /// As [`new`](Self::new); `check` can refuse the candidate before a replay begins.
+    /// As [`new`](Self::new); `check` can reject the candidate before a replay begins.
     fn prepare(
         past: &Past,
         candidate: Candidate,
@@ -89,7 +89,7 @@ impl Job {
             course.lasts += period.until.since(course.ends);
             course.ends = period.until;
         }
-        // Nothing is known after the last record; receivers work then.
+        // Nothing is known after the last record, so receivers are assumed to work from then on.
         script.failures.iter_mut().for_each(|it| it.until = it.until.min(course.ends));
         let (recorded, mut notes) = recorded::measure(past, course, period);
         notes.extend(past.problems.iter().cloned());
@@ -109,7 +109,7 @@ impl Job {
         Ok(Self { script, config, sides, tail: None, recorded, notes })
     }
 
-    /// Does a part of the work, and returns the report if that was the last one.
+    /// Performs one step of the work, and returns the report if it was the last.
     ///
     /// # Errors
     /// A recorded configuration is invalid.
@@ -138,7 +138,7 @@ impl Job {
         Ok(Some(self.report(compare_tallies([before, after], &self.config, unsendable))))
     }
 
-    /// Returns how much is done, from 0 to 1.
+    /// Returns the progress, from 0 to 1.
     pub fn progress(&self) -> f64 {
         self.sides.iter().map(|(replay, _)| replay.done() / 2.0).sum()
     }
@@ -166,7 +166,7 @@ impl Job {
     }
 }
 
-/// Plays a part of a replay that takes some tenths of a second. Returns whether it has ended.
+/// Runs a replay for a few tenths of a second of CPU time. Returns whether it has ended.
 fn play_part(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
     let mut work = 0;
     while work < REPLAY_STOPS {
@@ -198,7 +198,7 @@ struct Limited {
     budget: Budget,
 }
 
-/// Begins a job on a server: reads the past and both configurations.
+/// Starts a job on a server: reads the history and both configurations.
 pub fn begin(asked: WhatIf) -> Parted {
     match Limited::new(asked) {
         Ok(limited) => Parted::GoesOn(0.0, Box::new(limited)),

@@ -1,4 +1,4 @@
-//! Files in one, to be sent to somebody or looked at elsewhere.
+//! A bundle: several files in one archive, for sharing or for analysis elsewhere.
 //!
 //! ```text
 //! "campbndl" | version u32 | for each file: name and content, each with its length as u64
@@ -9,7 +9,7 @@ use alloc::{string::String, vec::Vec};
 const MAGIC: &[u8; 8] = b"campbndl";
 const VERSION: u32 = 1;
 
-/// Puts files into one.
+/// Packs files into a bundle.
 pub fn pack(files: &[(String, Vec<u8>)]) -> Vec<u8> {
     let mut all = Vec::from(*MAGIC);
     all.extend_from_slice(&VERSION.to_le_bytes());
@@ -22,10 +22,10 @@ pub fn pack(files: &[(String, Vec<u8>)]) -> Vec<u8> {
     all
 }
 
-/// Takes them out again.
+/// Unpacks the files of a bundle.
 ///
 /// # Errors
-/// What is wrong with it.
+/// The input is not a bundle, is truncated, or has an unsupported version.
 pub fn unpack(bytes: &[u8]) -> Result<Vec<(String, Vec<u8>)>, &'static str> {
     let Some(rest) = bytes.strip_prefix(MAGIC) else {
         return Err("the file is not a campana bundle");

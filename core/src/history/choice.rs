@@ -1,5 +1,5 @@
-//! Which alerts a question is about, known while files are read: what the others did is passed
-//! over, and costs no room.
+//! Filters alerts by a query while files are read, so that the records of other alerts are skipped
+//! and take no memory.
 
 use alloc::vec::Vec;
 
@@ -9,32 +9,33 @@ use crate::{
     label::Matcher,
 };
 
-/// What a pair of a name and a value means to matchers, one bit each.
+/// How one name-value pair relates to the matchers, with one bit per matcher.
 #[derive(Clone, Copy, Debug, Default)]
 struct Pair {
-    /// Those that speak of this name.
+    /// The matchers on this label name.
     named: u64,
-    /// Those of them that the value satisfies.
+    /// The subset of `named` that the value satisfies.
     satisfied: u64,
 }
 
-/// Chooses the alerts of one file after the other.
+/// Filters the alerts of one file after another.
 #[derive(Debug)]
 pub(super) struct Choice<'a> {
-    /// Those beyond 64 are left to the question itself, which looks at what is read once more.
+    /// The first 64 matchers. The query applies the rest, since it checks the results again.
     matchers: &'a [Matcher],
     fingerprint: Option<u64>,
     /// The matchers that an alert without their label satisfies.
     absent: u64,
-    /// What the pairs of this file mean.
+    /// The match bits of each pair of the current file.
     pairs: Vec<Pair>,
-    /// The pairs of the last alert, each with the hash up to it: alerts that follow one another
-    /// often begin alike.
+    /// The pairs of the previous alert, each with the hash up to it: consecutive alerts often share
+    /// a prefix.
     last: Vec<(u32, u64)>,
 }
 
 impl<'a> Choice<'a> {
-    /// Returns the choice of a question; `None` if it may be about any alert, or about none.
+    /// Returns the filter for a query; `None` if the query does not restrict alerts by their
+    /// labels.
     pub(super) fn new(asked: &'a Asked) -> Option<Self> {
         if !asked.is_about_some() {
             return None;
@@ -47,13 +48,13 @@ impl<'a> Choice<'a> {
         Some(Self { matchers, fingerprint: asked.fingerprint, absent, pairs, last })
     }
 
-    /// Begins with a file, whose pairs have numbers of their own.
+    /// Starts a new file, which has its own pair numbers.
     pub(super) fn begin_file(&mut self) {
         self.pairs.clear();
         self.last.clear();
     }
 
-    /// Takes the next pair of the file.
+    /// Adds the next pair of the file.
     pub(super) fn pair(&mut self, name: &[u8], value: &[u8]) {
         let mut pair = Pair::default();
         for (place, matcher) in self.matchers.iter().enumerate() {
@@ -65,8 +66,8 @@ impl<'a> Choice<'a> {
         self.pairs.push(pair);
     }
 
-    /// Tells whether an alert is one that is asked for, given the numbers of its pairs, which begin
-    /// with 1, and their texts.
+    /// Returns whether the query selects an alert, given the numbers of its pairs (from 1) and a
+    /// lookup of their strings.
     pub(super) fn takes<'b>(
         &mut self,
         pairs: &[u32],

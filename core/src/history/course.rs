@@ -1,4 +1,4 @@
-//! From what was written to what can be played again: see [`foresee`](crate::foresee).
+//! The input of a replay, derived from recorded history; see [`foresee`](crate::foresee).
 
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;
@@ -14,49 +14,49 @@ use crate::{
     time::{Timestamp, zone::LocalZone},
 };
 
-/// Something that happened to a server, as it is played again.
+/// A recorded event, as it is replayed.
 #[derive(Clone, Debug)]
 pub enum Step {
-    /// An alert was posted: it fires, or has ended.
+    /// An alert was posted, firing or resolved.
     Alert(Alert),
-    /// A silence is as it is here.
+    /// A silence was created or changed; this is its new version.
     Silence(Silence),
-    /// A configuration came into force.
+    /// A configuration was applied.
     Config(String),
-    /// The wall clock was set by so many microseconds.
+    /// The wall clock jumped by this many microseconds.
     Clock(i64),
-    /// The program ended.
+    /// The process stopped.
     Stop,
-    /// It began again.
+    /// The process started again.
     Start,
 }
 
 /// A step with its time.
 #[derive(Clone, Debug)]
 pub struct Timed {
-    /// When, as if nobody had set the clock.
+    /// The time of the step, as if the wall clock had never jumped.
     pub at: Timestamp,
-    /// How long before that a group's turn had come which was taken afterwards.
+    /// How long a flush that ran after this step had already been due at that time.
     pub late: Duration,
-    /// What.
+    /// The step.
     pub step: Step,
 }
 
-/// A span in which an integration could not be told.
+/// A period in which deliveries to an integration failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outage {
     /// The receiver.
     pub receiver: String,
     /// The integration, such as `webhook[0]`.
     pub integration: String,
-    /// When it began.
+    /// When the outage began.
     pub from: Timestamp,
-    /// When it was over.
+    /// When the outage ended.
     pub until: Timestamp,
 }
 
-/// A delivery while which something happened, so that it matters how long it took: a group that has
-/// nothing left to tell goes when the answer comes, and not before.
+/// A delivery whose duration matters because something happened meanwhile: a group with nothing
+/// left to send is removed when the response arrives, and not before.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery {
     /// The receiver.
@@ -65,42 +65,42 @@ pub struct Delivery {
     pub integration: String,
     /// The group's key.
     pub group_key: String,
-    /// When it began.
+    /// When the request was sent.
     pub from: Timestamp,
-    /// When the answer came.
+    /// When the response arrived.
     pub until: Timestamp,
 }
 
-/// What happened to a server, from a moment at which everything is known that it knew.
+/// The input of a replay: a complete recorded state of a server, and the events that followed.
 #[derive(Clone, Debug, Default)]
 pub struct Course {
-    /// When it begins.
+    /// The start of the period.
     pub begins: Timestamp,
-    /// When it ends.
+    /// The end of the period.
     pub ends: Timestamp,
-    /// How long it lasts.
+    /// The length of the period.
     pub lasts: Duration,
-    /// What the server knew then.
+    /// The server's state at the start.
     pub saved: Saved,
-    /// The configuration in force then, its secrets masked.
+    /// The configuration that was active at the start, with secrets masked.
     pub config: String,
-    /// What happened, in the order of time.
+    /// The events, in chronological order.
     pub steps: Vec<Timed>,
-    /// Who could not be told, and when.
+    /// The periods in which integrations were failing.
     pub outages: Vec<Outage>,
-    /// The deliveries whose length matters.
+    /// The deliveries whose duration matters.
     pub deliveries: Vec<Delivery>,
     /// The flags that affect notifications, if they differ from the defaults. A local time zone
     /// other than UTC comes first, as `TZ=Asia/Tokyo`.
     pub flags: String,
-    /// Whether the program had just begun, and so held back what it was to tell.
+    /// Whether the process had just started, and so held back notifications during its warm-up.
     pub warms_up: bool,
-    /// Whether other members told some of it.
+    /// Whether other cluster members sent some of the notifications.
     pub had_peers: bool,
 }
 
 impl Course {
-    /// Returns the local time zone of the server when the course begins.
+    /// Returns the server's local time zone at the start of the period.
     pub fn local_zone(&self) -> LocalZone {
         local_zone(&self.flags)
     }
@@ -112,8 +112,8 @@ pub(crate) fn local_zone(flags: &str) -> LocalZone {
     text.and_then(LocalZone::parse).unwrap_or_default()
 }
 
-/// Makes a course of a past. It begins at the last moment before `since` of which everything is
-/// known, or the first one after it, and ends with `until`. `None` if there is no such moment.
+/// Builds the replay input from history. It begins at the last complete state before `since`, or
+/// else the first one after it, and ends at `until`. Returns `None` if there is no such state.
 pub fn course(past: &Past, since: Timestamp, until: Timestamp) -> Option<Course> {
     Script::new(past, (since, until), Purpose::Compare).map(Script::into_course)
 }

@@ -70,7 +70,7 @@ impl GapCause {
         }
     }
 
-    /// Returns the cause for people.
+    /// Returns a human-readable description of the cause.
     pub const fn describe(self) -> &'static str {
         match self {
             Self::BeforeFirst => "older records were deleted or never written",
@@ -91,7 +91,7 @@ impl Gap {
         format!("no history from {from} to {until}: {}", self.cause.describe())
     }
 
-    /// Returns how much of a period its `gaps` leave.
+    /// Returns the length of a period minus its `gaps`.
     pub fn covered(gaps: &[Self], since: Timestamp, until: Timestamp) -> Duration {
         let missing = gaps.iter().map(|gap| gap.until.since(gap.from)).sum();
         until.since(since).saturating_sub(missing)

@@ -1,5 +1,6 @@
 //! Records that were added to format 1 later. Each states its length, so that earlier versions skip
-//! it. They are not events: they say what history covers, and what an exact replay needs.
+//! it. They are not events: they describe the coverage of history and the state that an exact
+//! replay needs.
 //!
 //! The encoding is postcard, so variants are only ever appended and their fields never change.
 //! Alerts are identified by their hashes in the notification log.
@@ -18,7 +19,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// See the module.
+/// A length-prefixed record that describes history coverage or state for an exact replay.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Detail {
     /// The server was recording at this time.
@@ -28,11 +29,11 @@ pub(crate) enum Detail {
     Live(Timestamp),
     /// Records before this file were lost, although the process kept running.
     AfterGap,
-    /// The process did not run for so many microseconds although work was due.
+    /// The process did not run for this many microseconds although work was due.
     Paused(u64),
     /// More about the notification that follows.
     Outcome(Outcome),
-    /// A notification failed or was rate limited so many microseconds ago, and will be retried.
+    /// A notification failed or was rate limited this many microseconds ago, and will be retried.
     Retrying(Target, u64),
     /// The state in which the file begins. It follows all other records of the opening.
     State(State),
@@ -52,7 +53,7 @@ pub(crate) enum Detail {
     Stopping,
 }
 
-/// What the record of a notification has no field for.
+/// Properties of a notification for which its record has no field.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Outcome {
     /// Microseconds since the notification became due.
@@ -79,7 +80,7 @@ pub(crate) struct Post {
     pub(crate) starts_at: Timestamp,
 }
 
-/// At a start, what was read from the disk. In a later file, the state of the running process.
+/// The state read from disk at a start or, in a later file, the state of the running process.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct State {
     pub(crate) alerts: Vec<AlertState>,
@@ -97,14 +98,14 @@ pub(crate) enum Process {
     Runs(Running),
 }
 
-/// What a running process knows besides its stored state.
+/// The in-memory state of a running process, in addition to its stored state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Running {
     pub(crate) started_at: Timestamp,
     /// Where the stored state of the process before it ends, if that one crashed.
     pub(crate) crashed_after: Option<Timestamp>,
     pub(crate) timers: Vec<Timer>,
-    /// When alerts are collected next, and when the next maintenance is due.
+    /// When the next alert garbage collection and the next maintenance are due.
     pub(crate) next_rounds: [Timestamp; 2],
 }
 
@@ -181,9 +182,9 @@ impl State {
     }
 }
 
-/// Marks the last of the files of a server as being written `now`.
+/// Marks the last history file of a server as still being written at `now`.
 pub(crate) fn mark_live(files: &mut [(String, Vec<u8>)], now: Timestamp) {
-    // Notes take that long to reach their file.
+    // Records take up to this long to reach their file.
     let until = now - HISTORY_WAIT - Duration::from_secs(1);
     let Some((_, bytes)) = files.last_mut() else { return };
     let Some(mut rest) = bytes.get(HEADER..) else { return };

@@ -1,16 +1,16 @@
-//! The form of a file: numbers, records and blocks.
+//! The file format: varints, records and blocks.
 
 use alloc::vec::Vec;
 
 const MAGIC: &[u8; 8] = b"camphist";
-/// Raised whenever an older program could not read the records.
+/// The format version. It is incremented whenever an older version could not read the records.
 pub const VERSION: u32 = 1;
-/// Bytes before the first block.
+/// The size of the file header, which precedes the first block.
 pub const HEADER: usize = 8 + 4 + 8;
-/// Bytes of a block before its records.
+/// The size of the block header, which precedes the records.
 pub(super) const BLOCK: usize = 8;
 
-/// The kinds of records, by their first bytes.
+/// The first byte of each kind of record.
 pub(super) mod tag {
     pub(in crate::history) const PAIR: u8 = 1;
     pub(in crate::history) const SET: u8 = 2;
@@ -29,26 +29,26 @@ pub(super) mod tag {
     pub(in crate::history) const WHOLE: u8 = 15;
     pub(in crate::history) const LATE: u8 = 16;
     pub(in crate::history) const CLOCK: u8 = 17;
-    /// From here on a record tells its length, so that earlier versions can pass over it.
+    /// Records with this tag or a higher one state their length, so earlier versions can skip them.
     pub(in crate::history) const OTHERS: u8 = 32;
     pub(in crate::history) const DETAIL: u8 = OTHERS;
     /// A detail that queries skip.
     pub(in crate::history) const REPLAY_DETAIL: u8 = 33;
 }
 
-/// What a program does.
+/// A lifecycle event of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Life {
-    /// It ends.
+    /// The process stops.
     Stops = 0,
-    /// It begins.
+    /// The process starts.
     Starts = 1,
-    /// It goes on, in a new file.
+    /// The process keeps running and begins a new file.
     GoesOn = 2,
 }
 
 impl Life {
-    /// Reads how it was written.
+    /// Decodes the stored byte.
     pub(super) const fn of(byte: u8) -> Self {
         match byte {
             0 => Self::Stops,
@@ -58,19 +58,19 @@ impl Life {
     }
 }
 
-/// How it is known that an alert has ended.
+/// How an alert was resolved.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// Its sender fell silent.
+    /// It expired because its sender stopped posting it.
     Silent = 0,
-    /// Its sender said so.
+    /// Its sender posted it as resolved.
     Said = 1,
-    /// Its sender said so once more, when somebody was still to hear of it.
+    /// Its sender posted it as resolved again while a resolved notification was still pending.
     Again = 2,
 }
 
 impl End {
-    /// Reads how it was written.
+    /// Decodes the stored byte.
     pub(super) const fn of(byte: u8) -> Self {
         match byte {
             0 => Self::Silent,
@@ -80,16 +80,16 @@ impl End {
     }
 }
 
-/// What became of a silence.
+/// Why a silence is recorded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// It is there; an earlier form of it does not count any more.
+    /// It was created or changed; this version replaces earlier ones.
     Set,
-    /// It was there when the file began.
+    /// It already existed when the file began.
     Known,
 }
 
-/// Returns the beginning of a file.
+/// Returns the header of a file.
 pub fn header(began_us: i64) -> Vec<u8> {
     let mut file = Vec::with_capacity(HEADER);
     file.extend_from_slice(MAGIC);
@@ -98,10 +98,10 @@ pub fn header(began_us: i64) -> Vec<u8> {
     file
 }
 
-/// Reads when a file began.
+/// Returns the start time from a file's header.
 ///
 /// # Errors
-/// What is wrong with the file.
+/// The file is truncated, is not a history file, or has an unsupported version.
 pub(super) fn began(file: &[u8]) -> Result<i64, &'static str> {
     let Some(header) = file.get(..HEADER) else { return Err("the file is truncated") };
     if !header.starts_with(MAGIC) {
@@ -126,7 +126,7 @@ pub(super) fn block(records: &[u8]) -> Vec<u8> {
     block
 }
 
-/// Takes the next block off a file; `None` if what is left is none.
+/// Splits off the next block; `None` if the rest does not begin with a valid block.
 pub(super) fn next_block<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     let (head, after) = rest.split_at_checked(BLOCK)?;
     let length = u32::from_le_bytes([head[0], head[1], head[2], head[3]]) as usize;
@@ -146,7 +146,7 @@ pub(super) fn is_torn(rest: &[u8]) -> bool {
     rest.len() < BLOCK + length
 }
 
-/// Appends a number: seven bits a byte, the lowest first.
+/// Appends a varint: seven bits per byte, least significant first.
 pub(super) fn put(out: &mut Vec<u8>, mut number: u64) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
@@ -155,7 +155,7 @@ pub(super) fn put(out: &mut Vec<u8>, mut number: u64) {
     out.push(number as u8);
 }
 
-/// Appends a number that may be negative.
+/// Appends a signed number as a zigzag varint.
 pub(super) fn put_signed(out: &mut Vec<u8>, number: i64) {
     put(out, ((number << 1) ^ (number >> 63)).cast_unsigned());
 }
@@ -166,7 +166,7 @@ pub(super) fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(bytes);
 }
 
-/// Reads records. What is not there reads as zero, and [`is_broken`](Self::is_broken) says so.
+/// Reads records. Missing data reads as zero and sets [`is_broken`](Self::is_broken).
 pub(super) struct Reader<'a> {
     rest: &'a [u8],
     is_broken: bool,
@@ -201,7 +201,7 @@ impl<'a> Reader<'a> {
 
     #[inline]
     pub(super) fn number(&mut self) -> u64 {
-        // Most are small.
+        // Most numbers fit in one byte.
         if let Some((byte @ 0..0x80, rest)) = self.rest.split_first() {
             self.rest = rest;
             return u64::from(*byte);
@@ -242,7 +242,7 @@ impl<'a> Reader<'a> {
         bytes.iter().rev().fold(0, |number, byte| (number << 8) | u64::from(*byte))
     }
 
-    /// Gives up on a record that is not known.
+    /// Marks the reader as broken after an unknown record.
     pub(super) fn bytes_of_unknown(&mut self) {
         self.is_broken = true;
     }

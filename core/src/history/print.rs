@@ -108,7 +108,7 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
     });
 }
 
-/// Writes an alert with its beginning and its end as an object.
+/// Writes one firing episode of an alert as an object.
 pub fn problem_json(json: &mut Json, past: &Past, problem: &Problem) {
     json.object(|json| {
         alert(json, past, problem.alert);

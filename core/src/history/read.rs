@@ -1,4 +1,5 @@
-//! Reading history: files become one list of events, and tables of what they speak of.
+//! Reads history files into one list of events, and tables of the alerts, notifications and
+//! silences that they refer to.
 
 use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec};
 use core::time::Duration;
@@ -21,10 +22,10 @@ use crate::{
     time::Timestamp,
 };
 
-/// Stands in the tables for an alert that is not asked for.
+/// The table entry of an alert that the query does not select.
 const OTHER: u32 = u32::MAX;
 
-/// A text of a file: look it up by [`Past::text`].
+/// A reference to a string in a history file; resolve it with [`Past::text`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Text {
     file: u32,
@@ -32,7 +33,7 @@ pub struct Text {
 }
 
 impl Text {
-    /// Tells whether it is the empty text.
+    /// Returns whether the string is empty.
     pub const fn is_empty(self) -> bool {
         self.number == 0
     }
@@ -54,20 +55,20 @@ pub struct Told {
     pub group_key: Text,
     /// Why it was sent.
     pub reason: Text,
-    /// Why it was not taken; empty if it was.
+    /// Why delivery failed; empty if it succeeded.
     pub error: Text,
     /// How many attempts it took.
     pub attempts: u32,
     /// How long they took, in microseconds.
     pub took_us: u64,
-    /// Where its alerts begin in [`Past::told_alerts`], and where they end.
+    /// The range of its alerts in [`Past::told_alerts`].
     alerts: (u32, u32),
     pub(crate) outcome: Outcome,
 }
 
 impl Told {
-    /// Returns whether another cluster member sent it. Only what the notification log proves is
-    /// known of such a notification.
+    /// Returns whether another cluster member sent the notification. Such a record has only the
+    /// facts from the notification log.
     pub const fn is_by_peer(&self) -> bool {
         self.attempts == 0 && self.error.is_empty()
     }
@@ -78,55 +79,55 @@ impl Told {
     }
 }
 
-/// What happened.
+/// The kind and data of an event.
 #[derive(Clone, Copy, Debug)]
 pub enum What {
-    /// An alert fires, or says something else.
+    /// An alert fires, or its annotations changed.
     Fires {
-        /// Which one, by its place in [`Past::alerts`].
+        /// The alert's index in [`Past::alerts`].
         alert: u32,
-        /// What it says.
+        /// Its annotations.
         words: Text,
-        /// Since when it fires, in microseconds.
+        /// When it started firing, in microseconds.
         starts_at: i64,
-        /// Whether it did so when the file began.
+        /// Whether it was already firing when the file began.
         is_known: bool,
     },
-    /// An alert has ended.
+    /// An alert resolved.
     Ends {
-        /// Which one.
+        /// The alert's index in [`Past::alerts`].
         alert: u32,
-        /// When, in microseconds.
+        /// When it resolved, in microseconds.
         ended_at: i64,
-        /// How that is known.
+        /// How it was resolved.
         how: End,
     },
-    /// A notification, by its place in [`Past::told`].
+    /// A notification, by its index in [`Past::told`].
     Told(u32),
-    /// A silence, by its place in [`Past::silences`], and whether it was there when the file began.
+    /// A silence, by its index in [`Past::silences`], and whether it existed when the file began.
     Silence(u32, bool),
     /// A configuration: its hash and its text.
     Config(u64, Text),
-    /// A member of the cluster came or went.
+    /// A cluster member joined (`true`) or left.
     Member(Text, bool),
-    /// The program of a version began, ended or went on, with flags.
+    /// The process started, stopped or began a new file; with its version and flags.
     Run(Text, Text, Life),
-    /// The wall clock was set by so many microseconds.
+    /// The wall clock jumped by this many microseconds.
     Clock(i64),
-    /// Everything is there that was known when a file began.
+    /// The initial state of the file with this index is complete.
     Whole(u32),
 }
 
-/// Something that happened.
+/// A recorded event.
 #[derive(Clone, Copy, Debug)]
 pub struct Event {
-    /// When, in microseconds since 1970.
+    /// Its time, in microseconds since the Unix epoch.
     pub at: i64,
-    /// How long before that a group's turn had come which was taken afterwards, in microseconds.
+    /// How long a flush that ran after this event had already been due, in microseconds.
     pub late: u64,
-    /// Whether it only says once more, at the beginning of a file, what was so before.
+    /// Whether it only restates the existing state at the beginning of a file.
     pub is_restated: bool,
-    /// What.
+    /// Its kind and data.
     pub what: What,
 }
 
@@ -147,7 +148,7 @@ pub(crate) enum Record<'a> {
 /// The tables of one file.
 #[derive(Debug, Default)]
 struct Tables {
-    /// Where texts, and names and values of pairs, stand in the file.
+    /// The byte ranges in the file of strings, and of the names and values of pairs.
     texts: Vec<(usize, usize)>,
     pairs: Vec<[(usize, usize); 2]>,
     sets: Vec<(usize, usize)>,
@@ -169,33 +170,33 @@ impl Tables {
     }
 }
 
-/// What was known when a file began.
+/// The state with which a file begins.
 #[derive(Clone, Debug, Default)]
 pub struct Begun {
-    /// The first event of the file, by its place in [`Past::events`].
+    /// The index of the file's first event in [`Past::events`].
     pub first: usize,
-    /// What integrations had been told.
+    /// The entries of the notification log.
     pub nflog: Vec<(nflog::Key, nflog::Entry)>,
     /// When groups were to flush next.
     pub groups: Vec<(GroupMark, GroupState)>,
 }
 
-/// A span of history.
+/// The recorded history of a period.
 #[derive(Debug, Default)]
 pub struct Past {
     files: Vec<Vec<u8>>,
     tables: Vec<Tables>,
-    /// The alerts that it speaks of: their labels, and where they come from.
+    /// The alerts that the events refer to: their labels and generator URLs.
     pub alerts: Vec<(Labels, Text)>,
-    /// What happened, in the order in which it was written.
+    /// The events, in the order in which they were written.
     pub events: Vec<Event>,
     /// The notifications.
     pub told: Vec<Told>,
-    /// The silences, each as often as it changed.
+    /// Every recorded version of each silence.
     pub silences: Vec<Silence>,
-    /// What was known when each file began.
+    /// The state with which each file begins.
     pub begun: Vec<Begun>,
-    /// What could not be read, by the names of the files.
+    /// The read errors, each with the name of its file.
     pub problems: Vec<String>,
     /// The period of each file.
     pub(crate) spans: Vec<FileSpan>,
@@ -203,9 +204,9 @@ pub struct Past {
     updates: BTreeSet<(i64, u32, u32)>,
     told_alerts: Vec<(u32, bool)>,
     by_labels: Map<u64, u32>,
-    /// Whether what was known when a file began is kept: only who plays it again needs that.
+    /// Whether the initial state of each file is kept; only a replay needs it.
     keeps_begun: bool,
-    /// When a file began by saying what was so before.
+    /// The time at which the current file restated the existing state, if it did.
     restated_at: Option<i64>,
 }
 
@@ -215,8 +216,7 @@ impl Past {
         Self { keeps_begun: true, ..Self::default() }.with(files, None)
     }
 
-    /// Reads of files what a question is about: what other alerts did is left out, and what came
-    /// afterwards.
+    /// Reads the part of the files that a query needs, omitting other alerts and later files.
     pub fn read_about(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> Self {
         if let Some(until) = asked.until {
             let until = until.as_micros();
@@ -234,7 +234,7 @@ impl Past {
         self
     }
 
-    /// Returns a text.
+    /// Resolves a string reference.
     pub fn text(&self, text: Text) -> Cow<'_, str> {
         let place = (text.number as usize).checked_sub(1);
         let tables = self.tables.get(text.file as usize);
@@ -255,7 +255,7 @@ impl Past {
         builder.finish()
     }
 
-    /// Returns the alerts of a notification, and whether they had ended.
+    /// Returns the alerts of a notification, each with whether it was resolved.
     pub fn told_alerts(&self, told: &Told) -> &[(u32, bool)] {
         &self.told_alerts[told.alerts.0 as usize..told.alerts.1 as usize]
     }
@@ -284,7 +284,7 @@ impl Past {
         })
     }
 
-    /// Returns the events that state how things were when a file began, and the rest of that state.
+    /// Returns the events that describe the initial state of a file, and the rest of that state.
     pub(crate) fn opening(&self, file: usize) -> (&[Event], Option<&State>) {
         let events = self.events_of(file);
         let mut details = self.tables[file].details.iter();
@@ -383,7 +383,7 @@ impl Past {
     ) {
         let file = self.tables.len() - 1;
         let tables = &mut self.tables[file];
-        // Where a part of the file stands in it.
+        // Returns the byte range of a slice of the file.
         let place = |part: &[u8]| {
             let from = part.as_ptr() as usize - bytes.as_ptr() as usize;
             if part.is_empty() { (0, 0) } else { (from, from + part.len()) }
@@ -406,7 +406,7 @@ impl Past {
                 return;
             }
             tag::PAIR => {
-                // Whoever wrote it read it as text before.
+                // The writer had valid UTF-8 here.
                 let is_text = |part: &&[u8]| core::str::from_utf8(part).is_ok();
                 let [name, value] = [reader.bytes(), reader.bytes()];
                 let pair = [name, value].map(|part| if is_text(&part) { part } else { b"" });
@@ -519,7 +519,7 @@ impl Past {
             tag::RUN => {
                 let [version, flags] = core::array::from_fn(|_| text(reader.index()));
                 let life = Life::of(reader.byte());
-                // What stands beside it was so before.
+                // The events with the same time only restate the existing state.
                 self.restated_at = (life == Life::GoesOn).then_some(*time);
                 match life {
                     Life::Stops => span.has_stopped = true,
@@ -592,7 +592,7 @@ impl Past {
                 return;
             }
             _ => {
-                // The length of what a later version writes is not known.
+                // The length of an unknown record from a later version is not known.
                 reader.bytes_of_unknown();
                 return;
             }

@@ -1,24 +1,24 @@
-//! The numbers of texts and sets that were written of late.
+//! A cache of the numbers of recently written strings and sets.
 //!
-//! What is not found here is written once more under another number, which costs some room in the
-//! file. In return this takes the same little room however many there are, and stays in the
-//! processor's cache.
+//! On a miss the value is written again under a new number, which costs some space in the file. In
+//! return the cache has a small fixed size, however many values there are, and stays in the CPU
+//! cache.
 
 use alloc::vec::Vec;
 
-/// What is kept together: the one that was used last comes first, and pushes the last one out.
+/// One bucket, most recently used entry first. An insertion evicts the last entry.
 type Bucket = [(u64, u32); 4];
 
-/// Numbers by hashes.
+/// A set-associative cache from hashes to numbers.
 #[derive(Debug)]
 pub(super) struct Recent {
-    /// A power of two of them; none before the first number.
+    /// Their count is a power of two; they are allocated on the first insertion.
     buckets: Vec<Bucket>,
     count: usize,
 }
 
 impl Recent {
-    /// Makes room for some four times as many numbers; `buckets` is a power of two.
+    /// Creates a cache for up to four numbers per bucket; `buckets` must be a power of two.
     pub(super) const fn new(buckets: usize) -> Self {
         Self { buckets: Vec::new(), count: buckets }
     }
@@ -32,7 +32,7 @@ impl Recent {
         Some(bucket[0].1)
     }
 
-    /// Keeps the number of a hash, which is not 0.
+    /// Stores the number of a hash. The number must not be 0.
     pub(super) fn insert(&mut self, hash: u64, number: u32) {
         if self.buckets.is_empty() {
             self.buckets.resize(self.count, Bucket::default());

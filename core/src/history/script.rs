@@ -1,7 +1,7 @@
 //! Turns recorded history into the steps of a replay.
 //!
-//! A script has everything that a [`Course`] has, and what that released type cannot hold: the
-//! state at each start, pauses, and the responses to single groups.
+//! A script has everything that a [`Course`] has, plus the data that this released type cannot
+//! hold: the state at each start, pauses, and the responses to individual groups.
 
 mod responses;
 
@@ -23,32 +23,32 @@ use crate::{
     time::{Stamp, Timestamp},
 };
 
-/// How long an alert fires that nobody resolves. Renewals are not recorded, so its real end is a
-/// step of its own.
+/// How long an alert fires unless it is resolved. Renewals are not recorded, so its real end is a
+/// separate step.
 pub(crate) const LONG: Duration = Duration::from_secs(10 * 366 * 86_400);
 
-/// More than times are rounded by in history.
+/// An upper bound on the rounding error of times in history.
 pub(crate) const TICK: Duration = Duration::from_micros(4);
 
-/// What a script is for.
+/// The purpose of a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
-    /// To repeat what happened: each process starts from its recorded state, and each group gets
-    /// its recorded responses.
+    /// To reproduce history: each process starts from its recorded state, and each group gets its
+    /// recorded responses.
     Repeat,
     /// To compare configurations: a replay keeps its own notification log and timers over restarts,
     /// and an outage affects all groups of an integration.
     Compare,
 }
 
-/// See the module.
+/// The complete input of a replay: its initial state, its steps and the receiver failures.
 #[derive(Clone, Debug)]
 pub(crate) struct Script {
     /// Everything but the steps.
     pub(crate) course: Course,
     pub(crate) purpose: Purpose,
     pub(crate) first: Restart,
-    /// In the order of time.
+    /// The steps, in chronological order.
     pub(crate) steps: Vec<Scripted>,
     pub(crate) failures: Vec<Failure>,
 }
@@ -96,7 +96,7 @@ pub(crate) struct Restart {
     pub(crate) config: String,
     pub(crate) flags: String,
     pub(crate) saved: Saved,
-    /// Whether `saved` is all that the process knew. Version 0.2 recorded less.
+    /// Whether `saved` is the complete state of the process. Version 0.2 recorded less.
     pub(crate) is_complete: bool,
     pub(crate) awaits_cluster: bool,
     /// The rest of the state of a running process.
@@ -156,7 +156,7 @@ impl Script {
         self.course.saved.alerts.iter().chain(posted)
     }
 
-    /// Returns the part of the script that a course can hold.
+    /// Returns the part of the script that a [`Course`] can hold.
     pub(crate) fn into_course(self) -> Course {
         let mut config = self.first.config;
         let mut steps = Vec::new();
@@ -225,9 +225,9 @@ struct Builder<'a> {
     config: Text,
     /// The file whose opening was read last.
     opened: usize,
-    /// How far the wall clock was set so far, in microseconds.
+    /// The sum of the wall clock jumps so far, in microseconds.
     clock_offset: i64,
-    /// The time of the last start or setting of the clock. No later step goes before it.
+    /// The time of the last start or clock jump. No later step is scheduled before it.
     not_before: Timestamp,
     /// The start of the next resolved alert, if it is recorded.
     began: Option<Timestamp>,
@@ -273,7 +273,7 @@ impl<'a> Builder<'a> {
     }
 
     fn push(&mut self, wall: Timestamp, late: Duration, action: Action) {
-        // What ended in the time that a clock skipped ended when the clock was set.
+        // An alert whose end falls in the time skipped by a clock jump resolves at the jump.
         let at = shifted(wall, self.clock_offset).max(self.not_before);
         self.steps.push(Scripted { at, late, action });
     }
@@ -388,7 +388,7 @@ impl<'a> Builder<'a> {
         self.responses.end_run(last + 2 * TICK, restart.wall);
         let ends = restart.saved.alerts.iter().map(|it| (it.labels.nflog_hash(), it.ends_at.at));
         let ends: BTreeMap<u64, Timestamp> = ends.collect();
-        // What happened to alerts without a record.
+        // Alerts that resolved or started during the gap, without a record.
         for (_, alert) in
             before.iter().filter(|(id, _)| !self.firing.contains_key(id)).collect::<Vec<_>>()
         {

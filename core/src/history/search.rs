@@ -1,4 +1,4 @@
-//! Questions about the past.
+//! History queries.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -15,35 +15,35 @@ use crate::{
     time::Timestamp,
 };
 
-/// The kinds of events, as questions name them.
+/// The kinds of events, by their names in queries.
 pub const KINDS: [&str; 8] =
     ["firing", "resolved", "notification", "silence", "configuration", "member", "start", "stop"];
 
-/// What is asked for.
+/// A history query.
 #[derive(Clone, Debug, Default)]
 pub struct Asked {
-    /// Not before.
+    /// The start of the period.
     pub since: Timestamp,
-    /// Not after; `None` is now.
+    /// The end of the period; `None` means now.
     pub until: Option<Timestamp>,
-    /// What alerts must match. Of notifications one alert has to.
+    /// The matchers that alerts must satisfy. A notification needs one such alert.
     pub matchers: Vec<Matcher>,
-    /// Who was told.
+    /// The pattern that the notified receiver must match.
     pub receiver: Option<Regex>,
-    /// What has to stand in labels, annotations, names or texts, in any case of letters.
+    /// Words that must occur in labels, annotations, names or comments, ignoring case.
     pub words: Vec<String>,
-    /// Which kinds of events; all if there is none.
+    /// The kinds of events to return; empty means all.
     pub kinds: Vec<String>,
     /// Alerts with this fingerprint only.
     pub fingerprint: Option<u64>,
-    /// How many to leave out, from the newest on.
+    /// The number of results to skip, starting from the newest.
     pub skip: usize,
-    /// How many at most.
+    /// The maximum number of results.
     pub limit: usize,
 }
 
 impl Asked {
-    /// Tells whether it is about some alerts only, known by their labels.
+    /// Returns whether the query restricts alerts by matchers or by fingerprint.
     pub const fn is_about_some(&self) -> bool {
         !self.matchers.is_empty() || self.fingerprint.is_some()
     }
@@ -53,33 +53,33 @@ impl Asked {
         self.matchers.iter().all(|matcher| matcher.matches(labels))
     }
 
-    /// Returns since when and until when, in microseconds.
+    /// Returns the start and end of the period, in microseconds.
     pub fn span(&self) -> (i64, i64) {
         (self.since.as_micros(), self.until.map_or(i64::MAX, Timestamp::as_micros))
     }
 }
 
-/// An alert, from its beginning to its end.
+/// One firing episode of an alert, from its start to its resolution.
 #[derive(Clone, Debug)]
 pub struct Problem {
-    /// Which alert, by its place in [`Past::alerts`].
+    /// The alert's index in [`Past::alerts`].
     pub alert: u32,
-    /// What it said last.
+    /// Its latest annotations.
     pub words: Text,
-    /// Since when it fired, in microseconds.
+    /// When it started firing, in microseconds.
     pub starts_at: i64,
-    /// When it ended; `None` while it fires.
+    /// When it resolved; `None` while it fires.
     pub ended_at: Option<i64>,
-    /// The notifications that spoke of it and were taken, by their places in [`Past::told`].
+    /// The delivered notifications that included it, by their indexes in [`Past::told`].
     pub told: Vec<u32>,
-    /// How many notifications about it were not taken.
+    /// The number of failed notifications that included it.
     pub failed: u32,
-    /// The silences that muted it for a while, by their places in [`Past::silences`].
+    /// The silences that muted it for some time, by their indexes in [`Past::silences`].
     pub silences: Vec<u32>,
 }
 
 impl What {
-    /// Returns the word for the kind.
+    /// Returns the name of the event's kind.
     pub const fn kind(&self) -> &'static str {
         match self {
             Self::Fires { .. } => KINDS[0],
@@ -95,12 +95,12 @@ impl What {
     }
 }
 
-/// Tells whether a text holds words that are in small letters.
+/// Returns whether a string contains all `words`, which must be lowercase.
 fn holds(text: &str, words: &[String]) -> bool {
     words.iter().all(|word| holds_word(text.as_bytes(), word.as_bytes()))
 }
 
-/// Tells whether labels hold words: in a name, in a value, or as `name=value`.
+/// Returns whether labels contain all `words`: in a name, in a value, or as `name=value`.
 fn have(labels: &Labels, words: &[String]) -> bool {
     words.iter().all(|word| {
         let has = |text: &[u8]| holds_word(text, word.as_bytes());
@@ -111,7 +111,7 @@ fn have(labels: &Labels, words: &[String]) -> bool {
 }
 
 impl Past {
-    /// Tells of every alert whether it is one that is asked for.
+    /// Returns, for each alert, whether the query selects it.
     fn chosen(&self, asked: &Asked) -> Vec<bool> {
         let is_chosen = |(labels, _): &(Labels, Text)| {
             asked.matches(labels)
@@ -130,7 +130,7 @@ impl Past {
                     && holds(&receiver(), &asked.words))
     }
 
-    /// Returns the events that are asked for, the oldest first; of many the newest.
+    /// Returns the events that match a query, oldest first. The limit keeps the newest.
     pub fn select(&self, asked: &Asked) -> Vec<&Event> {
         let chosen = self.chosen(asked);
         let (since, until) = asked.span();
@@ -180,7 +180,7 @@ impl Past {
         found
     }
 
-    /// Returns the alerts that fired in the span, the latest first.
+    /// Returns the firing episodes in the period of a query, latest first.
     pub fn problems(&self, asked: &Asked) -> Vec<Problem> {
         let chosen = self.chosen(asked);
         let (since, until) = asked.span();
@@ -200,7 +200,7 @@ impl Past {
         chosen
     }
 
-    /// Returns each time that one of the chosen alerts fired, up to a time.
+    /// Returns the firing episodes of the selected alerts, up to `until`.
     fn episodes(&self, chosen: &[bool], until: i64) -> Vec<Problem> {
         let mut all: Vec<Problem> = Vec::new();
         // The index of the latest episode of each alert.
@@ -279,9 +279,9 @@ impl Past {
         all
     }
 
-    /// Finds the silences of some problems.
+    /// Adds the silences that muted each episode.
     fn add_silences(&self, problems: &mut [Problem]) {
-        // Of each silence the last form counts.
+        // Only the last version of each silence counts.
         let mut last: BTreeMap<&str, u32> = BTreeMap::new();
         for (place, silence) in self.silences.iter().enumerate() {
             last.insert(&silence.id.0, place as u32);

@@ -1,4 +1,4 @@
-//! Writing history: records gather, and leave as a block now and then.
+//! Writes history: records are buffered and periodically taken as a block.
 
 use alloc::vec::Vec;
 use core::{ops::Range, time::Duration};
@@ -19,16 +19,16 @@ use crate::{
     time::Timestamp,
 };
 
-/// What a file knows of an alert.
+/// The state of an alert as recorded in the current file.
 #[derive(Clone, Copy, Debug, Default)]
 struct Known {
-    /// Whether it fires, and since when in microseconds.
+    /// When it started firing, in microseconds; `None` if it is not firing.
     fires: Option<i64>,
-    /// The hash of what was said of it last, and the number of that.
+    /// The hash and the set number of its last recorded annotations.
     words: (u64, u32),
 }
 
-/// What a notification was, in words.
+/// The fields of a notification record.
 #[derive(Clone, Copy, Debug)]
 pub struct Words<'a> {
     /// The receiver.
@@ -39,7 +39,7 @@ pub struct Words<'a> {
     pub group_key: &'a str,
     /// Why it was sent.
     pub reason: &'a str,
-    /// Why it was not taken; empty if it was.
+    /// Why delivery failed; empty if it succeeded.
     pub error: &'a str,
     /// How many attempts it took.
     pub attempts: u32,
@@ -47,18 +47,18 @@ pub struct Words<'a> {
     pub took_us: u64,
 }
 
-/// What a set holds.
+/// The kind of a set of pairs.
 #[derive(Clone, Copy, Debug)]
 enum Kind {
     Labels,
     Annotations,
 }
 
-/// A set, and the numbers of its pairs: the next one has most of them in common.
+/// A set with the numbers of its pairs. The next set usually shares most of them.
 #[derive(Debug, Default)]
 struct Numbered {
     set: Labels,
-    /// Where each pair stands, and its number.
+    /// The byte range and the number of each pair.
     pairs: Vec<(Range<usize>, u32)>,
 }
 
@@ -69,12 +69,12 @@ pub struct Writer {
     /// How many pairs, sets and texts there are.
     counts: Counts,
     pairs: Recent,
-    /// Sets of annotations. Those of labels have an alert each.
+    /// Recent annotation sets. Label sets need no cache, since each belongs to one alert.
     annotations: Recent,
     texts: Recent,
     /// The sets that were written last.
     last: [Numbered; 2],
-    /// Room for the pairs of the next one.
+    /// A reusable buffer for the pairs of the next set.
     spare: Vec<(Range<usize>, u32)>,
     /// The alerts of the file, by their numbers, which begin with 1.
     alerts: Vec<Known>,
@@ -84,7 +84,7 @@ pub struct Writer {
     notifications: Map<u64, ()>,
     /// The time of the last record, in microseconds.
     time: i64,
-    /// What the next record comes late by, in microseconds.
+    /// The lateness to write with the next event, in microseconds.
     late: u64,
 }
 
@@ -115,20 +115,20 @@ impl Default for Writer {
 }
 
 impl Writer {
-    /// Tells whether there is anything to write.
+    /// Returns whether no records are buffered.
     pub fn is_empty(&self) -> bool {
         self.records.is_empty()
     }
 
-    /// Takes what has gathered, as a block.
+    /// Takes the buffered records as a block.
     pub fn take(&mut self) -> Vec<u8> {
         let block = block(&self.records);
         self.records.clear();
         block
     }
 
-    /// Notes that an alert fires; `is_known` if it did when the file began. What it says is noted
-    /// anew only when somebody is [told](Self::reworded).
+    /// Records that an alert fires; `is_known` if it already did when the file began. Changed
+    /// annotations are recorded only when a receiver is notified, by [`reworded`](Self::reworded).
     pub fn fires(&mut self, now: Timestamp, alert: &Alert, hash: u64, is_known: bool) {
         let number = self.alert(alert, hash);
         let starts_at = alert.starts_at.at.as_micros();
@@ -141,7 +141,7 @@ impl Writer {
         self.fire(now, number, is_known);
     }
 
-    /// Notes what an alert says now, if that is something else.
+    /// Records the current annotations of an alert, if they have changed.
     pub fn reworded(&mut self, now: Timestamp, hash: u64, annotations: &Labels) {
         let Some(&number) = self.by_hash.get(&hash) else { return };
         let place = number as usize - 1;
@@ -164,7 +164,7 @@ impl Writer {
         self.records.push(u8::from(is_known));
     }
 
-    /// Notes that an alert has ended; `is_said` if its sender said so, and not only fell silent.
+    /// Records that an alert resolved; `is_said` if its sender resolved it, as opposed to expiry.
     pub fn ends(&mut self, now: Timestamp, hash: u64, ended_at: Timestamp, is_said: bool) {
         if let Some(&number) = self.by_hash.get(&hash)
             && self.alerts[number as usize - 1].fires.is_some()
@@ -174,8 +174,8 @@ impl Writer {
         }
     }
 
-    /// Notes that the end of an alert was said once more, and that it counts: somebody is still to
-    /// hear of it.
+    /// Records that an alert was posted as resolved again, which matters because a resolved
+    /// notification is still pending.
     pub fn ends_again(&mut self, now: Timestamp, alert: &Alert, hash: u64) {
         let number = self.alert(alert, hash);
         if self.alerts[number as usize - 1].fires.is_none() {
@@ -186,8 +186,8 @@ impl Writer {
         }
     }
 
-    /// Notes a post that resolves a known alert, or changes the times of a resolved one. The latter
-    /// may have an effect under another configuration.
+    /// Records a post that resolves a known alert, or changes the times of a resolved one. The
+    /// latter may have an effect under another configuration.
     pub(crate) fn resolves(&mut self, now: Timestamp, alert: &Alert, hash: u64) {
         let number = self.by_hash.get(&hash);
         if number.is_some_and(|number| self.alerts[*number as usize - 1].fires.is_some()) {
@@ -205,7 +205,8 @@ impl Writer {
         self.records.push(how as u8);
     }
 
-    /// Notes a notification; the alerts are given by the log's hashes, and whether they had ended.
+    /// Records a notification. Each alert is given by its notification log hash and whether it was
+    /// resolved.
     pub fn told(
         &mut self,
         now: Timestamp,
@@ -231,7 +232,7 @@ impl Writer {
         }
     }
 
-    /// Notes a silence as it is now.
+    /// Records the current version of a silence.
     pub fn silence(&mut self, now: Timestamp, silence: &Silence, change: Change) {
         let bytes = postcard::to_allocvec(silence).expect("plain data encodes");
         self.begin(tag::SILENCE, now);
@@ -239,7 +240,7 @@ impl Writer {
         put_bytes(&mut self.records, &bytes);
     }
 
-    /// Notes a configuration, its secrets masked.
+    /// Records a configuration, with its secrets masked.
     pub fn config(&mut self, now: Timestamp, hash: u64, text: &str) {
         let text = self.text(text);
         self.begin(tag::CONFIG, now);
@@ -247,7 +248,7 @@ impl Writer {
         put(&mut self.records, u64::from(text));
     }
 
-    /// Notes that a member of the cluster came or went.
+    /// Records that a cluster member joined or left.
     pub fn member(&mut self, now: Timestamp, name: &str, is_there: bool) {
         let name = self.text(name);
         self.begin(tag::MEMBER, now);
@@ -255,8 +256,8 @@ impl Writer {
         self.records.push(u8::from(is_there));
     }
 
-    /// Notes that the program begins, ends or goes on, with the flags that matter to who is told
-    /// what.
+    /// Records that the process starts, stops or begins a new file, with the flags that affect
+    /// notifications.
     pub fn run(&mut self, now: Timestamp, version: &str, flags: &str, life: Life) {
         let texts = [version, flags].map(|text| self.text(text));
         self.begin(tag::RUN, now);
@@ -266,7 +267,7 @@ impl Writer {
         self.records.push(life as u8);
     }
 
-    /// Notes when a group flushes next, at the beginning of a file.
+    /// Records when a group flushes next, at the beginning of a file.
     pub fn group(&mut self, now: Timestamp, mark: GroupMark, state: &GroupState) {
         self.begin(tag::GROUP, now);
         self.records.extend_from_slice(&mark.0.to_le_bytes());
@@ -274,7 +275,7 @@ impl Writer {
         put(&mut self.records, state.flushes);
     }
 
-    /// Notes what an integration was told last, at the beginning of a file.
+    /// Records a notification log entry, at the beginning of a file.
     pub fn log(&mut self, now: Timestamp, key: &nflog::Key, entry: &nflog::Entry) {
         let texts = [&key.group_key, &key.receiver, &key.integration].map(|text| self.text(text));
         let known = |hashes: &[u64]| -> Vec<u32> {
@@ -282,7 +283,7 @@ impl Writer {
         };
         let lists = [known(&entry.firing), known(&entry.resolved)];
         if lists[0].is_empty() {
-            // Nobody believes anything that matters.
+            // The entry lists no known alert as firing, so it cannot affect a replay.
             return;
         }
         self.begin(tag::LOG, now);
@@ -300,19 +301,19 @@ impl Writer {
         }
     }
 
-    /// Notes that everything is there that was known when the file began.
+    /// Records that the initial state of the file is complete.
     pub fn whole(&mut self, now: Timestamp) {
         self.begin(tag::WHOLE, now);
     }
 
-    /// Notes that the wall clock was set, by so many microseconds.
+    /// Records that the wall clock jumped by this many microseconds.
     pub fn clock_set(&mut self, now: Timestamp, by: i64) {
         self.begin(tag::CLOCK, now);
         put_signed(&mut self.records, by);
     }
 
-    /// Notes that a group's turn had come so long before what is noted next, and comes after it:
-    /// what is there is taken before what is due.
+    /// Records that a flush had been due for this long before the next event but runs after it,
+    /// because queued inputs are processed before due timers.
     pub fn late(&mut self, late: Duration) {
         self.late = u64::try_from(late.as_micros()).unwrap_or(0);
     }
@@ -360,7 +361,7 @@ impl Writer {
         put(&mut self.records, u64::from(labels));
         put(&mut self.records, u64::from(generator));
         if self.alerts.len() == self.alerts.capacity() {
-            // An allocator that is asked for more room may copy them while others wait for memory.
+            // A reallocation may copy the list while other threads wait for memory.
             let mut wider = Vec::with_capacity(2 * self.alerts.len().max(64));
             wider.append(&mut self.alerts);
             self.alerts = wider;
@@ -393,7 +394,7 @@ impl Writer {
         let mut rest = set.iter_bytes();
         let mut at = 0;
         loop {
-            // The bytes of a pair stand side by side, each part with a byte behind it.
+            // The name and value of a pair are adjacent, each followed by a separator byte.
             let (length, number) = match before.next() {
                 Some((range, number)) if rest.pass(&last.set.as_bytes()[range.clone()]) => {
                     (range.len(), *number)
@@ -432,7 +433,7 @@ impl Writer {
         self.counts.pairs
     }
 
-    /// Returns the number of a text, from 1; 0 is the empty one.
+    /// Returns the number of a string, from 1; 0 is the empty string.
     fn text(&mut self, text: &str) -> u32 {
         if text.is_empty() {
             return 0;

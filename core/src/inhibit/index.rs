@@ -1,4 +1,4 @@
-//! Which alerts can mute which: the sources of each rule, by the values of its `equal` labels.
+//! The inhibition index: the sources of each rule, by the values of its `equal` labels.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
@@ -9,10 +9,10 @@ use crate::{
     label::{self, Labels},
 };
 
-/// A rule's slots are spread over this many maps, so that a write copies a small one for readers.
+/// The number of maps that hold a rule's slots, so that copy-on-write copies only a small one.
 const SHARDS: usize = 16;
 
-/// A scan that passed this many dead sources is remembered for the rest of its query.
+/// The result of a scan past this many resolved sources is cached for the rest of its query.
 const PATIENCE: usize = 8;
 
 /// Why an alert is muted.
@@ -20,21 +20,21 @@ const PATIENCE: usize = 8;
 pub struct Inhibition {
     /// The alert that mutes it.
     pub source: AlertId,
-    /// The rule that says so, counted from 0 in the order of the configuration.
+    /// The index of the rule, from 0 in configuration order.
     pub rule: u32,
 }
 
-/// The write side: takes note of alerts as they come and go.
+/// The write side: tracks alerts as they are added and removed.
 ///
-/// Whether an alert still fires is not noted here but asked of the caller of a query, so a refresh
-/// or a resolution costs nothing.
+/// It does not store whether an alert still fires. The caller of a query supplies that, so a
+/// refresh or a resolution costs nothing.
 #[derive(Clone, Debug)]
 pub struct Inhibitor {
     index: Arc<Index>,
 }
 
-/// The read side: the rules and their sources at one moment. Cheap to clone: clones share what
-/// does not change.
+/// The read side: a snapshot of the rules and their sources. Cheap to clone: clones share unchanged
+/// data.
 #[derive(Clone, Debug)]
 pub struct Index {
     rules: Arc<Rules>,
@@ -42,7 +42,7 @@ pub struct Index {
     sources: Vec<Arc<Sources>>,
 }
 
-/// The rules and which of them may concern a label set.
+/// The rules, with indexes of those that may match a label set.
 #[derive(Debug)]
 struct Rules {
     list: Vec<Rule>,
@@ -57,9 +57,9 @@ struct Sources(Vec<Arc<BTreeMap<Arc<[u8]>, Slot>>>);
 /// The sources that agree in the `equal` labels, each list ascending.
 #[derive(Clone, Debug, Default)]
 struct Slot {
-    /// Those that match the source side only.
+    /// The sources that match only the source side.
     one_sided: Arc<Vec<AlertId>>,
-    /// Those that match both sides; they mute no target that does so too.
+    /// The sources that match both sides; they mute no target that also matches both.
     two_sided: Arc<Vec<AlertId>>,
 }
 
@@ -68,12 +68,12 @@ struct Slot {
 pub struct Scratch {
     rules: Vec<u32>,
     values: Vec<u8>,
-    /// The first live source of lists that begin with many dead ones, by the list's address.
+    /// The first live source of each list that begins with many resolved ones, by list address.
     known: BTreeMap<usize, Option<AlertId>>,
 }
 
-/// Look-ups for one moment: while a query lives, no alert's liveness may change, and it remembers
-/// what was tedious to find.
+/// Lookups at one instant. No alert may start or stop firing while a query exists, because it
+/// caches the results of long scans.
 pub struct Query<'a, F> {
     index: &'a Index,
     is_live: F,
@@ -81,32 +81,32 @@ pub struct Query<'a, F> {
 }
 
 impl Inhibitor {
-    /// Starts with rules, in the order of the configuration, and without alerts.
+    /// Creates an inhibitor with rules, in configuration order, and without alerts.
     pub fn new(rules: Vec<Rule>) -> Self {
         Self { index: Arc::new(Index::new(rules)) }
     }
 
-    /// Goes on from what an index knows.
+    /// Creates an inhibitor that continues from an existing index.
     pub const fn from_index(index: Arc<Index>) -> Self {
         Self { index }
     }
 
-    /// Returns the read side as it is now. Holding it makes the next write copy what it changes.
+    /// Returns a snapshot of the read side. While it is held, writes copy the parts they change.
     pub fn index(&self) -> Arc<Index> {
         self.index.clone()
     }
 
-    /// Notes an alert, once it is stored. Noting it again changes nothing.
+    /// Adds an alert after it was stored. Adding it again has no effect.
     pub fn on_alert(&mut self, id: AlertId, labels: &Labels) {
         self.each_side(labels, |sources, values, two_sided| sources.add(values, two_sided, id));
     }
 
-    /// Forgets an alert before its id is used for another one.
+    /// Removes an alert; call it before the id is reused.
     pub fn on_removed(&mut self, id: AlertId, labels: &Labels) {
         self.each_side(labels, |sources, values, two_sided| sources.take(values, two_sided, id));
     }
 
-    /// Starts over with other rules and the alerts that are stored.
+    /// Rebuilds the index with new rules and the stored alerts.
     pub fn replace_rules<'a>(
         &mut self,
         rules: Vec<Rule>,
@@ -155,8 +155,8 @@ impl Index {
         &self.rules.list
     }
 
-    /// Starts look-ups for one moment. `is_live` tells whether an alert fires at that moment; an
-    /// id it does not know is not live.
+    /// Starts lookups at one instant. `is_live` returns whether an alert fires at that instant, and
+    /// must return false for an unknown id.
     pub fn query<'a, F: FnMut(AlertId) -> bool>(
         &'a self,
         is_live: F,
@@ -168,8 +168,8 @@ impl Index {
 }
 
 impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
-    /// Returns what mutes a target: of the first rule that does, the live source with the lowest
-    /// id; `None` when nothing does.
+    /// Returns the inhibition of a target: the first rule that applies, with its live source of the
+    /// lowest id. Returns `None` if the target is not inhibited.
     pub fn inhibited_by(&mut self, target: &Labels) -> Option<Inhibition> {
         let rules = &self.index.rules;
         rules.by_target.candidates(target, &mut self.scratch.rules);
@@ -205,7 +205,7 @@ impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
         if rest.is_empty() {
             return None;
         }
-        // The index is borrowed for as long as the query lives, so the address names the list.
+        // The query borrows the index for its whole lifetime, so the address identifies the list.
         let list = ids.as_ptr().addr();
         if let Some(&known) = self.scratch.known.get(&list) {
             return known;
@@ -256,8 +256,9 @@ impl Slot {
     }
 }
 
-/// Writes the values of a rule's `equal` labels; a missing label counts as empty. `0xFF`, which no
-/// value contains, ends each, so two packs are equal exactly when all values are.
+/// Writes the values of a rule's `equal` labels; a missing label counts as empty. Each is
+/// terminated by `0xFF`, which no value contains, so two results are equal exactly when all values
+/// are.
 fn pack(equal: &[Arc<str>], labels: &Labels, out: &mut Vec<u8>) {
     out.clear();
     for name in equal {

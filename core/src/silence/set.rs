@@ -14,39 +14,39 @@ use crate::{
     time::Timestamp,
 };
 
-/// The bounds on what users may create; what peers send is not bound by them.
+/// Limits on the silences that users create; they do not apply to silences from peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
-    /// The most silences, expired ones included; 0 means no bound.
+    /// The maximum number of silences, expired ones included; 0 means no limit.
     pub count_max: usize,
-    /// The most bytes of one silence on the wire; 0 means no bound.
+    /// The maximum encoded size of one silence, in bytes; 0 means no limit.
     pub bytes_max: usize,
 }
 
-/// What was done about a draft.
+/// The result of applying a draft.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Set {
     /// The silence that holds the draft's content now.
     pub id: Id,
-    /// How it came to hold it.
+    /// How the draft took effect.
     pub change: Change,
 }
 
 /// How a draft took effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// A silence was made.
+    /// A silence was created.
     Created,
     /// The named silence was changed in place.
     Updated,
-    /// A silence was made, and the named one, unless it had ended already, was expired.
+    /// A silence was created, and the named one was expired unless it had already ended.
     Replaced {
         /// The silence that was named.
         old: Id,
     },
 }
 
-/// Why a draft was refused. The texts are Alertmanager's.
+/// Why a draft was rejected. The messages are Alertmanager's.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum SetError {
     /// The draft starts when it ends, or later.
@@ -55,23 +55,23 @@ pub enum SetError {
     /// The draft ended before now.
     #[error("Failed to create silence: end time can't be in the past")]
     EndInPast,
-    /// The conditions are not acceptable.
+    /// The matchers are invalid.
     #[error("invalid silence: {0}")]
     Invalid(InvalidSilence),
-    /// There is no room for another silence.
+    /// The limit on the number of silences is reached.
     #[error("exceeded maximum number of silences: {count} (limit: {limit})")]
     TooMany {
-        /// The silences there are.
+        /// The current number of silences.
         count: usize,
-        /// The most there may be.
+        /// The maximum number.
         limit: usize,
     },
     /// The silence is too large.
     #[error("silence exceeded maximum size: {size} bytes (limit: {limit} bytes)")]
     TooLarge {
-        /// Its bytes on the wire.
+        /// Its encoded size, in bytes.
         size: usize,
-        /// The most there may be.
+        /// The maximum size.
         limit: usize,
     },
     /// The draft names a silence that does not exist.
@@ -79,13 +79,13 @@ pub enum SetError {
     NotFound,
 }
 
-/// What is wrong with a draft's conditions.
+/// Why the matchers of a draft are invalid.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum InvalidSilence {
     /// There is no matcher set, or one without matchers.
     #[error("at least one matcher required")]
     NoMatcher,
-    /// A matcher's name may not name a label.
+    /// A matcher has an invalid label name.
     #[error("invalid label matcher {index}: invalid label name {}", quote(.name))]
     Name {
         /// The matcher's position in its set, from 0.
@@ -98,15 +98,15 @@ pub enum InvalidSilence {
     MatchesEmpty,
 }
 
-/// A silence was named that does not exist.
+/// The error for a silence ID that does not exist.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("silence not found")]
 pub struct NotFound;
 
-/// How many silences are indexed anew beside each change: more than become due for it.
+/// How many silences are reindexed with each change: more than a change adds to the backlog.
 const POURED_EACH: usize = 8;
 
-/// How many are at each call of a sweep.
+/// How many silences are reindexed with each call of a sweep.
 const POURED_SWEEPING: usize = 256;
 
 /// The silences of one node.
@@ -116,24 +116,24 @@ pub struct Silences {
     limits: Limits,
     mode: label::Mode,
     table: Arc<Table>,
-    /// The part of the index that is being made anew.
+    /// The index compaction in progress.
     pouring: Option<Pouring>,
 }
 
 impl Silences {
-    /// Starts without silences. An ended one is kept for `retention`; `mode` says which label
-    /// names users may match.
+    /// Creates an empty store. Expired silences are kept for `retention`; `mode` determines which
+    /// label names are valid in matchers.
     pub fn new(retention: Duration, limits: Limits, mode: label::Mode) -> Self {
         Self { retention, limits, mode, table: Arc::default(), pouring: None }
     }
 
-    /// Goes on from the silences of a table.
+    /// Replaces the stored silences with those of a table.
     pub fn set_table(&mut self, table: Arc<Table>) {
         self.table = table;
         self.pouring = None;
     }
 
-    /// Returns the read side as it is now. Holding it makes the next write copy what it changes.
+    /// Returns a snapshot of the read side. While it is held, writes copy the parts they change.
     pub fn table(&self) -> Arc<Table> {
         self.table.clone()
     }
@@ -143,19 +143,19 @@ impl Silences {
         self.table.counts(now)
     }
 
-    /// Returns when a silence may be forgotten: `retention` after its end.
+    /// Returns when a silence may be garbage collected: `retention` after its end.
     pub fn expires_at(&self, silence: &Silence) -> Timestamp {
         silence.ends_at + self.retention
     }
 
     /// Creates a silence or changes the one the draft names.
     ///
-    /// A named silence is changed in place when the draft has its very matcher sets and moves its
-    /// times in an allowed way; otherwise it is expired and a new one takes its place. A refused
-    /// draft changes nothing.
+    /// A named silence is updated in place if the draft has the same matcher sets and changes its
+    /// times in an allowed way; otherwise it is expired and replaced by a new one. A rejected draft
+    /// changes nothing.
     ///
     /// # Errors
-    /// The times, the conditions, the id or a limit; see [`SetError`].
+    /// The times, matchers or ID are invalid, or a limit is exceeded; see [`SetError`].
     pub fn set(
         &mut self,
         now: Timestamp,
@@ -167,7 +167,7 @@ impl Silences {
             None => None,
             Some(id) => Some(self.table.get(id).cloned().ok_or(SetError::NotFound)?),
         };
-        // Who changes a silence may not know what a later version says in it.
+        // A client that updates a silence may not know about fields from later versions.
         let others = old.as_ref().and_then(|old| old.annotations.get_key_value(OTHERS));
         if let Some((name, value)) = others {
             draft.annotations.entry(name.clone()).or_insert_with(|| value.clone());
@@ -201,7 +201,7 @@ impl Silences {
         Ok(Set { id, change })
     }
 
-    /// Ends a silence now. Returns false when it had ended already.
+    /// Expires a silence now. Returns false if it had already expired.
     ///
     /// # Errors
     /// There is no such silence.
@@ -210,11 +210,11 @@ impl Silences {
         Ok(self.end(now, &silence))
     }
 
-    /// Takes over a peer's version when it is not to be forgotten already and wins over the stored
+    /// Stores a peer's version of a silence if it is within the retention and wins over the stored
     /// one. The limits do not apply.
     ///
-    /// Returns whether anything changed, that is, whether the version is worth passing on. Merging
-    /// is commutative, associative and idempotent.
+    /// Returns whether anything changed, that is, whether the version should be gossiped further.
+    /// Merging is commutative, associative and idempotent.
     pub fn merge(&mut self, now: Timestamp, silence: Silence) -> bool {
         let wins = self.expires_at(&silence) >= now && self.wins(&silence);
         if wins {
@@ -223,7 +223,7 @@ impl Silences {
         wins
     }
 
-    /// Loads saved silences, except those that may be forgotten.
+    /// Loads saved silences, except those past their retention.
     pub fn restore(&mut self, saved: impl IntoIterator<Item = Silence>, now: Timestamp) {
         let mut fresh = alloc::collections::BTreeMap::<Id, Silence>::new();
         for silence in saved {
@@ -238,7 +238,7 @@ impl Silences {
         Arc::make_mut(&mut self.table).put(fresh.into_values().map(Arc::new));
     }
 
-    /// Forgets the silences that ended a retention ago and returns how many those were.
+    /// Removes the silences that are past their retention and returns their number.
     pub fn sweep(&mut self, now: Timestamp) -> usize {
         self.sweep_some(now, 0..self.slots())
     }
@@ -274,7 +274,7 @@ impl Silences {
         self.pour(POURED_EACH);
     }
 
-    /// Goes on with what makes the index smaller.
+    /// Advances the index compaction by `count` slots, starting one if needed.
     fn pour(&mut self, count: usize) {
         let Some(mut pouring) = self.pouring.take().or_else(|| self.table.pour()) else { return };
         if pouring.is_over() {
@@ -312,8 +312,8 @@ impl Silences {
     }
 }
 
-/// Tells whether a draft may change a silence in place: with the same matchers, and without
-/// rewriting what has already been muted.
+/// Returns whether a draft may update a silence in place: it must have the same matchers and must
+/// not rewrite the period that was already muted.
 fn may_update(old: &Silence, draft: &Draft, starts_at: Timestamp, now: Timestamp) -> bool {
     old.matcher_sets == draft.matcher_sets
         && match old.state(now) {
@@ -323,8 +323,8 @@ fn may_update(old: &Silence, draft: &Draft, starts_at: Timestamp, now: Timestamp
         }
 }
 
-/// Returns the time of a change made now: later than the version it changes, even when a peer with
-/// a faster clock wrote that one, since otherwise the change would lose against what it changes.
+/// Returns the update time for a change made now. It is later than the old version even if a peer
+/// with a faster clock wrote that one; otherwise the change would lose the merge against it.
 fn updated_after(old: &Silence, now: Timestamp) -> Timestamp {
     now.max(old.updated_at + Duration::from_nanos(1))
 }

@@ -1,4 +1,4 @@
-//! The size of a silence on the wire, which the size limit looks at.
+//! The encoded size of a silence, to which the size limit applies.
 
 use super::{Silence, wire::OTHERS};
 use crate::{
@@ -6,7 +6,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// Seconds from the epoch to Go's zero time, which stands for "not set" on the wire.
+/// Seconds from the epoch to Go's zero time, which means "not set" on the wire.
 const ZERO_SECS: i64 = -62_135_596_800;
 
 /// Returns the bytes of a silence and its expiry as the message `MeshSilence`, without the copies
@@ -16,7 +16,7 @@ pub(super) fn wire_size(silence: &Silence, expires_at: Timestamp) -> usize {
         .annotations
         .iter()
         .map(|(name, value)| match &**name {
-            // On the wire these are no annotation, and bytes instead of digits.
+            // On the wire these are raw bytes, not an annotation with hexadecimal digits.
             OTHERS => value.len() / 2,
             // A map's entry always holds both its key and its value, empty or not.
             name => field(field(name.len()) + field(value.len())),
@@ -51,12 +51,13 @@ fn time_size(at: Timestamp) -> usize {
     number(secs.cast_unsigned()) + number(u64::from(nanos))
 }
 
-/// A field of known length: its tag (all numbers here are below 16), the length and the bytes.
+/// Returns the size of a length-delimited field: its tag (one byte, as all field numbers here are
+/// below 16), the length and the bytes.
 fn field(len: usize) -> usize {
     1 + varint(len as u64) + len
 }
 
-/// A text, which is left out when empty.
+/// Returns the size of a string field, which is omitted when empty.
 fn text(text: &str) -> usize {
     if text.is_empty() { 0 } else { field(text.len()) }
 }

@@ -13,16 +13,16 @@ use crate::{
     time::Timestamp,
 };
 
-/// All silences at one moment. Cheap to clone: clones share what does not change.
+/// A snapshot of all silences. Cheap to clone: clones share unchanged data.
 #[derive(Clone, Default)]
 pub struct Table {
     silences: Slab<Arc<Silence>>,
-    /// Where each silence is, by its id.
+    /// The slot of each silence, by its id.
     slots: Sorted<Id, u32>,
     tiers: Tiers,
 }
 
-/// Buffers of a look-up, kept between look-ups so that none allocates.
+/// Buffers that are reused between lookups, so that a lookup does not allocate.
 #[derive(Clone, Debug, Default)]
 pub struct Scratch {
     candidates: Vec<u32>,
@@ -31,11 +31,11 @@ pub struct Scratch {
 /// Which states a listing includes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct States {
-    /// Those that mute.
+    /// Whether active silences are included.
     pub active: bool,
-    /// Those that will.
+    /// Whether pending silences are included.
     pub pending: bool,
-    /// Those that have ended.
+    /// Whether expired silences are included.
     pub expired: bool,
 }
 
@@ -43,7 +43,7 @@ impl States {
     /// Every state.
     pub const ALL: Self = Self { active: true, pending: true, expired: true };
 
-    /// Tells whether a state is included.
+    /// Returns whether a state is included.
     pub const fn contains(self, state: State) -> bool {
         match state {
             State::Active => self.active,
@@ -56,11 +56,11 @@ impl States {
 /// How many silences are in each state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Those that mute.
+    /// The number of active silences.
     pub active: usize,
-    /// Those that will.
+    /// The number of pending silences.
     pub pending: usize,
-    /// Those that have ended but are not yet forgotten.
+    /// The number of expired silences that are not yet garbage collected.
     pub expired: usize,
 }
 
@@ -76,7 +76,7 @@ impl Table {
         self.silences.get(*self.slots.get(id)?)
     }
 
-    /// Returns every silence, in no order that means anything.
+    /// Returns every silence, in arbitrary order.
     pub fn iter(&self) -> impl Iterator<Item = &Arc<Silence>> {
         self.silences.iter().map(|(_, silence)| silence)
     }
@@ -86,7 +86,7 @@ impl Table {
         self.silences.len()
     }
 
-    /// Tells whether there are no silences.
+    /// Returns whether there are no silences.
     pub fn is_empty(&self) -> bool {
         self.silences.is_empty()
     }
@@ -104,7 +104,7 @@ impl Table {
         out.sort_unstable();
     }
 
-    /// Tells whether any active silence matches.
+    /// Returns whether any active silence matches.
     pub fn silences(&self, labels: &Labels, now: Timestamp, scratch: &mut Scratch) -> bool {
         self.active_matches(labels, now, scratch).next().is_some()
     }
@@ -134,9 +134,9 @@ impl Table {
             .filter(move |silence| silence.state(now) == State::Active && silence.matches(labels))
     }
 
-    /// Returns the silences of the given states that hold every filter, as the API lists them:
-    /// active ones by the soonest end, pending ones by the soonest start, expired ones by the
-    /// latest end; ties by id.
+    /// Returns the silences in the given states that pass every filter, in the API's order: active
+    /// ones by the earliest end, pending ones by the earliest start, expired ones by the latest
+    /// end; ties by id.
     ///
     /// The filters compare structure: one matcher set must contain, for each filter, a matcher
     /// with the same name, operator and value.
@@ -196,7 +196,7 @@ impl Table {
         self.index(added);
     }
 
-    /// Tells whether most of what the tiers say is out of date.
+    /// Returns whether most entries of the index are stale.
     pub(super) fn is_loose(&self) -> bool {
         self.tiers.len() > 2 * self.silences.len()
     }
@@ -211,10 +211,10 @@ impl Table {
         self.silences.end()
     }
 
-    /// Drops the silences in these slots that `gone` names and returns how many those were.
+    /// Removes the silences in these slots for which `gone` returns true, and returns their number.
     ///
-    /// What the tiers still say of a freed slot is only a candidate too many, also when the slot is
-    /// used again.
+    /// A stale index entry for a freed slot only yields an extra candidate, even if the slot is
+    /// reused.
     pub(super) fn remove_if(
         &mut self,
         slots: Range<u32>,
@@ -229,22 +229,22 @@ impl Table {
         dropped.len()
     }
 
-    /// Begins to make fewer tiers, if there are many.
+    /// Starts a compaction if there are too many tiers.
     pub(super) fn pour(&self) -> Option<Pouring> {
         self.tiers.pour()
     }
 
-    /// Begins to make the tiers anew.
+    /// Starts a compaction of all tiers.
     pub(super) fn pour_all(&mut self) -> Pouring {
         self.tiers.pour_all()
     }
 
-    /// Goes on with so many slots, and returns whether those were the last.
+    /// Advances a compaction by `count` slots, and returns whether it has processed all of them.
     pub(super) fn go_on(&self, pouring: &mut Pouring, count: usize) -> bool {
         pouring.go_on(count, |slot| sets_of(&self.silences, slot))
     }
 
-    /// Takes over the tier that was made.
+    /// Installs the tier that a compaction built.
     pub(super) fn end_pouring(&mut self, pouring: &mut Pouring) {
         self.tiers.replace(pouring);
     }
@@ -255,7 +255,7 @@ impl Table {
         }
     }
 
-    /// Returns how many indexes a look-up asks.
+    /// Returns how many indexes a lookup consults.
     #[cfg(test)]
     pub(super) fn indexes(&self) -> usize {
         self.tiers.count()

@@ -308,7 +308,7 @@ fn thousands_of_silences_are_found_while_the_index_is_made_smaller() {
         }
     }
     assert!(most <= 8, "{most} indexes are asked");
-    // Three of four are forgotten, and the index forgets them a little later.
+    // Three quarters are garbage collected, and the index drops them a little later.
     assert_eq!(s.sweep(at(1200)), 30_000);
     assert!(s.table().is_loose());
     let sweeps = (0..).take_while(|_| s.sweep(at(1200)) == 0 && s.table().is_loose()).count();

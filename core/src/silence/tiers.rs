@@ -1,12 +1,12 @@
-//! The matcher index of the silences, in tiers that a reader can go on sharing.
+//! The matcher index of the silences, in tiers that readers can keep sharing.
 //!
-//! Every published view holds the table, so every write would copy one big index. Instead new
-//! silences enter a small tier; a full tier is poured into the next, sixteen times larger one.
-//! A write thus copies a few silences at most times, and a look-up asks a handful of indexes, of
-//! which most know from one word that they have no answer.
+//! Every published view holds the table, so with one big index every write would copy it. Instead,
+//! new silences enter a small tier, and a full tier is merged into the next, which is sixteen times
+//! larger. Most writes thus copy only a few silences, and a lookup consults a handful of indexes,
+//! most of which rule out a match by testing one word.
 //!
-//! To pour thousands at once would keep everybody else waiting. Large tiers are closed instead, and
-//! a [`Pouring`] makes one of several, a little with each change.
+//! Merging thousands of silences at once would block the event loop. Large tiers are closed
+//! instead, and a [`Compaction`] merges several of them incrementally, a little with each change.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::mem::take;
@@ -19,13 +19,13 @@ use crate::label::{
 /// The capacity of the first tier, and how many times larger each further one is.
 const FACTOR: usize = 16;
 
-/// How many tiers are written to. What the last one holds is indexed within a millisecond or two.
+/// The number of tiers that accept writes. The last one can be indexed in a millisecond or two.
 const OPEN: usize = 3;
 
-/// How many closed tiers of about the same size become one.
+/// How many closed tiers of about the same size trigger a compaction.
 const ALIKE: usize = 2;
 
-/// About how many slots are freed in one go, which takes less than half a millisecond.
+/// About how many slots are freed at once, which takes less than half a millisecond.
 const FREED: usize = 2000;
 
 #[derive(Clone, Debug, Default)]
@@ -37,21 +37,21 @@ struct Tier {
 /// An index from label sets to the slots of silences that may match them.
 #[derive(Clone, Default)]
 pub(super) struct Tiers {
-    /// What is new, the smallest tier first, as many as were needed.
+    /// The tiers that accept writes, smallest first; they are created on demand.
     open: Vec<Arc<Tier>>,
-    /// Tiers that nothing is added to any more.
+    /// The tiers that no longer accept writes.
     closed: Vec<Arc<Tier>>,
 }
 
-/// Closed tiers on their way to become one.
+/// An incremental merge of closed tiers into one.
 #[derive(Clone, Debug)]
 pub(super) struct Pouring {
     from: Vec<Arc<Tier>>,
-    /// How many slots of the next of them are done.
+    /// The number of processed slots in the current source tier.
     next: usize,
-    /// How many of them are done.
+    /// The number of completely processed source tiers.
     done: usize,
-    /// There is `None` once it has taken their place.
+    /// The new tier; `None` once it has replaced the source tiers.
     into: Option<Tier>,
 }
 
@@ -67,7 +67,7 @@ impl Tier {
         }
     }
 
-    /// Returns about how often it was poured since it was closed.
+    /// Returns about how many compactions the tier has been through, estimated from its size.
     fn age(&self) -> u32 {
         self.slots.len().div_ceil(FACTOR.pow(OPEN as u32)).max(1).ilog(ALIKE)
     }
@@ -76,8 +76,8 @@ impl Tier {
 impl Tiers {
     /// Adds slots; `sets_of` returns the matcher sets of any slot.
     ///
-    /// A slot whose matchers changed is simply added again: what an older tier still says of it is
-    /// only a candidate too many.
+    /// A slot whose matchers changed is simply added again: its stale entry in an older tier only
+    /// yields an extra candidate.
     pub(super) fn add<'a>(&mut self, mut slots: Vec<u32>, sets_of: impl Fn(u32) -> &'a [Matchers]) {
         let mut capacity = FACTOR;
         for level in 0..OPEN {
@@ -119,7 +119,7 @@ impl Tiers {
         candidates_of(tiers.map(|tier| &tier.index), labels, out);
     }
 
-    /// Begins to make one tier of several closed ones, once there are enough of about one size.
+    /// Starts merging closed tiers once there are enough of about the same size.
     pub(super) fn pour(&self) -> Option<Pouring> {
         if self.closed.len() < ALIKE {
             return None;
@@ -127,19 +127,19 @@ impl Tiers {
         let mut ages: Vec<u32> = self.closed.iter().map(|tier| tier.age()).collect();
         ages.sort_unstable();
         let age = ages.chunk_by(|a, b| a == b).find(|alike| alike.len() >= ALIKE)?[0];
-        // What is smaller goes along.
+        // Smaller tiers are merged along with them.
         let from = self.closed.iter().filter(|tier| tier.age() <= age);
         Some(Pouring::of(from.cloned().collect()))
     }
 
-    /// Begins to make one tier of all.
+    /// Starts merging all tiers into one.
     pub(super) fn pour_all(&mut self) -> Pouring {
         let open = take(&mut self.open).into_iter().filter(|tier| !tier.slots.is_empty());
         self.closed.extend(open);
         Pouring::of(self.closed.clone())
     }
 
-    /// Puts what was made in the place of what it was made of.
+    /// Replaces the source tiers of a compaction with the tier that it built.
     pub(super) fn replace(&mut self, poured: &mut Pouring) {
         self.closed.retain(|tier| !poured.from.iter().any(|old| Arc::ptr_eq(tier, old)));
         let made = poured.into.take().filter(|tier| !tier.slots.is_empty());
@@ -152,8 +152,8 @@ impl Pouring {
         Self { from, next: 0, done: 0, into: Some(Tier::default()) }
     }
 
-    /// Takes over so many slots, and returns whether those were all. `sets_of` returns the matcher
-    /// sets that a slot has now.
+    /// Indexes up to `count` slots, and returns whether all are done. `sets_of` returns the current
+    /// matcher sets of a slot.
     pub(super) fn go_on<'a>(
         &mut self,
         count: usize,
@@ -173,13 +173,13 @@ impl Pouring {
         self.done == self.from.len()
     }
 
-    /// Tells whether the new tier has taken the place of the old ones.
+    /// Returns whether the new tier has replaced the old ones.
     pub(super) fn is_over(&self) -> bool {
         self.into.is_none()
     }
 
-    /// Gives memory of the old tiers back: some thousand slots whenever as many could have been
-    /// indexed. Returns whether that was the last. What readers still have is theirs.
+    /// Frees the old tiers incrementally: a few thousand slots whenever as many could have been
+    /// indexed. Returns whether all are freed. Tiers that readers still hold are left to them.
     pub(super) fn free_some(&mut self, count: usize) -> bool {
         self.next += count;
         if self.next < FREED {

@@ -1,4 +1,4 @@
-//! Silences as peers and Alertmanager's files hold them.
+//! The wire form of silences, as used in gossip and in Alertmanager's snapshot files.
 
 use alloc::{string::String, sync::Arc, vec::Vec};
 
@@ -12,8 +12,8 @@ use crate::{
     wire::mesh::{MatcherKind, MatcherRecord, SilenceRecord, from_digits},
 };
 
-/// The annotation that holds what later versions say of a silence, in hexadecimal digits. It goes
-/// back to where it came from on the way to peers and to files of Alertmanager.
+/// The annotation that holds a silence's unknown fields from later versions, in hexadecimal. They
+/// become fields again when the silence is gossiped or written to an Alertmanager file.
 pub const OTHERS: &str = "campana/others";
 
 /// Why a peer's silence cannot be used.
@@ -22,16 +22,16 @@ pub enum InvalidRecord {
     /// The expression of a matcher does not compile.
     #[error("silence {id}: matcher on {name}: {problem}")]
     Matcher {
-        /// The silence's name.
+        /// The silence's ID.
         id: String,
         /// The label's name.
         name: String,
-        /// What is wrong with the expression.
+        /// Why the expression does not compile.
         problem: String,
     },
 }
 
-/// Returns a silence for peers, who may forget it after `expires_at`.
+/// Returns the record of a silence for peers, which may delete it after `expires_at`.
 ///
 /// Peers of old versions know one matcher set only; they get a copy of the first.
 pub fn to_wire(silence: &Silence, expires_at: Timestamp) -> SilenceRecord<'_> {
@@ -59,10 +59,9 @@ pub fn to_wire(silence: &Silence, expires_at: Timestamp) -> SilenceRecord<'_> {
 
 /// Reads a peer's silence.
 ///
-/// A silence from an old version, without matcher sets, has the one set that such versions know;
-/// the first comment of the old form replaces comment and author. A time that is missing is
-/// [`Timestamp::ZERO`]. When the sender would forget the silence is not taken over: the retention
-/// here decides.
+/// A silence from an old version, without matcher sets, gets its single list of matchers as one
+/// set; the first comment of the old form replaces comment and author. A missing time becomes
+/// [`Timestamp::ZERO`]. The sender's expiry time is ignored: the local retention applies.
 ///
 /// # Errors
 /// An expression does not compile. Alertmanager keeps and passes on such a silence, which mutes
@@ -184,7 +183,7 @@ mod tests {
         assert_eq!(silence.matcher_sets[0].to_string(), r#"{a!~"x.*"}"#);
         assert_eq!((&*silence.created_by, &*silence.comment), ("me", "first"));
         assert_eq!(silence.ends_at, Timestamp::ZERO);
-        // Where there are sets, the copy says nothing.
+        // If there are matcher sets, the copy for old versions is ignored.
         let sets = vec![vec![matcher(MatcherKind::Equal, "y")], vec![]];
         let silence = from_wire(&SilenceRecord { matcher_sets: sets, ..old.clone() }).unwrap();
         assert_eq!(silence.matcher_sets.len(), 2);

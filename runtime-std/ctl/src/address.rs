@@ -1,18 +1,19 @@
-//! The server's URL, and the escapes of URLs.
+//! The server's URL, and percent-encoding.
 
 use crate::session::Failure;
 
-/// Where a server is.
+/// The address of a server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Address {
-    /// Scheme, host, port and path, without a slash at the end and without a user.
+    /// Scheme, host, port and path, without a trailing slash or credentials.
     pub(crate) url: String,
     /// User and password of the URL.
     pub(crate) user: Option<(String, String)>,
 }
 
 impl Address {
-    /// Reads `--alertmanager.url`. A scheme that is missing is http, and a host localhost:9093.
+    /// Parses `--alertmanager.url`. The scheme defaults to `http`, and the host to
+    /// `localhost:9093`.
     pub(crate) fn parse(text: &str) -> Result<Self, Failure> {
         let wrong = |why: &str| Err(format!("invalid --alertmanager.url {text:?}: {why}"));
         if text.chars().any(|c| c.is_control() || c == ' ') {
@@ -48,7 +49,7 @@ impl Address {
     }
 }
 
-/// Decodes `%XX`; what is no escape stays.
+/// Decodes `%XX` escapes; anything else is kept unchanged.
 fn decode(text: &str) -> String {
     let digit = |at: usize| text.as_bytes().get(at).and_then(|b| char::from(*b).to_digit(16));
     let mut bytes = Vec::new();
@@ -68,7 +69,7 @@ fn decode(text: &str) -> String {
     String::from_utf8_lossy(&bytes).into_owned()
 }
 
-/// Appends a text as part of a query.
+/// Appends a string, percent-encoded for a query.
 pub(crate) fn percent(out: &mut String, text: &str) {
     for byte in text.bytes() {
         match byte {
@@ -81,7 +82,7 @@ pub(crate) fn percent(out: &mut String, text: &str) {
     }
 }
 
-/// Returns a text as one segment of a path.
+/// Returns a string, percent-encoded as one path segment.
 pub(crate) fn segment(text: &str) -> String {
     let mut out = String::new();
     percent(&mut out, text);

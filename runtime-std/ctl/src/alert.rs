@@ -21,7 +21,7 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
         let on = session.switch(name) || (name == "active" && !any);
         (name.to_owned(), on.to_string())
     };
-    // In the order of the alphabet, as Go writes queries.
+    // In alphabetical order, as Go encodes queries.
     let mut pairs = vec![state("active")];
     pairs.extend(matchers.into_iter().map(|matcher| ("filter".to_owned(), matcher)));
     pairs.push(state("inhibited"));

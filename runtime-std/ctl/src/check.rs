@@ -8,7 +8,7 @@ use crate::{
 };
 use campana_host::files;
 
-/// What standard input is called.
+/// The file name that is used for standard input.
 const STDIN: &str = "/dev/stdin";
 
 /// Checks files, or standard input.
@@ -28,8 +28,8 @@ pub(crate) fn check(session: &Session) -> Result<(), Failure> {
     if failed > 0 { Err(format!("failed to validate {failed} file(s)")) } else { Ok(()) }
 }
 
-/// Checks a file and returns how much of it is wrong: the file itself, its templates, and with
-/// `--strict` what keeps somebody from being told.
+/// Checks a file and returns the number of failures. The file itself and its templates count, and
+/// with `--strict` also warnings that mean lost or altered notifications.
 fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
     let mut out = format!("Checking '{file}'");
     let mut failed = 0;

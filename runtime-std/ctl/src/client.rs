@@ -33,37 +33,37 @@ use crate::{
     source,
 };
 
-/// The largest answer that is read: far more than any server's alerts.
+/// The maximum size of a response: far more than the alerts of any server.
 const ANSWER_BYTES_MAX: u64 = 1 << 30;
 
-/// How far the clocks may be apart before it is worth a word.
+/// The clock skew above which a warning is printed.
 const SKEW_MAX: Duration = Duration::from_secs(60);
 
-/// Redirects that are followed for one request.
+/// The maximum number of redirects per request.
 const REDIRECTS_MAX: u32 = 10;
 
-/// A server to ask.
+/// A client for the API of one server.
 pub(crate) struct Client {
     agent: Agent,
     address: Address,
     headers: Vec<(String, String)>,
     due: Instant,
-    /// How far this host's clock is ahead of the server's, in seconds, as of the last answer.
+    /// How far this host's clock is ahead of the server's, in seconds, as of the last response.
     ahead: Mutex<Option<i64>>,
 }
 
-/// What a server answered.
+/// A response from the server.
 pub(crate) struct Answer {
     /// The status.
     pub(crate) status: u16,
     /// The body.
     pub(crate) body: String,
-    /// Where it came from, for messages.
+    /// The request URL, for messages.
     shown: String,
 }
 
 impl Client {
-    /// Makes a client of the session's flags.
+    /// Creates a client from the session's flags.
     pub(crate) fn new(session: &Session) -> Result<Self, Failure> {
         let address = Address::parse(session.text("alertmanager.url"))?;
         let http = match session.optional("http.config.file") {
@@ -75,7 +75,7 @@ impl Client {
             Some(path) => Some(read_http_config(path)?),
             None => None,
         };
-        // A file says all there is to say, and none leaves it to the environment.
+        // An HTTP config file is authoritative; without one, the environment sets the proxy.
         let http = http.unwrap_or_else(|| {
             let proxy = ProxyConfig { from_environment: true, ..ProxyConfig::default() };
             HttpConfig { proxy, ..HttpConfig::default() }
@@ -105,7 +105,7 @@ impl Client {
         Ok(Self { agent, address, headers, due, ahead: Mutex::new(None) })
     }
 
-    /// Asks for a path below the API, such as `/alerts?active=true`.
+    /// Sends a GET request for an API path, such as `/alerts?active=true`.
     pub(crate) fn get(&self, path: &str) -> Result<Answer, Failure> {
         self.send("GET", path, None)
     }
@@ -115,12 +115,12 @@ impl Client {
         self.send("POST", path, Some(body))
     }
 
-    /// Deletes what a path names.
+    /// Sends a DELETE request for an API path.
     pub(crate) fn delete(&self, path: &str) -> Result<Answer, Failure> {
         self.send("DELETE", path, None)
     }
 
-    /// Asks for a file below the API.
+    /// Downloads a file from an API path.
     pub(crate) fn download(&self, path: &str) -> Result<Vec<u8>, Failure> {
         let (status, bytes, shown) = self.exchange("GET", path, "*/*", None)?;
         if status == 200 {
@@ -185,13 +185,13 @@ impl Client {
         Ok((status, body, url))
     }
 
-    /// Tells how far this host's clock is ahead of the server's, if that is far: the seconds.
+    /// Returns how many seconds this host's clock is ahead of the server's, if the skew is large.
     pub(crate) fn skew(&self) -> Option<i64> {
         let ahead = *self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
         ahead.filter(|seconds| seconds.unsigned_abs() > SKEW_MAX.as_secs())
     }
 
-    /// Warns when times that this host's clock gave mean something else to the server.
+    /// Warns if clock skew makes times from this host's clock wrong for the server.
     pub(crate) fn warn_of_skew(&self, session: &Session) {
         if let Some(ahead) = self.skew() {
             let span = Duration::from_secs(ahead.unsigned_abs());
@@ -206,8 +206,8 @@ impl Client {
 }
 
 impl Answer {
-    /// Reads the body as JSON, if the request went well. `operation` is its name in messages, such
-    /// as `GET /alerts`.
+    /// Parses the body as JSON if the request succeeded. `operation` names the request in messages,
+    /// such as `GET /alerts`.
     pub(crate) fn json<T: for<'de> Deserialize<'de>>(&self, operation: &str) -> Result<T, Failure> {
         self.check(operation)?;
         serde_json::from_str(&self.body).map_err(|e| {
@@ -224,7 +224,7 @@ impl Answer {
         })
     }
 
-    /// Checks that the request went well.
+    /// Checks that the request succeeded.
     pub(crate) fn check(&self, operation: &str) -> Result<(), Failure> {
         if self.status == 200 {
             return Ok(());
@@ -232,7 +232,7 @@ impl Answer {
         Err(format!("[{operation}][{}] {}", self.status, self.reason()))
     }
 
-    /// What the server says about its refusal.
+    /// Returns the reason that the server gives for an error status.
     fn reason(&self) -> String {
         let body = self.body.trim();
         if let Ok(text) = serde_json::from_str::<String>(body) {
@@ -262,7 +262,7 @@ impl Answer {
     }
 }
 
-/// The first line of an answer, at most so much of it that it fits a message.
+/// Returns the first line of a response body, truncated to fit into a message.
 fn first_line(body: &str) -> &str {
     let line = body.lines().next().unwrap_or_default();
     match line.char_indices().nth(300) {
@@ -279,7 +279,7 @@ fn read_http_config(path: &str) -> Result<HttpConfig, Failure> {
         .map_err(|e| format!("failed to load HTTP config file: {e}"))
 }
 
-/// The way to the server, through the proxy that the settings name for it.
+/// Returns the connection target for the server, with the proxy that the settings select for it.
 fn way(address: &Address, http: &HttpConfig) -> Result<Way, Failure> {
     let known = ENVIRONMENT.iter().filter_map(|name| Some((*name, env::var(name).ok()?)));
     let known = known.filter(|(_, value)| !value.is_empty());

@@ -1,4 +1,4 @@
-//! What words of a command line could become, for completions of shells.
+//! Completion candidates for shells.
 
 use campana_core::cli::{
     Command, Flag, Kind,
@@ -7,7 +7,8 @@ use campana_core::cli::{
 
 use crate::table::PROGRAM;
 
-/// Returns what the last word could become, one on a line. Nothing means: a file.
+/// Returns the completions of the last word, one per line. With none, the shell completes a file
+/// name.
 pub(crate) fn candidates(words: &[String]) -> String {
     let (last, before) = words.split_last().map_or(("", words), |(last, rest)| (last, rest));
     let mut command = &PROGRAM;
@@ -56,7 +57,7 @@ fn flag<'a>(flags: &[&'a Flag], word: &str) -> Option<&'a Flag> {
     flags.iter().find(named).copied()
 }
 
-/// The flags to offer: those given so far and, where a command is left out, the default's.
+/// Returns the flags to offer: those of the commands so far and of their default subcommands.
 fn offered(command: &Command, flags: &[&Flag]) -> Vec<String> {
     let mut all: Vec<&Flag> = flags.to_vec();
     let mut command = command;

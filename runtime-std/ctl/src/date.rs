@@ -1,11 +1,11 @@
-//! The dates of HTTP headers.
+//! Parses the dates in HTTP headers.
 
 use campana_core::time::civil::day_number;
 
 const MONTHS: [&str; 12] =
     ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
 
-/// Reads a date such as `Sun, 06 Nov 1994 08:49:37 GMT`: the seconds since 1970.
+/// Parses a date such as `Sun, 06 Nov 1994 08:49:37 GMT` into seconds since the Unix epoch.
 pub(crate) fn parse(text: &str) -> Option<i64> {
     let (_, rest) = text.split_once(", ")?;
     let mut words = rest.split(' ');

@@ -1,4 +1,4 @@
-//! The forms of output: simple, extended and JSON.
+//! The output formats: simple, extended and JSON.
 
 use std::net::IpAddr;
 
@@ -13,7 +13,7 @@ use crate::{
 /// Rows of a table, with tabs between the cells.
 struct Table {
     text: String,
-    /// Whether the output is read by people at a terminal.
+    /// Whether the output goes to a terminal that shows colours.
     colours: bool,
 }
 
@@ -26,7 +26,7 @@ impl Table {
 
     fn row(&mut self, cells: impl IntoIterator<Item = String>) {
         for cell in cells {
-            // A terminal must not obey what stands in a label, nor lose its columns over it.
+            // Control characters in a label must not reach the terminal or break the columns.
             if self.colours {
                 self.text.extend(cell.chars().map(|c| if c.is_control() { '␣' } else { c }))
             } else {
@@ -197,7 +197,7 @@ pub(crate) fn cluster(session: &Session, cluster: &Cluster) -> String {
     align(&text)
 }
 
-/// The order of peers: by the bytes of their address, then by port.
+/// Returns the sort key of a peer: the bytes of its address, then its port.
 fn place(address: &str) -> (Vec<u8>, u16) {
     let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
     let host = host.trim_matches(['[', ']']);

@@ -1,15 +1,15 @@
-//! Help, from the table.
+//! Help output, generated from the command table.
 
 use campana_core::cli::{Command, Flag, Kind, Scanned};
 
 use crate::table::PROGRAM;
 
-/// The longest line.
+/// The maximum line width.
 const WIDTH: usize = 90;
 /// The column where explanations begin.
 const COLUMN: usize = 30;
 
-/// Returns the help of the command that a line means, or of the program.
+/// Returns the help of the command that a command line selects, or the top-level help.
 pub(crate) fn help(program: &str, line: &Scanned) -> String {
     let command = line.command(&PROGRAM);
     let words: Vec<&str> = line.commands.iter().map(|command| command.name).collect();
@@ -67,7 +67,7 @@ pub(crate) fn each<'a>(
     }
 }
 
-/// How a command is written.
+/// Returns the usage line of a command.
 pub(crate) fn usage(program: &str, words: &[&str], command: &Command) -> String {
     let mut out = program.to_owned();
     for word in words {
@@ -106,7 +106,7 @@ fn examples(out: &mut String, program: &str, command: &Command) {
     }
 }
 
-/// How a flag is written in front of its explanation.
+/// Returns the syntax of a flag, as shown before its description.
 pub(crate) fn flag_usage(flag: &Flag) -> String {
     let value = match flag.kind {
         Kind::Switch if flag.default == "true" => return format!("--no-{}", flag.name),
@@ -123,7 +123,7 @@ fn flag_row(out: &mut String, flag: &Flag) {
     row(out, &format!("  {short}{}", flag_usage(flag)), &flag_help(flag));
 }
 
-/// What a flag does as it is written.
+/// Returns the description of a flag, negated if the flag is shown as `--no-NAME`.
 pub(crate) fn flag_help(flag: &Flag) -> String {
     match (flag.kind, flag.default) {
         (Kind::Switch, "true") => format!("Do not {}", lower(flag.help)),
@@ -131,7 +131,7 @@ pub(crate) fn flag_help(flag: &Flag) -> String {
     }
 }
 
-/// A sentence that stands inside another one.
+/// Lowercases the first letter of a sentence, for use inside another one.
 pub(crate) fn lower(text: &str) -> String {
     let mut chars = text.chars();
     chars.next().map_or(String::new(), |c| c.to_ascii_lowercase().to_string() + chars.as_str())

@@ -27,10 +27,10 @@ use crate::{
     words,
 };
 
-/// Alerts of a comparison that are shown.
+/// The maximum number of entries that a comparison or report lists.
 pub(crate) const SHOWN_MAX: usize = 50;
 
-/// Reads a moment: a time, or a span before now.
+/// Parses a time flag: an RFC 3339 timestamp, or a duration before now.
 pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = session.optional(flag) else { return Ok(None) };
     if let Ok(at) = parse_rfc3339(text) {
@@ -45,7 +45,7 @@ pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>,
     Ok(Some(now() - span))
 }
 
-/// Returns the files of history from a time on: of `--history`, or of the server.
+/// Returns the history files from `since` on, from `--history` or from the server.
 fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, Failure> {
     let Some(path) = session.optional("history") else {
         let mut query = Query::default();
@@ -68,7 +68,7 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
     Ok(files)
 }
 
-/// Reads the past, and says what of it cannot be read.
+/// Reads history, and warns about the parts that cannot be read.
 pub(crate) fn past(session: &Session, since: Timestamp) -> Result<Past, Failure> {
     let mut past = Past::read(files(session, since)?);
     if session.optional("history").is_some() {
@@ -78,11 +78,11 @@ pub(crate) fn past(session: &Session, since: Timestamp) -> Result<Past, Failure>
     Ok(past)
 }
 
-/// The events that the flags and values ask for.
+/// Builds the history query from the flags and arguments.
 pub(crate) fn asked(session: &Session) -> Result<Asked, Failure> {
     let texts = words::matcher_texts(session)?;
     let matchers = texts.iter().map(|text| session.matcher(text)).collect::<Result<_, _>>()?;
-    // Where it makes no sense there is no such flag.
+    // Commands for which a receiver makes no sense do not have this flag.
     let receiver = session.line.given.get("receiver").and_then(|values| values.last());
     let receiver = receiver
         .filter(|pattern| !pattern.is_empty())
@@ -163,14 +163,14 @@ fn notes(notes: impl Iterator<Item = String>) -> String {
     notes.map(|note| format!("Note: {}\n", for_terminal(&note))).collect()
 }
 
-/// Shows on a terminal how much of a replay is done, from 0 to 1.
+/// Shows the progress of a replay, from 0 to 1, on a terminal.
 pub(crate) fn show_progress(session: &Session, done: f64) {
     if session.colours {
         write!(std::io::stderr(), "\r{:3.0} %\r", done * 100.0).ok();
     }
 }
 
-/// Replays history, and says whether the same notifications result.
+/// Replays history, and reports whether it produces the same notifications.
 pub(crate) fn play(session: &Session) -> Result<(), Failure> {
     let since = moment(session, "since")?.unwrap_or_default();
     let until = moment(session, "until")?;

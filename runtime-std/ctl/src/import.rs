@@ -1,4 +1,4 @@
-//! The command `silence import`: many silences, several at once.
+//! The command `silence import`: adds many silences with concurrent requests.
 
 use std::{
     borrow::Cow,
@@ -26,14 +26,14 @@ use crate::{
     source,
 };
 
-/// The most silences that are sent at once, whatever the flag says.
+/// The maximum number of concurrent requests, regardless of `--worker`.
 const WORKERS_MAX: i64 = 256;
 
-/// The most silences of one request, where the server takes many. Enough that requests cost next to
-/// nothing, and few enough that several are under way.
+/// The maximum number of silences per request, if the server supports bulk import. Large enough
+/// that the request overhead is negligible, and small enough that several requests are in flight.
 const BATCH_MAX: usize = 1000;
 
-/// How often the progress is shown anew.
+/// The interval between progress updates.
 const PROGRESS_PAUSE: Duration = Duration::from_millis(100);
 
 /// Adds the silences of a file.
@@ -61,7 +61,7 @@ pub(crate) fn import(session: &Session) -> Result<(), Failure> {
         let mut batches =
             Batches::new(session.switch("force"), if many { BATCH_MAX } else { 1 }, sender);
         let read = read(input, &mut batches);
-        // What came before a fault is added all the same.
+        // The silences that precede a parse error are still imported.
         batches.send();
         read
     });
@@ -76,13 +76,13 @@ pub(crate) fn import(session: &Session) -> Result<(), Failure> {
     }
 }
 
-/// Puts silences together that are sent together.
+/// Collects silences into batches, one per request.
 struct Batches {
-    /// Whether all of them are new ones, whatever their ids.
+    /// Whether all silences are added as new ones, ignoring their ids.
     force: bool,
     max: usize,
     next: Vec<Item>,
-    /// The bytes of their list.
+    /// The size of the current batch as JSON, in bytes.
     bytes: usize,
     sender: SyncSender<Vec<Item>>,
 }
@@ -123,7 +123,7 @@ impl Batches {
     }
 }
 
-/// Reads one or more arrays and hands their elements on as they come. Trailing text without a
+/// Reads one or more arrays and streams their elements to `batches`. Trailing text without a
 /// silence is ignored, as amtool ignores it; the result then has the reason why it is not an array.
 fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<Option<serde_json::Error>> {
     /// Holds the batches, and whether the array had a silence.
@@ -153,7 +153,7 @@ fn read<R: Read>(input: R, batches: &mut Batches) -> serde_json::Result<Option<s
     if head.starts_with(b"\xef\xbb\xbf") {
         input.consume(3);
     } else if head.starts_with(b"\xff\xfe") || head.starts_with(b"\xfe\xff") {
-        // PowerShell writes so; such a text cannot be read piece by piece.
+        // PowerShell writes UTF-16, which cannot be parsed as a stream.
         let mut bytes = Vec::new();
         input.read_to_end(&mut bytes).map_err(serde_json::Error::io)?;
         let text = text::decode(&bytes).map(Cow::into_owned).unwrap_or_default();
@@ -190,7 +190,7 @@ fn work(client: &Client, batches: &Mutex<Receiver<Vec<Item>>>, many: bool, progr
     }
 }
 
-/// Returns what became of each of so many silences.
+/// Returns the result for each of `count` silences.
 fn results(answer: Result<Imported, Failure>, count: usize) -> Vec<Result<String, Failure>> {
     let Imported { silence_ids, errors } = match answer {
         Ok(imported) => imported,
@@ -206,7 +206,7 @@ fn results(answer: Result<Imported, Failure>, count: usize) -> Vec<Result<String
     results
 }
 
-/// How far the import is; shown on a terminal.
+/// The progress of the import, shown on a terminal.
 struct Progress {
     tally: Mutex<(Tally, Instant)>,
     shown: bool,
@@ -225,7 +225,7 @@ impl Progress {
         Self { tally: Mutex::new((Tally::default(), Instant::now())), shown }
     }
 
-    /// Tells what became of silences, each with the id that the file has.
+    /// Reports the results of silences, each given with its id from the file.
     fn add<'a>(&self, results: impl Iterator<Item = (&'a str, Result<String, Failure>)>) {
         // Held while writing, so that lines stay whole.
         let mut guard = self.tally.lock().unwrap_or_else(PoisonError::into_inner);
@@ -250,7 +250,7 @@ impl Progress {
         }
     }
 
-    /// Removes the line of the progress.
+    /// Clears the progress line.
     fn clear(&self) {
         if self.shown {
             write!(io::stderr(), "\r\x1b[K").ok();
@@ -269,7 +269,7 @@ mod tests {
 
     use super::*;
 
-    /// Reads a text and returns how many silences each batch has, and whether it is all right.
+    /// Parses input; returns the number of silences in each batch, and whether parsing succeeded.
     fn batches(text: &[u8], max: usize) -> (Vec<usize>, bool) {
         let (sender, receiver) = sync_channel(100);
         let mut batches = Batches::new(false, max, sender);

@@ -1,4 +1,4 @@
-//! The command `history test`: an incident of the past as a test of configurations.
+//! The command `history test`: converts a past incident into a configuration test.
 
 mod anonymise;
 
@@ -27,10 +27,10 @@ use crate::{
     source,
 };
 
-/// The most events that a test is made of: more is no incident.
+/// The maximum number of events in a test; more than that is not a single incident.
 const EVENTS_MAX: usize = 2_000;
 
-/// Writes what happened to some alerts as a test.
+/// Prints the history of the selected alerts as a test.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let asked = asked(session)?;
     let until = asked.until.unwrap_or_else(now);
@@ -90,7 +90,7 @@ impl Delivered {
     }
 }
 
-/// Something that happened.
+/// An event of an incident.
 enum Happening {
     Fires(Labels),
     Ends(Labels),
@@ -101,14 +101,14 @@ enum Happening {
     Restarted(bool),
 }
 
-/// What happened to some alerts.
+/// The history of the selected alerts.
 struct Incident {
     begins: Timestamp,
     ends: Timestamp,
     /// The time zone of the server.
     local_zone: LocalZone,
     happenings: Vec<(Timestamp, Happening)>,
-    /// What cannot be said of it as it was.
+    /// Notes on the parts that the test cannot reproduce.
     notes: Vec<String>,
 }
 
@@ -135,7 +135,7 @@ impl Incident {
                 return;
             }
             let key = labels.as_bytes().to_vec();
-            // Only what changes is an event.
+            // Only a change of state is an event.
             if ends && firing.remove(&key) {
                 happenings.push((at, Happening::Ends(labels.clone())));
             } else if !ends && firing.insert(key) {
@@ -173,7 +173,7 @@ impl Incident {
         }
         happenings.extend(others);
         happenings.sort_by_key(|(at, _)| *at);
-        // What was over before the span is no part of it.
+        // Episodes that ended before the period are not part of the incident.
         let mut over: BTreeSet<Vec<u8>> = BTreeSet::new();
         let kept = happenings.into_iter().rev().filter(|(at, happening)| match happening {
             Happening::Ends(labels) if *at < since => {
@@ -228,8 +228,8 @@ impl Incident {
         silences.flat_map(|it| &it.matcher_sets).flat_map(|set| set.as_slice())
     }
 
-    /// Leaves out the labels that decide nothing, as long as the alerts can be told apart. Those
-    /// that `file` mentions stay, since a template may make an address of them.
+    /// Removes the labels that affect no decision, as long as the alerts remain distinct. Labels
+    /// that `file` mentions are kept, since a template may build an address from them.
     fn shorten(&mut self, config: &Config, file: &str) {
         let Some(mut needed) = needed(config) else { return };
         needed.extend(self.silences().map(|matcher| matcher.name().to_owned()));
@@ -258,7 +258,7 @@ impl Incident {
         }
     }
 
-    /// Writes the test, with what the configuration tells.
+    /// Writes the test, with the notifications of the configuration as its expectations.
     fn write(
         &self,
         path: Option<&str>,
@@ -358,7 +358,7 @@ impl Incident {
                 Happening::Restarted(true) => ("restart", Out::Bare("true".to_owned())),
                 Happening::Restarted(false) => ("restart", Out::Bare("kill".to_owned())),
             };
-            // What happens to alerts at one time stands in one event.
+            // Alerts that are posted or resolved at the same time share one event.
             match events.last_mut() {
                 Some((last, same, Out::List(values)))
                     if *last == seconds
@@ -385,7 +385,7 @@ impl Incident {
     }
 }
 
-/// Returns the distinct labels of the alerts that are asked for and fired from `since` on.
+/// Returns the distinct labels of the selected alerts that fired from `since` on.
 fn targets(course: &Course, since: Timestamp, is_asked: impl Fn(&Labels) -> bool) -> Vec<&Labels> {
     let known = course.saved.alerts.iter().map(|alert| &alert.labels);
     let mut targets: BTreeMap<&[u8], &Labels> = known.map(|it| (it.as_bytes(), it)).collect();
@@ -409,7 +409,7 @@ fn alert(labels: &Labels) -> Out {
     Out::Map(entries.collect())
 }
 
-/// Returns a time as tests have it: to the second, as people write them.
+/// Returns the offset from `begins`, rounded to whole seconds as in handwritten tests.
 fn second(at: Timestamp, begins: Timestamp) -> f64 {
     at.since(begins).as_secs_f64().round()
 }
@@ -431,7 +431,7 @@ fn expectation(notice: &Notice) -> Out {
         let all = all.filter(|alert| alert["status"] == status);
         all.map(|alert: &Value| self::alert(&simulated::labels_of(alert))).collect()
     };
-    // A retry is not at a whole millisecond, which is all that `at` can say.
+    // `at` has millisecond precision, and a retry does not fall on a whole millisecond.
     let millis = notice.at * 1e3;
     let time = if (millis - millis.round()).abs() < 1e-3 {
         ("at", Out::Bare(span_text(millis.round() / 1e3 + 1e-7)))
@@ -449,7 +449,7 @@ fn expectation(notice: &Notice) -> Out {
     map(entries)
 }
 
-/// Returns all conditions of a configuration.
+/// Returns all matchers of a configuration.
 fn matchers(config: &Config) -> Vec<Matcher> {
     let routes = config.tree.into_iter().flat_map(|route| route.matchers.as_slice());
     let rules = config.inhibit_rules.iter();
@@ -457,7 +457,7 @@ fn matchers(config: &Config) -> Vec<Matcher> {
     routes.chain(rules).cloned().collect()
 }
 
-/// Returns the names of the labels that decide who is told; `None` if all do.
+/// Returns the names of the labels that affect notifications; `None` if all do.
 fn needed(config: &Config) -> Option<BTreeSet<String>> {
     let mut names: BTreeSet<String> =
         matchers(config).iter().map(|matcher| matcher.name().to_owned()).collect();

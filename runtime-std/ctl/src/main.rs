@@ -1,6 +1,6 @@
-//! campanactl: asks and changes a running alert manager, and checks configurations offline with the
-//! server's own code. It has the commands, flags, files, output and exit status of Alertmanager's
-//! amtool, and speaks with that name when it is called by it.
+//! campanactl queries and manages a running alert manager, and checks configurations offline with
+//! the server's own code. It has the commands, flags, files, output and exit status of
+//! Alertmanager's amtool, and uses that name in its messages when invoked as `amtool`.
 
 mod address;
 mod alert;
@@ -57,7 +57,7 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(text) => {
             let text = invisible::annotate(text);
-            // Nobody is left to tell when this fails.
+            // A failure to write to standard error cannot be reported.
             writeln!(io::stderr(), "{program}: error: {text}").ok();
             ExitCode::FAILURE
         }
@@ -72,7 +72,7 @@ fn run(program: &str, words: &[String]) -> Result<(), Failure> {
     }
     let mut line = Scanned::default();
     let scanned = scan(&PROGRAM, words, &mut files::read_text, &mut line);
-    // Help is given for a line that goes on wrong, too.
+    // Help is shown even if the rest of the command line is invalid.
     if line.help || words.is_empty() {
         return print(&help::help(program, &line));
     }

@@ -1,4 +1,4 @@
-//! The manual page, from the table.
+//! The manual page, generated from the command table.
 
 use campana_core::cli::{
     Command, Flag,
@@ -10,7 +10,7 @@ use crate::{
     table::PROGRAM,
 };
 
-/// Returns the page in the language of `man`.
+/// Returns the manual page in roff format.
 pub(crate) fn page(program: &str) -> String {
     let mut out = head(program, &lower(PROGRAM.help.trim_end_matches('.')));
     out.push_str(&format!(".SH SYNOPSIS\n.B {}\n", escape(&usage(program, &[], &PROGRAM))));

@@ -1,4 +1,4 @@
-//! What the API says, in the order of fields in which Alertmanager's tool prints it.
+//! The API's data types, with fields in the order in which amtool prints them.
 
 use std::collections::BTreeMap;
 
@@ -12,17 +12,17 @@ use campana_core::{
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
-/// A time of the API.
+/// A timestamp in the API.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct When(pub(crate) Stamp);
 
 impl When {
-    /// Shows it by a Go layout, in its own zone.
+    /// Formats the time with a Go layout, in its own zone.
     pub(crate) fn format(self, layout: &str) -> String {
         Time::from(self.0).format(layout)
     }
 
-    /// Shows it as the API does.
+    /// Formats the time as the API does.
     pub(crate) fn text(self) -> String {
         let mut text = String::new();
         write_millis(&mut text, self.0);
@@ -107,7 +107,7 @@ pub(crate) struct SilenceStatus {
     pub(crate) state: String,
 }
 
-/// What a user says about a silence.
+/// The fields of a silence that a user sets.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SilenceBody {
@@ -151,7 +151,7 @@ pub(crate) struct NewSilence {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SilenceMatcher {
-    /// Old servers do not say.
+    /// Old servers omit this field.
     #[serde(default = "equal")]
     pub(crate) is_equal: bool,
     pub(crate) is_regex: bool,
@@ -175,7 +175,7 @@ impl SilenceMatcher {
     }
 }
 
-/// A notification that would come.
+/// A notification in a forecast.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Foreseen {
@@ -192,13 +192,13 @@ pub(crate) struct Foreseen {
     pub(crate) error: Option<String>,
 }
 
-/// What a silence would change.
+/// The forecast effect of a silence.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SilenceForecast {
     pub(crate) alerts: u64,
     pub(crate) until: When,
-    /// Whether it covers the whole silence. Servers of version 0.2 do not say.
+    /// Whether it covers the whole silence. Servers of version 0.2 omit this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) complete: Option<bool>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -209,7 +209,7 @@ pub(crate) struct SilenceForecast {
     pub(crate) at_its_end: Vec<Foreseen>,
 }
 
-/// The answer to a posted silence.
+/// The response to posting a silence.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Posted {
@@ -217,19 +217,19 @@ pub(crate) struct Posted {
     pub(crate) silence_id: String,
 }
 
-/// The answer to many posted silences.
+/// The response to a bulk import of silences.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Imported {
-    /// Their ids in the order of the request; empty for one that was refused.
+    /// The ids in request order; empty for a rejected silence.
     #[serde(rename = "silenceIDs")]
     pub(crate) silence_ids: Vec<String>,
     pub(crate) errors: Vec<Refused>,
 }
 
-/// Why one of many silences was refused.
+/// Why one silence of a bulk import was rejected.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Refused {
-    /// Its place in the request.
+    /// Its index in the request.
     pub(crate) index: usize,
     pub(crate) message: String,
 }
@@ -277,12 +277,12 @@ pub(crate) struct Version {
     pub(crate) version: String,
 }
 
-/// Returns JSON as Go writes it, which escapes what HTML could read, with a newline.
+/// Returns JSON as Go writes it, with HTML-sensitive characters escaped and a trailing newline.
 pub(crate) fn to_json(value: &impl Serialize) -> String {
     let plain = serde_json::to_string(value).expect("maps here have texts as keys");
     let mut out = String::with_capacity(plain.len() + 1);
     for c in plain.chars() {
-        // None of these stands outside of a string.
+        // None of these characters occurs outside a JSON string.
         match c {
             '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
                 out.push_str(&format!("\\u{:04x}", u32::from(c)));

@@ -1,4 +1,4 @@
-//! The commands of `receiver`: how the receivers are, and test notifications.
+//! The `receiver` commands: receiver health and test notifications.
 
 mod offline;
 
@@ -41,7 +41,7 @@ struct Name {
     name: String,
 }
 
-/// How an integration is, as the server says it.
+/// The health of an integration, as the server reports it.
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct Health {
@@ -62,7 +62,7 @@ struct Health {
     delivered_in_last_day: u64,
 }
 
-/// How the test of one integration went.
+/// The result of testing one integration.
 #[derive(Deserialize, Serialize)]
 struct Drilled {
     integration: String,
@@ -70,7 +70,7 @@ struct Drilled {
     resolved: Option<Tried>,
 }
 
-/// How one test notification went.
+/// The result of one test notification.
 #[derive(Deserialize, Serialize)]
 struct Tried {
     delivered: bool,
@@ -82,7 +82,7 @@ struct Tried {
     error: Option<String>,
 }
 
-/// Shows how the receivers are.
+/// Shows the health of the receivers.
 pub(crate) fn show(session: &Session) -> Result<(), Failure> {
     let path = "/receivers/health";
     let mut all: Vec<Health> = connect(session)?.get(path)?.json("GET /receivers/health")?;
@@ -135,7 +135,7 @@ impl Health {
     }
 }
 
-/// Where tests are made: by a server, or here by a file.
+/// Where tests run: on a server, or in this process with a configuration file.
 enum Tester {
     Server(Client),
     Here(Arc<Config>),
@@ -164,7 +164,7 @@ impl Tester {
         }
     }
 
-    /// Tests every receiver. One whose test cannot be made has that error as its result.
+    /// Tests every receiver. If a test cannot be run, that error is the receiver's result.
     fn test_all(
         &self,
         session: &Session,
@@ -227,7 +227,7 @@ impl From<api::Tried> for Tried {
     }
 }
 
-/// Sends test notifications and tells what the services answered.
+/// Sends test notifications and prints the responses of the services.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let tester = Tester::new(session)?;
     let results = if session.switch("all") {
@@ -264,7 +264,7 @@ fn ask(client: &Client, name: &str, labels: &[String]) -> Result<Vec<Drilled>, F
 }
 
 impl Drilled {
-    /// Stands for the integrations of a receiver whose test gave no result.
+    /// Returns a placeholder for the integrations of a receiver whose test gave no result.
     fn unknown(error: Failure) -> Self {
         let error = Some(format!("no result: {error}"));
         let firing = Tried { delivered: false, attempts: 0, milliseconds: 0, answer: None, error };

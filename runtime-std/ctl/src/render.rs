@@ -1,4 +1,4 @@
-//! The command `template render`, and templates of files.
+//! The command `template render`, and loading of template files.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::{
     source,
 };
 
-/// Renders a text with the templates of files.
+/// Renders a template, using the definitions in template files.
 pub(crate) fn render(session: &Session) -> Result<(), Failure> {
     let globs: Vec<String> = session.list("template.glob").into_iter().map(str::to_owned).collect();
     let set = load(&globs)?.in_zone(&session.local_zone());
@@ -38,8 +38,8 @@ pub(crate) fn render(session: &Session) -> Result<(), Failure> {
     print(&rendered.map_err(|e| e.to_string())?)
 }
 
-/// Reads the templates that patterns name, on top of the default ones. A pattern that matches no
-/// file is no error: the files may come later.
+/// Loads the template files that match the patterns, on top of the default templates. A pattern
+/// without a match is not an error: the files may be added later.
 fn load(globs: &[String]) -> Result<Set, Failure> {
     let mut set = Set::with_defaults();
     for file in files::glob(globs)? {
@@ -58,7 +58,7 @@ const COMMON_ANNOTATIONS: [(&str, &str); 2] = [
     ("commonannotationkey2", "commonannotationvalue2"),
 ];
 
-/// The data of Alertmanager's tool: one alert that fires and one that is resolved.
+/// Returns amtool's sample data: one firing and one resolved alert.
 fn sample(now: Timestamp) -> Data {
     let minute = std::time::Duration::from_secs(60);
     let alert =

@@ -24,9 +24,9 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
     })
 }
 
-/// Tells which receivers an alert goes to.
+/// Prints the receivers that an alert is routed to.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
-    // Alertmanager ends these texts with a line feed of its own.
+    // amtool ends these messages with an extra line feed.
     let ended = |e: Failure| if session.is_amtool() { format!("{e}\n") } else { e };
     let tree = source::load(session).map_err(ended)?.tree;
     let labels = Labels::from_pairs(words::sample(session).map_err(ended)?);
@@ -61,7 +61,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     }
 }
 
-/// A route's conditions, or a word for none.
+/// Returns a route's matchers, or `default-route` if it has none.
 fn name(route: &Route) -> String {
     if route.matchers.is_empty() { "default-route".to_owned() } else { route.matchers.to_string() }
 }
@@ -75,7 +75,7 @@ fn whole(route: &Route) -> String {
     format!("{}{continues}{}", name(route), receiver(route))
 }
 
-/// A line of a drawn tree, and those below it.
+/// A line of the printed tree, with its children.
 struct Drawn {
     line: Option<String>,
     below: Vec<Self>,
@@ -104,7 +104,7 @@ fn draw(root: &Drawn) -> String {
     out
 }
 
-/// What a picture says about a route, one line each.
+/// Returns the lines of a route's label in a diagram.
 fn facts(tree: &Tree, route: &Route) -> Vec<String> {
     let above = route.parent.map(|id| tree.route(id));
     let mut facts = vec![name(route), format!("→ {}", route.receiver)];
@@ -148,7 +148,7 @@ fn mermaid(tree: &Tree) -> String {
     }
     for route in tree {
         for child in route.children.iter().map(|id| tree.route(*id)) {
-            // After a dotted line the siblings below are tried as well.
+            // A dotted edge means that the following siblings are tried as well.
             let line = if child.continues { "-. continue .->" } else { "-->" };
             out.push_str(&format!("    r{} {line} r{}\n", route.id.0, child.id.0));
         }

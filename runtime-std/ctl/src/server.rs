@@ -13,7 +13,7 @@ use crate::{
 pub(crate) fn connect(session: &Session) -> Result<Client, Failure> {
     let client = Client::new(session)?;
     if session.switch("version-check") {
-        // Whatever goes wrong here goes wrong again in what was asked for, and is told there.
+        // A failure here recurs in the actual request, and is reported there.
         let status = client.get("/status").and_then(|answer| answer.json::<Status>("GET /status"));
         if let Ok(status) = status {
             let ours = Build::this().compatible;
@@ -35,7 +35,7 @@ fn minor(version: &str) -> (&str, &str) {
     (parts.next().unwrap_or_default(), parts.next().unwrap_or_default())
 }
 
-/// Asks for the status.
+/// Fetches the server's status.
 pub(crate) fn status(session: &Session) -> Result<Status, Failure> {
     connect(session)?.get("/status")?.json("GET /status")
 }

@@ -1,5 +1,5 @@
-//! What one call of the program works with: its command line, the configuration file's defaults,
-//! and where its output goes.
+//! The context of one invocation: its command line, the defaults from configuration files, and its
+//! output.
 
 use std::{
     collections::BTreeMap,
@@ -23,36 +23,36 @@ use campana_host::{files, zone};
 
 use crate::table::PROGRAM;
 
-/// Why the program ends with status 1: a text for standard error.
+/// The reason for exit status 1: a message for standard error.
 pub(crate) type Failure = String;
 
-/// One call of the program.
+/// One invocation of campanactl.
 pub(crate) struct Session {
-    /// The name the program was called by, without a folder.
+    /// The name by which the binary was invoked, without its directory.
     pub(crate) program: String,
     /// The command line.
     pub(crate) line: Scanned,
-    /// What the configuration files say.
+    /// The flag defaults from the configuration files.
     defaults: BTreeMap<String, String>,
     /// Whether standard output is a terminal that shows colours.
     pub(crate) colours: bool,
-    /// How matchers are read.
+    /// How matchers are parsed.
     pub(crate) mode: Mode,
 }
 
-/// Forms of output.
+/// The output formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
     /// The most important columns.
     Simple,
     /// All columns.
     Extended,
-    /// JSON as of the API.
+    /// JSON, as the API returns it.
     Json,
 }
 
 impl Session {
-    /// Completes a command line by the configuration files, and checks what every command has.
+    /// Combines a command line with the defaults from configuration files, and validates the flags.
     pub(crate) fn new(
         program: &str,
         line: Scanned,
@@ -128,7 +128,7 @@ impl Session {
         self.line.find(&PROGRAM, name).expect("commands read flags of their own table")
     }
 
-    /// Returns a flag's value of the command line or the configuration file.
+    /// Returns a flag's value from the command line or a configuration file.
     pub(crate) fn given(&self, name: &str) -> Option<&str> {
         let given = self.line.given.get(name).and_then(|values| values.last());
         given.or_else(|| self.defaults.get(name)).map(String::as_str)
@@ -157,13 +157,13 @@ impl Session {
         read_switch(self.text(name)) == Some(true)
     }
 
-    /// Returns a span; `None` where the flag is empty. A negative span is zero.
+    /// Returns a duration flag; `None` if it is empty. A negative duration becomes zero.
     pub(crate) fn span(&self, name: &str) -> Option<Duration> {
         let ns = duration::parse_flag(self.optional(name)?).expect("checked at the start");
         Some(Duration::from_nanos(u64::try_from(ns).unwrap_or(0)))
     }
 
-    /// Returns the form of the output.
+    /// Returns the output format.
     pub(crate) fn form(&self) -> Form {
         match self.text("output") {
             "json" => Form::Json,
@@ -172,18 +172,18 @@ impl Session {
         }
     }
 
-    /// Returns the values after the command.
+    /// Returns the positional arguments after the command.
     pub(crate) fn values(&self) -> &[String] {
         &self.line.values
     }
 
-    /// Tells whether the program was called by the name of Alertmanager's tool, and so does what
-    /// that one does.
+    /// Returns whether the binary was invoked as `amtool`, and so must behave like it.
     pub(crate) fn is_amtool(&self) -> bool {
         self.program.strip_suffix(".exe").unwrap_or(&self.program) == "amtool"
     }
 
-    /// Refuses a text of matchers that has characters which only look like those of the grammar.
+    /// Rejects matchers with characters that only look like those of the matcher syntax. As
+    /// `amtool`, it only warns.
     pub(crate) fn check_look(&self, text: &str) -> Result<(), Failure> {
         match lookalike(text) {
             Some(odd) if self.is_amtool() => self.warn(format_args!("{text}: {odd}")),
@@ -193,7 +193,7 @@ impl Session {
         Ok(())
     }
 
-    /// Reads one matcher and tells what is odd about it.
+    /// Parses one matcher, and warns if its syntax is deprecated or ambiguous.
     pub(crate) fn matcher(&self, text: &str) -> Result<Matcher, Failure> {
         self.check_look(text)?;
         let (matcher, warning) =
@@ -224,7 +224,7 @@ impl Session {
         writeln!(io::stderr(), "Warning: {text}").ok();
     }
 
-    /// Writes what `--verbose` asks for to standard error.
+    /// Writes a message to standard error if `--verbose` is set.
     pub(crate) fn verbose(&self, text: impl fmt::Display) {
         if self.switch("verbose") {
             writeln!(io::stderr(), "{text}").ok();
@@ -232,7 +232,7 @@ impl Session {
     }
 }
 
-/// Writes to standard output. A reader that has gone away wants no more, which is no failure.
+/// Writes to standard output. A broken pipe is not an error: the reader wants no more output.
 pub(crate) fn print(text: &str) -> Result<(), Failure> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -249,12 +249,12 @@ pub(crate) fn now() -> Timestamp {
     }
 }
 
-/// Returns where configuration files may be, the first that counts first.
+/// Returns the possible paths of configuration files, highest precedence first.
 fn default_paths(variable: impl Fn(&str) -> Option<String>) -> Vec<String> {
     let set = |name: &str| variable(name).filter(|value| !value.is_empty());
     let home = set("HOME").unwrap_or_default();
     let own = set("XDG_CONFIG_HOME").unwrap_or_else(|| format!("{home}/.config"));
-    // Of the folders of the system Alertmanager looks into the first.
+    // amtool uses only the first of the system directories.
     let system = set("XDG_CONFIG_DIRS");
     let system = system.as_deref().and_then(|list| list.split(':').next()).unwrap_or("/etc");
     let mut paths = vec![
@@ -269,7 +269,7 @@ fn default_paths(variable: impl Fn(&str) -> Option<String>) -> Vec<String> {
     paths
 }
 
-/// Reads the configuration files; of a name that several have, the first counts.
+/// Reads the configuration files. If several set the same flag, the first one wins.
 pub(crate) fn read_defaults() -> Result<BTreeMap<String, String>, Failure> {
     let mut all = BTreeMap::new();
     for path in default_paths(|name| env::var(name).ok()) {
@@ -305,14 +305,14 @@ fn parse_defaults(text: &str) -> Result<BTreeMap<String, String>, Failure> {
             _ => return Err(format!("{}:{}: expected a string", value.line, value.column)),
         }
     }
-    // The name the flag had long ago.
+    // The former name of the flag.
     if let Some(value) = all.remove("comment_required") {
         all.entry("require-comment".to_owned()).or_insert(value);
     }
     Ok(all)
 }
 
-/// Names the first invisible character of a refused configuration file that is valid without them.
+/// Names the first invisible character of a rejected configuration file that is valid without them.
 fn invisible_cause(text: &str) -> Option<String> {
     parse_defaults(&invisible::as_seen(text)).ok()?;
     (1..).zip(text.lines()).find_map(|(number, line)| {
@@ -321,7 +321,7 @@ fn invisible_cause(text: &str) -> Option<String> {
     })
 }
 
-/// Reads a switch in any of the forms that amtool takes, since a configuration file may have them.
+/// Parses a boolean in any form that amtool accepts, since a configuration file may use them all.
 fn read_switch(value: &str) -> Option<bool> {
     match value {
         "1" | "t" | "T" | "true" | "True" | "TRUE" => Some(true),

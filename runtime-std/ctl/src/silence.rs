@@ -21,7 +21,7 @@ pub(crate) fn query(session: &Session) -> Result<(), Failure> {
     let matchers = words::filters(session)?;
     let client = connect(session)?;
     let silences: Vec<Silence> = match session.optional("id") {
-        // One is asked for by its id instead of reading all.
+        // Fetch the one silence by its id instead of listing all.
         Some(id) if matchers.is_empty() => {
             let answer = client.get(&format!("/silence/{}", segment(id)))?;
             match answer.status {
@@ -168,7 +168,7 @@ fn post(client: &Client, silence: &NewSilence) -> Result<String, Failure> {
     answer.json("POST /silences").map(|posted: Posted| posted.silence_id)
 }
 
-/// The name of the user who runs the program.
+/// Returns the name of the current user.
 fn user() -> String {
     let id = rustix::process::getuid().as_raw().to_string();
     let users = fs::read_to_string("/etc/passwd").unwrap_or_default();
@@ -180,7 +180,7 @@ fn user() -> String {
     named.or_else(|| env::var("USER").ok()).unwrap_or(id)
 }
 
-/// Ends silences.
+/// Expires silences.
 pub(crate) fn expire(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
         return Err("no silence IDs specified".to_owned());
@@ -193,7 +193,7 @@ pub(crate) fn expire(session: &Session) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Names the silence that a refusal is about.
+/// Adds the id of the silence and the cause to an error.
 fn explained(id: &str, status: u16, error: Failure) -> Failure {
     match status {
         404 => format!("{error}: silence {id} does not exist; it may have been garbage collected"),
@@ -202,7 +202,7 @@ fn explained(id: &str, status: u16, error: Failure) -> Failure {
     }
 }
 
-/// Changes silences.
+/// Updates silences.
 pub(crate) fn update(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
         return Err("no silence IDs specified".to_owned());
@@ -238,18 +238,18 @@ pub(crate) fn update(session: &Session) -> Result<(), Failure> {
     print(&format::silences(session, updated))
 }
 
-/// Tells whether the server takes many silences in one request. An Alertmanager does not, nor does
-/// an older campana.
+/// Returns whether the server supports bulk import. Alertmanager and older versions of campana do
+/// not.
 pub(crate) fn takes_many(client: &Client) -> bool {
     bring_many(client, "[]").is_ok()
 }
 
-/// Posts a list of silences of a file, as JSON.
+/// Posts a JSON list of imported silences.
 pub(crate) fn bring_many(client: &Client, silences: &str) -> Result<Imported, Failure> {
     client.post("/silences/import", silences)?.json("POST /silences/import")
 }
 
-/// Posts a silence of a file: under its own id, or as a new one where the server has no such.
+/// Posts an imported silence under its own id, or as a new one if the server does not have that id.
 /// `text` is its JSON.
 pub(crate) fn bring(client: &Client, silence: &NewSilence, text: &str) -> Result<String, Failure> {
     let answer = client.post("/silences", text)?;

@@ -1,4 +1,4 @@
-//! Where configurations come from: a file, or the server.
+//! Loads a configuration from a file or from the server.
 
 use std::{fs, path::Path};
 

@@ -1,5 +1,5 @@
-//! The table of commands and flags: words are read by it, and help, manual and completions are made
-//! of it.
+//! The table of commands and flags, which drives argument parsing, help, the manual page and
+//! completions.
 
 use campana_core::cli::{
     Command, Flag,
@@ -7,7 +7,7 @@ use campana_core::cli::{
     Values,
 };
 
-/// The layout dates are shown in, as Go writes layouts.
+/// The default date format, as a Go time layout.
 const DATE_FORMAT: &str = "2006-01-02 15:04:05 MST";
 
 const GLOBAL: &[Flag] = &[
@@ -679,7 +679,7 @@ const RECEIVER: Command = Command {
     ..Command::new("receiver", "Show and test receivers.")
 };
 
-/// The whole program.
+/// The top-level command.
 pub(crate) const PROGRAM: Command = Command {
     more: "Defaults for flags can be set in a configuration file, one `NAME: VALUE` per line, \
            for example `alertmanager.url: http://alerts.example:9093` or `require-comment: \

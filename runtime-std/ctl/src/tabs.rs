@@ -1,10 +1,10 @@
 //! Columns, aligned as Go's tabwriter aligns them.
 
-/// Blanks after the widest cell of a column.
+/// The number of spaces after the widest cell of a column.
 const PADDING: usize = 2;
 
-/// Aligns the cells of lines. Each cell of a line that ends with a tab belongs to a column; a
-/// column is as wide as its widest cell in consecutive lines, and text after the last tab is free.
+/// Aligns the cells of lines. Each tab-terminated cell belongs to a column, which is as wide as its
+/// widest cell in consecutive lines. Text after the last tab is not aligned.
 pub(crate) fn align(text: &str) -> String {
     let lines: Vec<Vec<&str>> = text.split('\n').map(|line| line.split('\t').collect()).collect();
     let mut widths = vec![Vec::new(); lines.len()];

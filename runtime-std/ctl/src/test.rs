@@ -1,4 +1,4 @@
-//! The command `test`: plays tests of configurations on virtual time.
+//! The command `test`: runs configuration tests in virtual time.
 
 mod report;
 
@@ -18,27 +18,27 @@ use campana_sim::scenario::{
 
 use crate::session::{Failure, Session, print};
 
-/// How often `--watch` looks whether a file has changed.
+/// How often `--watch` polls the files for changes.
 const LOOK: Duration = Duration::from_millis(300);
 
-/// The files that the tests came from, and when each was written last.
+/// The files that the tests were loaded from, with their modification times.
 type Files = BTreeMap<String, Option<SystemTime>>;
 
-/// What came of a test.
+/// The result of one test.
 struct Outcome {
     name: String,
     took: Duration,
-    /// The timeline of what went wrong.
+    /// The timeline of the failure.
     failure: Option<String>,
 }
 
-/// What came of a file.
+/// The results of one test file.
 struct Suite {
     file: String,
     outcomes: Vec<Outcome>,
 }
 
-/// Plays the tests of files and reports what came of them.
+/// Runs the tests of the given files and reports the results.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
         return Err("no test files specified".to_owned());
@@ -98,7 +98,7 @@ fn coverage_minimum(session: &Session) -> Result<Option<f64>, Failure> {
     }
 }
 
-/// Waits until one of the files is another one than it was.
+/// Waits until one of the files changes.
 fn wait(files: &Files) {
     while files.iter().all(|(path, at)| written(path) == *at) {
         thread::sleep(LOOK);

@@ -1,4 +1,4 @@
-//! The command `timeline`: the server's own state machine, on a clock that passes at once.
+//! The command `timeline`: runs the server's own state machine in virtual time.
 
 mod run;
 
@@ -20,13 +20,13 @@ use crate::{
     source, words,
 };
 
-/// The longest span that is looked at.
+/// The maximum duration to simulate.
 const SPAN_MAX: Duration = Duration::from_secs(366 * 86_400);
 
-/// The most looks at groups that are gone through.
+/// The maximum number of flushes to simulate.
 const LOOKS_MAX: usize = 200_000;
 
-/// Tells when an alert's notifications would be sent.
+/// Prints when an alert's notifications would be sent.
 pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     let config = source::load(session)?;
     let labels = words::sample(session)?;
@@ -35,7 +35,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     if resend.is_zero() {
         return Err("--resend must be greater than 0".to_owned());
     }
-    // The files come with a file only; a server keeps its own.
+    // Template files are available only with `--config.file`; a server's are on its own host.
     let config = if session.optional("config.file").is_some() {
         let templates = trust::gather(&config.needs(), |_| {})?;
         config.complete(&templates).map_err(|e| e.to_string())?
@@ -57,7 +57,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     let mut out = head(&labels, &plan, layout);
     for route in &routes {
         about(&mut out, route);
-        // Without a span each route is shown as long as it has something of its own to say.
+        // Without `--for`, each route is shown for its own default duration.
         let own = match session.span("for") {
             Some(_) => plan.span,
             None => default_span(std::slice::from_ref(route), resolve_after),
@@ -75,7 +75,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     print(&out)
 }
 
-/// Long enough to see two repetitions, or the end of an alert that resolves.
+/// Returns a duration that covers two repeats, or the resolution of an alert that resolves.
 fn default_span(routes: &[Route], resolve_after: Option<Duration>) -> Duration {
     let longest = routes.iter().map(|route| {
         let rest = match resolve_after {
@@ -123,7 +123,7 @@ fn about(out: &mut String, route: &Route) {
     );
 }
 
-/// Shows looks; those in a row at which nothing happened share a line.
+/// Prints flushes. Consecutive ones that send nothing for the same reason share a line.
 fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
     if looks.is_empty() {
         out.push_str("  No flush in this period.\n");
@@ -157,7 +157,7 @@ fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
     }
 }
 
-/// To whole milliseconds: less than that is the time the machine itself pretends to take.
+/// Truncates to whole milliseconds; the remainder is the node's simulated processing time.
 fn rounded(span: Duration) -> Duration {
     Duration::from_millis(u64::try_from(span.as_millis()).unwrap_or(u64::MAX))
 }

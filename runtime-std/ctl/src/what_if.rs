@@ -1,4 +1,5 @@
-//! The command `what-if`: compares another configuration with the recorded ones, and is a gate.
+//! The command `what-if`: compares another configuration with the recorded ones, and can fail a CI
+//! check.
 
 use campana_core::{
     cli::Options,
@@ -18,7 +19,7 @@ use crate::{
     tabs::align,
 };
 
-/// Says what another configuration would have made of the past.
+/// Reports how another configuration would have changed past notifications.
 pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
     let [path] = session.values() else {
         return Err("no configuration file specified".to_owned());
@@ -83,9 +84,9 @@ fn obstacle(session: &Session, report: &Report, past: &Past, period: Period) -> 
 enum Condition {
     /// A receiver or integration loses an alert.
     Dropped,
-    /// An alert reaches nobody.
+    /// An alert reaches no receiver.
     Lost,
-    /// There are so many percent more notifications.
+    /// The number of notifications grows by more than this percentage.
     More(u64),
 }
 

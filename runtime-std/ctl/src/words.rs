@@ -1,4 +1,4 @@
-//! The values of commands: matchers, labels, annotations and times.
+//! Parses the arguments of commands: matchers, labels, annotations and times.
 
 use campana_core::{
     label::{Matcher, Op, parse, quote::quote, split_labels},
@@ -10,10 +10,10 @@ use crate::{
     session::{Failure, Session, now},
 };
 
-/// Reads the values of a query or a silence as texts that are one matcher each.
+/// Returns the arguments of a query or a silence as strings with one matcher each.
 ///
-/// Only the first may be the name of an alert, or matchers in braces. A text that has an operator
-/// and still is no matcher is refused: it is a typing error, not the strange name of an alert.
+/// Only the first may be an alert name, or matchers in braces. A string that has an operator but is
+/// not a valid matcher is rejected: it is a typo, not an unusual alert name.
 pub(crate) fn matcher_texts(session: &Session) -> Result<Vec<String>, Failure> {
     let Some((first, rest)) = session.values().split_first() else { return Ok(Vec::new()) };
     let mut texts = first_texts(session, first)?;
@@ -21,10 +21,10 @@ pub(crate) fn matcher_texts(session: &Session) -> Result<Vec<String>, Failure> {
     Ok(texts)
 }
 
-/// As [`matcher_texts`], for a server that reads them; what is odd about them is told here.
+/// As [`matcher_texts`], for matchers that the server parses; warnings are printed here.
 pub(crate) fn filters(session: &Session) -> Result<Vec<String>, Failure> {
     let texts = matcher_texts(session)?;
-    // What cannot be read is for the server to refuse, which may follow other rules.
+    // Rejecting an invalid matcher is left to the server, which may use other rules.
     texts.iter().for_each(|text| drop(session.matcher(text)));
     Ok(texts)
 }
@@ -60,7 +60,7 @@ fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
     Ok(vec![name])
 }
 
-/// A text as a word for the shell.
+/// Quotes a string for the shell.
 fn shell(text: &str) -> String {
     format!("'{}'", text.replace('\'', "'\\''"))
 }
@@ -91,7 +91,7 @@ pub(crate) fn labels(session: &Session) -> Result<Pairs, Failure> {
 pub(crate) fn sample(session: &Session) -> Result<Pairs, Failure> {
     let mut labels = Pairs::new();
     let values = session.values().iter();
-    // Alertmanager's tool takes each argument for one label.
+    // amtool treats each argument as one label.
     let texts = values.flat_map(|text| match session.is_amtool() {
         true => vec![text.as_str()],
         false => split_labels(text),
@@ -149,7 +149,7 @@ pub(crate) fn end_after(start: Timestamp, text: &str) -> Result<When, Failure> {
     Ok(When(Stamp::utc(start + span)))
 }
 
-/// Returns the present as the API has it.
+/// Returns the current time as an API timestamp.
 pub(crate) fn present() -> When {
     When(Stamp::utc(now()))
 }

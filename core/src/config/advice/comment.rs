@@ -1,8 +1,8 @@
-//! Values that are comments: in `channel: #alerts` nothing is left of the channel.
+//! Finds values that YAML parses as comments: `channel: #alerts` leaves the channel empty.
 
 use alloc::vec::Vec;
 
-/// What is found: the line, from 1, its column, the key and what was meant.
+/// A value that was parsed as a comment: its line (from 1), column, key and intended text.
 pub(super) struct Swallowed<'a> {
     pub(super) line: u32,
     pub(super) column: u32,
@@ -10,8 +10,8 @@ pub(super) struct Swallowed<'a> {
     pub(super) text: &'a str,
 }
 
-/// Finds keys whose value begins with `#`, right behind which a word stands. Comments have a blank
-/// there, and sections go on below.
+/// Finds keys whose value is `#` directly followed by a word. A real comment has a space after the
+/// `#`, and the key of a section is followed by nested lines.
 pub(super) fn find(text: &str) -> Vec<Swallowed<'_>> {
     let mut found = Vec::new();
     let mut lines = (1..).zip(text.lines()).peekable();

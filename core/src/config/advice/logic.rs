@@ -1,12 +1,12 @@
-//! What conditions say about each other. Everything told here is certain; what cannot be decided by
-//! looking at single values is passed over.
+//! Logical relations between matchers. Only certain results are reported; cases that cannot be
+//! decided from individual values are skipped.
 
 use alloc::{format, string::String, sync::Arc, vec, vec::Vec};
 
 use super::both;
 use crate::label::{Matcher, Op};
 
-/// Tells why no label set satisfies all conditions, if that is certain.
+/// Returns why no label set can satisfy all matchers, if that is certain.
 pub(super) fn contradiction(matchers: &[&Matcher]) -> Option<String> {
     for (i, matcher) in matchers.iter().enumerate() {
         let same: Vec<&Matcher> =
@@ -15,7 +15,7 @@ pub(super) fn contradiction(matchers: &[&Matcher]) -> Option<String> {
             return Some(format!("{matcher} matches no value"));
         }
         match values(matcher) {
-            // Each value of a condition that has few is refused by another one.
+            // The matcher accepts only a few values: check whether other matchers reject them all.
             Some(values) => {
                 let holds =
                     |value: &Arc<str>| same.iter().all(|m| m.matches_value(value.as_bytes()));
@@ -28,7 +28,7 @@ pub(super) fn contradiction(matchers: &[&Matcher]) -> Option<String> {
                 let other = same.iter().find(|other| !other.matches_value(first.as_bytes()))?;
                 return Some(both(matcher, other));
             }
-            // Only no value at all is left, and another condition wants one.
+            // The matcher accepts only the empty value: check whether another requires a value.
             None if is_empty_only(matcher) => {
                 let other = matchers[i..]
                     .iter()
@@ -44,7 +44,7 @@ pub(super) fn contradiction(matchers: &[&Matcher]) -> Option<String> {
     None
 }
 
-/// Tells whether every label set that satisfies the strong conditions satisfies the weak one.
+/// Returns whether every label set that satisfies all of `strong` also satisfies `weak`.
 pub(super) fn implies(strong: &[&Matcher], weak: &Matcher) -> bool {
     if is_always(weak) {
         return true;
@@ -60,7 +60,7 @@ pub(super) fn implies(strong: &[&Matcher], weak: &Matcher) -> bool {
     })
 }
 
-/// Tells whether no value of a label satisfies both lists of conditions.
+/// Returns whether no value of the label `name` satisfies both lists of matchers.
 pub(super) fn differ(a: &[&Matcher], b: &[&Matcher], name: &str) -> bool {
     let of = |list: &[&Matcher]| -> Vec<Matcher> {
         list.iter().filter(|m| m.name() == name).map(|m| (*m).clone()).collect()
@@ -69,7 +69,7 @@ pub(super) fn differ(a: &[&Matcher], b: &[&Matcher], name: &str) -> bool {
     contradiction(&all.iter().collect::<Vec<_>>()).is_some()
 }
 
-/// Tells whether a condition holds for every value, and for no value.
+/// Returns whether a matcher accepts every value, and a missing label too.
 pub(super) fn is_always(matcher: &Matcher) -> bool {
     matcher.op() == Op::Regex && bare(matcher.value()) == ".*"
 }
@@ -82,7 +82,7 @@ fn is_empty_only(matcher: &Matcher) -> bool {
     matcher.op() == Op::NotRegex && bare(matcher.value()) == ".+"
 }
 
-/// The values that satisfy a condition, where they are few.
+/// Returns the values that satisfy a matcher, if there are only a few.
 fn values(matcher: &Matcher) -> Option<Vec<Arc<str>>> {
     match matcher.op() {
         Op::Equal => Some(vec![Arc::from(matcher.value())]),
@@ -91,7 +91,7 @@ fn values(matcher: &Matcher) -> Option<Vec<Arc<str>>> {
     }
 }
 
-/// An expression without the anchors that `match_re` puts around it.
+/// Strips the anchors that `match_re` puts around an expression.
 fn bare(expression: &str) -> &str {
     let inner = expression.strip_prefix("^(?:").and_then(|rest| rest.strip_suffix(")$"));
     let expression = inner.unwrap_or(expression);

@@ -164,7 +164,7 @@ proptest! {
             &Origin { file: "f", directory: "" },
             &Rules { mode: Mode::Fallback, retention: Duration::from_secs(1) },
         );
-        // The text may not be the one of the configuration; then only the places are wrong.
+        // The text need not be the source of the configuration; then only the locations are wrong.
         advise(&config.expect("it is fine"), text.as_bytes());
     }
 }

@@ -9,20 +9,20 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// An inhibition rule as typed.
+/// An inhibition rule as written.
 #[derive(Debug, Default)]
 pub struct InhibitRule {
     /// `name`.
     pub name: String,
-    /// What selects the alerts that mute.
+    /// The matchers that select the inhibiting alerts.
     pub source: Side,
-    /// What selects the alerts that are muted.
+    /// The matchers that select the muted alerts.
     pub target: Side,
     /// `equal`.
     pub equal: Vec<String>,
 }
 
-/// The three ways to say what an alert must look like; all given ones must hold.
+/// The three forms of matchers on one side of a rule; all that are given must match.
 #[derive(Debug, Default)]
 pub struct Side {
     /// `*_match` (deprecated), sorted.
@@ -44,10 +44,10 @@ const KEYS: [&str; 8] = [
     "equal",
 ];
 
-/// Reads one rule. Null makes the empty rule, as in Alertmanager.
+/// Reads one rule. Null gives the empty rule, as in Alertmanager.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<InhibitRule, Abort> {
     let mut rule = InhibitRule::default();
     at.fields(&KEYS, |key, at| {
@@ -71,7 +71,7 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<InhibitRule, Abort> {
 }
 
 impl Side {
-    /// Tells whether nothing is asked of an alert.
+    /// Returns whether this side has no matchers.
     pub fn is_empty(&self) -> bool {
         self.equal.is_empty() && self.regex.is_empty() && self.matchers.is_empty()
     }

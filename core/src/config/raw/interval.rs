@@ -1,4 +1,4 @@
-//! `time_intervals[]` and its older twin `mute_time_intervals[]`.
+//! `time_intervals[]` and its deprecated alias `mute_time_intervals[]`.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -16,10 +16,10 @@ use crate::{
     yaml::{Abort, At, decode::Spot},
 };
 
-/// A named interval as typed.
+/// A named time interval as written.
 #[derive(Debug)]
 pub struct Interval {
-    /// Where it stands.
+    /// The location in the file.
     pub spot: Spot,
     /// `name`.
     pub name: String,
@@ -27,10 +27,10 @@ pub struct Interval {
     pub specs: Vec<Spec>,
 }
 
-/// Reads a list of named intervals; `what` is what messages call one.
+/// Reads a list of named intervals; `what` is the noun for one of them in messages.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub fn read_all(at: &At<'_>, context: &Context<'_>, what: &str) -> Result<Vec<Interval>, Abort> {
     let mut intervals = Vec::new();
     at.items(|_, item| {
@@ -47,7 +47,7 @@ pub fn read_all(at: &At<'_>, context: &Context<'_>, what: &str) -> Result<Vec<In
             })?;
             Ok(())
         })?;
-        // Null makes one without a name, which no route can refer to.
+        // Null gives an interval without a name, which no route can refer to.
         if interval.name.is_empty() && !item.node.is_null() && item.complaints() == before {
             return Err(item.fail(format!("missing name in {what}; add name: NAME")));
         }
@@ -60,7 +60,7 @@ pub fn read_all(at: &At<'_>, context: &Context<'_>, what: &str) -> Result<Vec<In
 /// Reads one calendar rule.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub fn read_spec(at: &At<'_>, context: &Context<'_>) -> Result<Spec, Abort> {
     let mut spec = Spec::default();
     let keys = ["times", "weekdays", "days_of_month", "months", "years", "location"];
@@ -122,7 +122,7 @@ fn read_time(at: &At<'_>) -> Result<Option<TimeRange>, Abort> {
     })
 }
 
-/// Reads a list of ranges. A list that is there but empty is kept: its spec never matches.
+/// Reads a list of ranges. An empty list is kept: its spec never matches.
 fn ranges<T: Default>(
     at: &At<'_>,
     parse: fn(&str) -> Result<T, IntervalError>,
@@ -131,7 +131,7 @@ fn ranges<T: Default>(
     let mut ranges = Vec::new();
     for item in items {
         if item.node.is_unset() {
-            // As in Alertmanager: a range that nothing was read into.
+            // As in Alertmanager, an unset element is the zero range.
             ranges.push(T::default());
             continue;
         }

@@ -18,47 +18,47 @@ use crate::{
     yaml::{Abort, At, decode::Spot},
 };
 
-/// A receiver as typed.
+/// A receiver as written.
 #[derive(Debug, Default)]
 pub struct Receiver {
-    /// Where it stands.
+    /// The location in the file.
     pub spot: Spot,
     /// `name`.
     pub name: String,
     /// `labels` with the name added, sorted.
     pub labels: Vec<(String, String)>,
-    /// `resolve_muted`, campana's own.
+    /// `resolve_muted`, a campana extension.
     pub resolve_muted: bool,
-    /// `on_failure`, campana's own.
+    /// `on_failure`, a campana extension.
     pub on_failure: Option<OnFailure>,
     /// The entries of all `*_configs`, in the order in which they are built.
     pub entries: Vec<Entry>,
 }
 
-/// Who is told what a receiver cannot be told.
+/// The fallback for alerts that a receiver cannot deliver.
 #[derive(Debug, Default)]
 pub struct OnFailure {
-    /// Where it stands.
+    /// The location in the file.
     pub spot: Spot,
     /// `receiver`.
     pub receiver: String,
-    /// `after`: how long to try before.
+    /// `after`: how long the original receiver is tried first.
     pub after: Option<Duration>,
 }
 
 /// One element of a `*_configs` list.
 #[derive(Debug)]
 pub struct Entry {
-    /// Where it stands.
+    /// The location in the file.
     pub spot: Spot,
-    /// What it is.
+    /// The integration and its settings.
     pub kind: Kind,
 }
 
-/// Reads one receiver. Null makes one without a name, as in Alertmanager.
+/// Reads one receiver. Null gives a receiver without a name, as in Alertmanager.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
     let mut receiver = Receiver { spot: at.spot(), ..Receiver::default() };
     if at.node.is_null() {
@@ -126,7 +126,7 @@ fn read_entry(
     let before = at.complaints();
     match Kind::read(list, at, context) {
         Some(Ok(kind)) => entries.push(Entry { spot: at.spot(), kind }),
-        // What breaks a rule may do so only for want of a value that was mistyped.
+        // Validation may have failed only because a value had the wrong type, which is logged.
         Some(Err(_)) if at.complaints() > before => {}
         Some(Err(abort)) => return Err(abort),
         None => {}

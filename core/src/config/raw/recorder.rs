@@ -9,27 +9,26 @@ use crate::{
 };
 
 schema! {
-    /// Where events would be recorded.
+    /// The outputs of the event recorder.
     ///
-    /// Outputs have names since version 0.35 of Alertmanager, which also writes another format
-    /// since then. So a file whose outputs are named gets that one, and any other file the one
-    /// before.
+    /// Alertmanager 0.35 added output names and changed the event format. A configuration with
+    /// named outputs therefore gets the new format, and any other the old one.
     pub struct EventRecorder check Self::check {
-        /// Files.
+        /// File outputs.
         pub file_outputs: Vec<FileOutput>,
-        /// URLs.
+        /// Webhook outputs.
         pub webhook_outputs: Vec<WebhookOutput>,
-        /// Topics of Kafka.
+        /// Kafka outputs.
         pub kafka_outputs: Vec<KafkaOutput>,
-        /// The standard output.
+        /// Outputs to standard output.
         pub stdout_outputs: Vec<StdoutOutput>,
     }
 }
 
 schema! {
-    /// A file that takes one event a line.
+    /// A file that receives one event per line.
     pub struct FileOutput check Self::check {
-        /// What metrics call it.
+        /// The name of the output in metrics.
         pub name: String,
         /// Its path.
         pub path: String; always,
@@ -39,51 +38,51 @@ schema! {
 schema! {
     /// A URL that events are posted to.
     pub struct WebhookOutput check Self::check {
-        /// What metrics call it.
+        /// The name of the output in metrics.
         pub name: String,
         /// The URL.
         pub url: SecretUrl,
-        /// How it talks HTTP.
+        /// The HTTP client settings.
         pub http_config: Option<HttpConfig>,
-        /// How long a post may take.
+        /// The timeout of one request.
         pub timeout: Span,
-        /// How many posts may be under way.
+        /// The maximum number of concurrent requests.
         pub workers: i64,
-        /// How often a post is tried.
+        /// The maximum number of attempts per request.
         pub max_retries: i64,
-        /// The pause before the second attempt.
+        /// The delay before the first retry.
         pub retry_backoff: Span,
-        /// Whether several events share a post.
+        /// Whether events are posted in batches.
         pub batch: bool,
-        /// The most events of a post.
+        /// The maximum number of events per batch.
         pub batch_max_events: i64,
-        /// The most bytes of a post.
+        /// The maximum size of a batch, in bytes.
         pub batch_max_bytes: i64,
-        /// How long an event waits for others.
+        /// The maximum time that an event waits for its batch to fill.
         pub batch_flush_interval: Span,
     }
 }
 
 schema! {
-    /// A topic of Kafka.
+    /// A Kafka topic.
     pub struct KafkaOutput check Self::check {
-        /// What metrics call it.
+        /// The name of the output in metrics.
         pub name: String,
-        /// Where the cluster is reached.
+        /// The addresses of the bootstrap brokers.
         pub brokers: Vec<String>,
         /// The topic.
         pub topic: String,
-        /// The name of the client.
+        /// The client ID.
         pub client_id: String,
         /// `json` or `protobuf`.
         pub format: String,
-        /// Who confirms: `none`, `leader` or `all`.
+        /// The required acknowledgements: `none`, `leader` or `all`.
         pub acks: String,
         /// How messages are compressed.
         pub compression: String,
-        /// How many events may wait.
+        /// The maximum number of queued events.
         pub buffer_size: i64,
-        /// How it speaks TLS.
+        /// The TLS settings.
         pub tls_config: Option<TlsConfig>,
     }
 }
@@ -91,12 +90,12 @@ schema! {
 schema! {
     /// The standard output.
     pub struct StdoutOutput {
-        /// What metrics call it.
+        /// The name of the output in metrics.
         pub name: String,
     }
 }
 
-/// The most characters of an output's name.
+/// The maximum length of an output's name, in characters.
 const NAME_MAX: usize = 128;
 
 impl EventRecorder {
@@ -131,7 +130,7 @@ impl EventRecorder {
         Ok(())
     }
 
-    /// Tells whether the outputs have names.
+    /// Returns whether the outputs have names.
     pub fn is_named(&self) -> bool {
         self.names().iter().any(|(_, name)| !name.is_empty())
     }

@@ -1,4 +1,4 @@
-//! `route`: the routing tree as typed.
+//! `route`: the routing tree as written.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -16,14 +16,14 @@ use crate::{
     yaml::{Abort, At, decode::Spot},
 };
 
-/// A route as typed.
+/// A route as written.
 #[derive(Debug, Default)]
 pub struct Route {
-    /// Where it stands.
+    /// The location in the file.
     pub spot: Spot,
     /// `receiver`; empty means the parent's.
     pub receiver: String,
-    /// Where the receiver's name stands, with the path of the route.
+    /// The location of the receiver's name, with the path of the route.
     pub receiver_spot: Spot,
     /// `group_by` as written, `...` included; `None` means the parent's.
     pub group_by: Option<Vec<String>>,
@@ -33,9 +33,9 @@ pub struct Route {
     pub regex: Vec<(String, String)>,
     /// `matchers`, sorted.
     pub matchers: Vec<Matcher>,
-    /// `mute_time_intervals`, with the place of each name.
+    /// `mute_time_intervals`, with the location of each name.
     pub mute: Vec<(String, Spot)>,
-    /// `active_time_intervals`, with the place of each name.
+    /// `active_time_intervals`, with the location of each name.
     pub active: Vec<(String, Spot)>,
     /// `continue`.
     pub continues: bool,
@@ -67,10 +67,10 @@ const KEYS: [&str; 13] = [
     "labels",
 ];
 
-/// Reads a route and those below it.
+/// Reads a route and its descendants.
 ///
 /// # Errors
-/// The first rule that a value breaks.
+/// A value is invalid; parsing stops at the first one.
 pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Route, Abort> {
     let mut route = Route { spot: at.spot(), ..Route::default() };
     at.fields(&KEYS, |key, at| {

@@ -13,17 +13,17 @@ schema! {
     pub struct Tracing check Self::check {
         /// The protocol: `grpc` or `http`.
         pub client_type: String = "grpc".to_string(),
-        /// Where to, as `host:port`.
+        /// The collector's address, as `host:port`.
         pub endpoint: String,
-        /// The share of requests that are traced.
+        /// The fraction of traces that are sampled.
         pub sampling_fraction: f64,
-        /// Whether to speak without TLS.
+        /// Whether to connect without TLS.
         pub insecure: bool,
-        /// How it speaks TLS.
+        /// The TLS settings.
         pub tls_config: Option<TlsConfig>,
-        /// Header lines by name.
+        /// Request headers, by name.
         pub headers: Option<BTreeMap<String, TracingHeader>>,
-        /// `gzip` or nothing.
+        /// `gzip`, or empty for no compression.
         pub compression: String,
         /// How long an export may take.
         pub timeout: Span,
@@ -31,13 +31,13 @@ schema! {
 }
 
 schema! {
-    /// The values of one header line.
+    /// The values of one request header.
     pub struct TracingHeader {
-        /// Values that may be seen.
+        /// Literal values.
         pub values: Vec<String>,
-        /// Values that may not.
+        /// Values that are hidden when the configuration is shown.
         pub secrets: Vec<Secret>,
-        /// Files with values, which no tracing supports.
+        /// Files that contain values; not supported for tracing.
         pub files: Vec<String>,
     }
 }

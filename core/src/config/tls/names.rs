@@ -1,4 +1,4 @@
-//! The names of a certificate, as far as they decide who a client is.
+//! Extracts the subject alternative names that identify a client from its certificate.
 
 use alloc::{
     string::{String, ToString as _},
@@ -12,11 +12,11 @@ const ALTERNATIVE_NAME: &[u8] = &[0x55, 0x1d, 0x11];
 const SEQUENCE: u8 = 0x30;
 const OBJECT: u8 = 0x06;
 const OCTETS: u8 = 0x04;
-/// The extensions among the parts of a certificate.
+/// The tag of a certificate's `extensions` field.
 const EXTENSIONS: u8 = 0xa3;
 
-/// Returns the alternative names of a certificate in DER: mail addresses, hosts, URIs and IP
-/// addresses. Of what is malformed there are none.
+/// Returns the subject alternative names of a DER-encoded certificate: email addresses, DNS names,
+/// URIs and IP addresses. A malformed certificate has none.
 pub(super) fn alternative(certificate: &[u8]) -> Vec<String> {
     find(certificate).unwrap_or_default()
 }
@@ -30,7 +30,7 @@ fn find(certificate: &[u8]) -> Option<Vec<String>> {
         if extension.expect_tag(OBJECT)? != ALTERNATIVE_NAME {
             continue;
         }
-        // A flag may come first that says that the extension matters.
+        // The `critical` flag may precede the value.
         let octets = extension.find_map(|(tag, body)| (tag == OCTETS).then_some(body))?;
         let names = Der(Der(octets).expect_tag(SEQUENCE)?);
         return Some(names.filter_map(|(tag, body)| name(tag, body)).collect());
@@ -40,7 +40,7 @@ fn find(certificate: &[u8]) -> Option<Vec<String>> {
 
 fn name(tag: u8, body: &[u8]) -> Option<String> {
     match tag & 0x1f {
-        // A mail address, a host, a URI.
+        // An email address, a DNS name or a URI.
         1 | 2 | 6 if body.is_ascii() => str::from_utf8(body).ok().map(String::from),
         7 => address(body).map(|ip| ip.to_string()),
         _ => None,
@@ -54,7 +54,7 @@ fn address(body: &[u8]) -> Option<IpAddr> {
     Some(Ipv6Addr::from(<[u8; 16]>::try_from(body).ok()?).to_canonical())
 }
 
-/// Elements of DER, one after the other; it ends where they do, and at what is none.
+/// An iterator over consecutive DER elements. It stops at the end or at a malformed element.
 struct Der<'a>(&'a [u8]);
 
 impl<'a> Der<'a> {
@@ -91,7 +91,7 @@ mod tests {
 
     use super::*;
 
-    /// Of the subject `c`, with the names that the test expects.
+    /// A certificate for the subject `c`, with the names that the test expects.
     const CERTIFICATE: &str = "MIIBzDCCAXGgAwIBAgIUcMjioQwp0kKcnn9WV/zeQw7tenAwCgYIKoZIzj0EAwIwDDEKMAgGA1UEAwwBYzAgFw0y\
          NjExMjIxMjA3NDVaGA8yMTI2MTAyOTEyMDc0NVowDDEKMAgGA1UEAwwBYzBZMBMGByqGSM49AgEGCCqGSM49AwEH\
          A0IABDThx+BdY8rdWTU4RX6O1EPvTDXm11yyD0JDrEYCmzVwljXg1ejDpkZ6f7J/szYScQ+E4+wYDe2UbnvVmQ14\

@@ -1,4 +1,4 @@
-//! The surroundings of a replayed node: receivers that respond as recorded, and a disk that keeps
+//! The environment of a replayed node: receivers that respond as recorded, and a disk that keeps
 //! only history.
 
 use alloc::{
@@ -24,13 +24,13 @@ use crate::{
     wire::json::write_string,
 };
 
-/// More than passes between the time of a turn and the beginning of what it sends.
+/// An upper bound on the time between a turn and the start of the requests that it sends.
 const MOMENT: Duration = Duration::from_millis(5);
 
 /// The address of the integrations whose responses matter, without their indexes.
 const HOST: &str = "http://then.invalid/";
 
-/// See the module.
+/// The simulated receivers and disk of a replay.
 #[derive(Debug, Default)]
 pub(super) struct Then {
     /// The history files, by the number of their process and their paths.
@@ -38,10 +38,10 @@ pub(super) struct Then {
     process: u64,
     /// The integrations whose responses matter, ascending.
     slots: Vec<Slot>,
-    /// The periods with other responses than an immediate success, by the index of the integration
-    /// and the group key as a JSON string. The empty key is for all groups.
+    /// The periods in which the response is not an immediate success, by the index of the
+    /// integration and the group key as a JSON string. The empty key applies to all groups.
     periods: BTreeMap<(usize, Vec<u8>), Vec<Period>>,
-    /// The responses that come later: when, and in which order they were requested.
+    /// The delayed responses, by due time and request order.
     pub(super) answers: BTreeMap<(Instant, u64), Input>,
     pub(super) asked: u64,
     /// How many bytes of history were written.
@@ -53,7 +53,7 @@ pub(super) struct Then {
     pub(super) findings: Findings,
 }
 
-/// Requests in this period fail at once with a status, or succeed at its end.
+/// Requests in this period fail immediately with `status`, or succeed when the period ends.
 #[derive(Clone, Copy, Debug)]
 struct Period {
     from: Timestamp,
@@ -97,7 +97,7 @@ impl Then {
         }
         for periods in periods.values_mut() {
             periods.sort_by_key(|it| it.until);
-            // The first period that is not over decides, so it covers what it overlaps with.
+            // Lookups use the first period that has not ended, so extend it over any overlap.
             for index in (1..periods.len()).rev() {
                 let (next, period) = (periods[index], &mut periods[index - 1]);
                 if next.status == period.status && next.status != 200 {
@@ -118,14 +118,14 @@ impl Then {
             Kind::Webhook(Box::new(WebhookConfig {
                 send_resolved: integration.send_resolved,
                 url: TemplateUrl(Secret::new(format!("{HOST}{index}"))),
-                // Nobody reads the alerts.
+                // The alerts in the request body are never read.
                 max_alerts: 1,
                 ..WebhookConfig::default()
             }))
         })
     }
 
-    /// Forgets the requests of a process that has ended.
+    /// Discards the pending responses of a process that has exited.
     pub(super) fn end_process(&mut self) {
         self.process += 1;
         self.answers.clear();
@@ -146,7 +146,7 @@ impl Then {
     }
 }
 
-/// Returns the group key of a webhook's body, as the JSON string that it is there.
+/// Returns the group key of a webhook body, still encoded as a JSON string.
 fn group_key(body: &[u8]) -> Option<&[u8]> {
     const FIELD: &[u8] = b"\"groupKey\":";
     // Labels, which may have that name too, come before it.
@@ -186,7 +186,7 @@ impl World for Then {
     fn work(&mut self, work: Work) -> Done {
         let step = match work {
             Work::Step(step) => step,
-            // Nobody reads it.
+            // The checkpoint of a replay is never read.
             Work::EncodeCheckpoint(_) => return Done::Checkpoint(Vec::new()),
             work => return work.run(),
         };

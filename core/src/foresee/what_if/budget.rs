@@ -1,4 +1,5 @@
-//! The limits of a what-if on a server. The node enforces those of history size and time.
+//! The resource limits of a what-if on a server. The node enforces the limits on history size and
+//! time.
 
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 

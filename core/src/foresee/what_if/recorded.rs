@@ -12,7 +12,7 @@ use crate::{
 /// The maximum number of gaps that are listed.
 const LISTED_MAX: usize = 10;
 
-/// Returns for how much of the period the server was recording, and sentences that say so.
+/// Returns for how much of the period the server was recording, and notes that describe it.
 pub(super) fn measure(past: &Past, course: &Course, period: Period) -> (Duration, Vec<String>) {
     let (mut since, until) = (period.since.max(course.begins), course.ends);
     let mut gaps = past.gaps(since, until);

@@ -12,7 +12,7 @@ use crate::{
     time::Timestamp,
 };
 
-/// More than passes between a flush and its first attempt.
+/// An upper bound on the time between a flush and its first attempt.
 const LEAD: Duration = Duration::from_secs(1);
 
 /// A response that takes longer is replayed with its duration in any case.
@@ -97,7 +97,7 @@ impl Responses {
         }
     }
 
-    /// Takes a notification that ended `now`. Returns the failure that it ends, if any.
+    /// Processes a notification that finished `now`. Returns the failure that it ends, if any.
     pub(super) fn notification(
         &mut self,
         past: &Past,

@@ -91,7 +91,7 @@ impl Timeline<'_> {
         }
     }
 
-    /// Names an alert that was asked for, with its state in the notification; a firing one if any.
+    /// Describes a notification by one alert that the query selects, preferably a firing one.
     fn notification(&self, told: &Told) -> (&'static str, String) {
         let (past, alerts) = (self.past, self.past.told_alerts(told));
         let is_asked =

@@ -1,4 +1,4 @@
-//! Tests of receivers without a server: a node of this process makes the notifications, as a server
+//! Receiver tests without a server: a node in this process builds the notifications as a server
 //! would, and they are really sent.
 
 use std::{
@@ -35,7 +35,7 @@ use campana_host::{
 
 use crate::session::Failure;
 
-/// Has a receiver of a configuration told, and returns how it went.
+/// Sends test notifications to a receiver of a configuration, and returns the results.
 pub(super) fn test(
     config: &Arc<Config>,
     receiver: &str,
@@ -67,7 +67,7 @@ pub(super) fn test(
     play(&mut node, &inputs, &mut hands)
 }
 
-/// Lets the node act until it has answered.
+/// Runs the node until it replies.
 fn play(
     node: &mut Node,
     inputs: &Receiver<Input>,
@@ -87,7 +87,7 @@ fn play(
     }
 }
 
-/// Carries out what the node asks for.
+/// Executes the node's outputs.
 struct Hands {
     clock: Clock,
     client: Arc<Client>,
@@ -97,7 +97,7 @@ struct Hands {
 }
 
 impl Hands {
-    /// Waits for others on a thread of its own.
+    /// Runs a blocking delivery on its own thread.
     fn send(
         &self,
         id: SendId,
@@ -136,7 +136,8 @@ impl Execute for Hands {
     }
 }
 
-/// Tells the node what happened. Once it has answered nobody listens any more.
+/// Queues an input for the node. Once the node has replied the channel is closed, which is
+/// harmless.
 fn push(inputs: &Sender<Input>, input: Input) {
     inputs.send(input).ok();
 }

@@ -70,7 +70,7 @@ fn every_type_is_defined_once_and_used() {
     assert_eq!(used.iter().collect::<Vec<_>>(), defined);
 }
 
-/// Puts a value at some place of a document, and returns the document.
+/// Embeds a value at some position of a document, and returns the document.
 type Embed<'a> = &'a dyn Fn(Value) -> Value;
 
 /// Calls `visit` for every place at which a section can occur, except inside of itself.

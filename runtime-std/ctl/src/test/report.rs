@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::{Outcome, Suite};
 
-/// Writes the report for people.
+/// Writes the human-readable report.
 pub(super) fn text(suites: &[Suite], count: usize, failed: usize) -> String {
     let mut out = String::new();
     for Suite { file, outcomes } in suites {
@@ -42,7 +42,7 @@ pub(super) fn tap(suites: &[Suite], count: usize) -> String {
     out
 }
 
-/// Writes the coverage as it can follow a report of some form: as text or as a comment.
+/// Formats the coverage so that it can follow a report: as plain text or as a comment.
 pub(super) fn coverage(form: &str, text: &str) -> String {
     match form {
         // A comment cannot hold two hyphens in a row.
@@ -52,7 +52,7 @@ pub(super) fn coverage(form: &str, text: &str) -> String {
     }
 }
 
-/// Returns the line of a failure that says most.
+/// Returns the most informative line of a failure.
 fn summary(failure: &str) -> &str {
     let marked = failure.lines().find(|line| line.contains("<--"));
     marked.or(failure.lines().next()).unwrap_or_default().trim()
@@ -72,7 +72,7 @@ fn yaml(text: &str) -> String {
     out
 }
 
-/// Writes the XML of JUnit, as programs for continuous integration read it.
+/// Writes JUnit XML, as CI systems read it.
 pub(super) fn junit(suites: &[Suite], count: usize, failed: usize) -> String {
     let mut out = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
@@ -106,7 +106,7 @@ pub(super) fn junit(suites: &[Suite], count: usize, failed: usize) -> String {
     out + "</testsuites>\n"
 }
 
-/// Writes a text so that XML holds it, in an attribute too.
+/// Escapes a string for XML content or attributes.
 fn xml(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {

@@ -1,4 +1,4 @@
-//! A node of its own in a time of its own, and what it does to one alert.
+//! Simulates a separate node in virtual time, and records its flushes for one alert.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -17,23 +17,23 @@ use campana_core::{
     time::{Instant, Now, Stamp, Timestamp},
 };
 
-/// What happens to the alert.
+/// The scenario of the simulated alert.
 pub(super) struct Plan {
     /// Its labels.
     pub(super) labels: Labels,
-    /// When it fires first.
+    /// When it starts firing.
     pub(super) start: Timestamp,
     /// How often it is posted again.
     pub(super) resend: Duration,
     /// When it resolves, counted from the start.
     pub(super) resolve_after: Option<Duration>,
-    /// How long to look.
+    /// How long to simulate.
     pub(super) span: Duration,
 }
 
-/// A look at a group: its tick.
+/// One flush of a group.
 pub(super) struct Look {
-    /// When.
+    /// The time of the flush.
     pub(super) at: Timestamp,
     /// The group's route.
     pub(super) route: RouteId,
@@ -41,26 +41,26 @@ pub(super) struct Look {
     pub(super) group: Arc<str>,
     /// The receiver of the group's route.
     pub(super) receiver: Arc<str>,
-    /// What was sent.
+    /// The notifications that were sent.
     pub(super) told: Vec<Told>,
-    /// Why nothing was sent, where nothing was.
+    /// Why nothing was sent; empty if something was.
     pub(super) why: String,
-    /// Whether the group ended.
+    /// Whether the group was removed.
     pub(super) gone: bool,
 }
 
-/// What happened.
+/// The result of a simulation.
 pub(super) struct Looks {
-    /// The looks in the order of time.
+    /// The flushes, in chronological order.
     pub(super) looks: Vec<Look>,
-    /// Whether there were too many.
+    /// Whether the simulation stopped at the limit on flushes.
     pub(super) cut: bool,
 }
 
-/// The time of a node at its start. Anything but zero, so that mistakes show.
+/// The node's uptime when the alert fires. It is not zero, so that mistakes show.
 const BOOT: Duration = Duration::from_secs(1);
 
-/// Lets an alert happen to a node.
+/// Simulates the alert on a new node.
 pub(super) fn run(config: Config, plan: &Plan, looks_max: usize) -> Looks {
     let config = Arc::new(printing(config));
     let start = Start {
@@ -99,8 +99,8 @@ pub(super) fn run(config: Config, plan: &Plan, looks_max: usize) -> Looks {
     Looks { cut: run.world.looks.len() >= looks_max, looks: run.world.looks }
 }
 
-/// Makes a post as Prometheus does: the end of a firing alert lies four rounds ahead. Tells whether
-/// it is the one that says that the alert is over.
+/// Builds a post as Prometheus does: a firing alert ends four resend intervals ahead. Also returns
+/// whether this post resolves the alert.
 fn posted(plan: &Plan, now: Timestamp) -> (AlertBatch, bool) {
     let over = plan.resolve_after.map(|after| plan.start + after).filter(|over| *over <= now);
     let end = over.unwrap_or(now + 4 * plan.resend);
@@ -110,7 +110,7 @@ fn posted(plan: &Plan, now: Timestamp) -> (AlertBatch, bool) {
     (batch, over.is_some())
 }
 
-/// Who writes down what the node does.
+/// Records the node's flushes and notifications.
 struct Watcher {
     config: Arc<Config>,
     looks: Vec<Look>,
@@ -152,14 +152,14 @@ impl World for Watcher {
     }
 }
 
-/// Notes which groups flush next.
+/// Records which groups flush next.
 fn find_due(run: &mut Run<Watcher>) {
     let view = run.node.view();
     let due = view.groups.iter().filter(|(_, group)| group.next_flush <= run.now.instant);
     run.world.due = due.map(|(_, group)| (group.key.clone(), group.route)).collect();
 }
 
-/// Says of the looks from a place on why they sent nothing, where they did not.
+/// Adds the reason to each flush from index `from` on that sent nothing.
 fn explain(run: &mut Run<Watcher>, from: usize) {
     for at in from..run.world.looks.len() {
         if run.world.looks[at].told.is_empty() {
@@ -168,7 +168,7 @@ fn explain(run: &mut Run<Watcher>, from: usize) {
     }
 }
 
-/// Says why a look sent nothing.
+/// Returns why a flush sent nothing.
 fn why(run: &Run<Watcher>, look: &Look) -> String {
     let view = run.node.view();
     let group =
