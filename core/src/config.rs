@@ -12,8 +12,8 @@ mod dump;
 mod error;
 pub mod glob;
 mod invisible;
+mod location;
 pub mod parts;
-mod place;
 pub mod raw;
 mod resolve;
 mod share;
@@ -184,7 +184,10 @@ pub fn load(text: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, C
 
 /// Creates the error for a configuration that is valid but cannot be used.
 pub fn refuse(origin: &Origin<'_>, text: &str) -> ConfigError {
-    ConfigError { file: origin.file.to_owned(), problems: Vec::from([whole(text.to_owned())]) }
+    ConfigError {
+        file: origin.file.to_owned(),
+        problems: Vec::from([file_problem(text.to_owned())]),
+    }
 }
 
 /// The name of the configuration in messages when the server was given no file.
@@ -216,7 +219,7 @@ fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<P
     let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
     let root = root.filter(|root| !root.is_null()).ok_or_else(|| {
         let advice = "add at least `route: {receiver: NAME}` and that receiver";
-        Vec::from([whole(alloc::format!("no route provided in config; {advice}"))])
+        Vec::from([file_problem(alloc::format!("no route provided in config; {advice}"))])
     })?;
     let log = Log::default();
     let context = Context::new(rules.mode, origin.directory);
@@ -228,14 +231,14 @@ fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<P
     }
     let mut config = resolve::resolve(&mut file, rules, context.warnings.into_inner())?;
     config.untold = context.untold.into_inner();
-    config.untold.extend(advice::untold(&config, &root));
+    config.untold.extend(advice::undelivered(&config, &root));
     config.document = Some(Arc::new(root));
     Ok(config)
 }
 
 fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
     if bytes.len() > CONFIG_BYTES_MAX {
-        return Err(whole(alloc::format!(
+        return Err(file_problem(alloc::format!(
             "the configuration is too large: {} bytes; the limit is {CONFIG_BYTES_MAX}",
             bytes.len()
         )));
@@ -254,7 +257,7 @@ fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
 }
 
 /// Creates a problem that concerns the file as a whole.
-fn whole(text: String) -> Problem {
+fn file_problem(text: String) -> Problem {
     Problem { line: 1, column: 1, path: String::new(), text }
 }
 

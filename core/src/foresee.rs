@@ -23,20 +23,20 @@
 //! receivers: [{name: team, webhook_configs: [{url: 'http://example/'}]}]";
 //! let config = load_config(text, &Options::default()).expect("it is valid");
 //!
-//! // An alert fires at eight, and nobody ever says that it is over.
+//! // An alert fires at 08:00 and never resolves.
 //! let mut batch = AlertBatch::new();
 //! let labels = Labels::from_pairs([("alertname", "DiskFull")]);
 //! let end = Timestamp::from_parts(1_000_000, 0);
 //! batch.push_labels(&labels, &Labels::empty(), "", (None, Some(Stamp::utc(end))));
-//! let told = foresee(Question {
+//! let sent = foresee(Question {
 //!     happenings: vec![(Duration::ZERO, Input::Call(CallId(1), Call::PostAlerts(batch)))],
 //!     lasts: Duration::from_secs(5 * 3600),
 //!     ..Question::new(config, Timestamp::from_parts(8 * 3600, 0))
 //! });
 //!
-//! let told: Vec<(i64, &str)> = told.iter().map(|it| (it.at.parts().0, &*it.reason)).collect();
+//! let sent: Vec<(i64, &str)> = sent.iter().map(|it| (it.at.parts().0, &*it.reason)).collect();
 //! let repeated = (12 * 3600 + 5 * 60 + 30, "repeat interval elapsed");
-//! assert_eq!(told, [(8 * 3600 + 30, "first notification"), repeated]);
+//! assert_eq!(sent, [(8 * 3600 + 30, "first notification"), repeated]);
 //! ```
 
 pub mod compare;
@@ -197,12 +197,12 @@ impl<W: World> Execute for Outputs<'_, W> {
 /// Returns the result of an output in an environment where receivers accept every notification and
 /// every disk write succeeds. There are no files to read.
 pub fn smoothly(output: Output) -> Option<Input> {
-    let taken = |status| Ok(Answer { status, ..Answer::default() });
+    let accepted = |status| Ok(Answer { status, ..Answer::default() });
     Some(match output {
         Output::Append(append) => Input::Appended(append.id, Ok(())),
         Output::Glob(id, _) => Input::Globbed(id, Ok(Vec::new())),
-        Output::Grpc(id, ..) | Output::Send(id, ..) => Input::Sent(id, taken(200)),
-        Output::Mail(id, ..) => Input::Sent(id, taken(250)),
+        Output::Grpc(id, ..) | Output::Send(id, ..) => Input::Sent(id, accepted(200)),
+        Output::Mail(id, ..) => Input::Sent(id, accepted(250)),
         Output::Read(id, _) => Input::Read(id, Err("there are no files here".into())),
         Output::Record(id, ..) => Input::Recorded(id, Ok(())),
         Output::Resolve(id, _) => Input::Resolved(id, Err("there are no names here".into())),
@@ -223,7 +223,7 @@ pub fn smoothly(output: Output) -> Option<Input> {
 /// [only log](printing).
 #[derive(Clone, Debug, Default)]
 pub struct Ears {
-    /// What they were told, in that order.
+    /// The notifications, in the order sent.
     pub told: Vec<Told>,
     /// The last logged notification, which counts as sent once its success is logged.
     printed: Option<Told>,
@@ -256,8 +256,8 @@ impl Ears {
             }
             // An attempt with nothing to send succeeds too, but logs no notification.
             Event::NotifySuccess { integration, .. } => {
-                let told = self.printed.take().map(|told| Told { integration, ..told });
-                self.told.extend(told);
+                let sent = self.printed.take().map(|sent| Told { integration, ..sent });
+                self.told.extend(sent);
             }
             _ => {}
         }
@@ -281,11 +281,11 @@ impl World for Ears {
 /// `send_resolved`.
 #[must_use]
 pub fn printing(config: Config) -> Config {
-    doing(config, |_, integration| print_of(integration))
+    doing(config, |_, integration| logging_kind(integration))
 }
 
 /// Returns the logging replacement of an integration.
-fn print_of(integration: &Integration) -> Kind {
+fn logging_kind(integration: &Integration) -> Kind {
     Kind::Log(Box::new(LogConfig { send_resolved: integration.send_resolved }))
 }
 
@@ -376,7 +376,7 @@ mod tests {
     };
 
     #[test]
-    fn who_is_told_when_and_why() {
+    fn notifications_have_their_receiver_time_and_reason() {
         let text = b"
 route:
   receiver: a
@@ -397,7 +397,7 @@ receivers:
             Input::Call(CallId(1), Call::PostAlerts(batch))
         };
         let at = Duration::from_secs;
-        let told = foresee(Question {
+        let sent = foresee(Question {
             happenings: vec![
                 (at(4), post("A", "web", 104)),
                 (at(0), post("A", "web", 900)),
@@ -406,7 +406,7 @@ receivers:
             lasts: at(60),
             ..Question::new(config, Timestamp::from_parts(100, 0))
         });
-        let told: Vec<(i64, &str, &str, &str, u64, u64)> = told
+        let sent: Vec<(i64, &str, &str, &str, u64, u64)> = sent
             .iter()
             .map(|it| {
                 let at = it.at.parts().0;
@@ -414,7 +414,7 @@ receivers:
             })
             .collect();
         assert_eq!(
-            told,
+            sent,
             [
                 (102, "a", "webhook[0]", "first notification", 1, 0),
                 (102, "a", "webhook[1]", "first notification", 1, 0),

@@ -12,10 +12,10 @@
 //! ```
 
 pub mod bundle;
-mod choice;
 mod course;
 mod coverage;
 pub(crate) mod detail;
+mod filter;
 mod format;
 mod print;
 mod read;

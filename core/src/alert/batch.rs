@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// How many fingerprints are computed at once.
-pub(super) const ABREAST: usize = 4;
+pub(super) const HASH_LANES: usize = 4;
 
 /// The alerts of one request, in request order.
 #[derive(Clone, Debug, Default)]
@@ -28,7 +28,7 @@ pub struct Posted {
     labels: Range<u32>,
     annotations: Range<u32>,
     generator_url: Range<u32>,
-    /// Computed for [`ABREAST`] alerts at a time; for the last few alerts, on demand.
+    /// Computed for [`HASH_LANES`] alerts at a time; for the last few alerts, on demand.
     fingerprint: Option<Fingerprint>,
     starts_at: Option<Stamp>,
     ends_at: Option<Stamp>,
@@ -87,7 +87,7 @@ impl AlertBatch {
     ) {
         let labels = self.append(|bytes| labels.finish_into(bytes));
         let annotations = self.append(|bytes| annotations.finish_into(bytes));
-        self.note(labels, annotations, generator_url, times, invalid);
+        self.push_encoded(labels, annotations, generator_url, times, invalid);
     }
 
     /// Adds an alert whose label sets are already built.
@@ -100,13 +100,13 @@ impl AlertBatch {
     ) {
         let labels = self.append(|bytes| bytes.extend_from_slice(labels.as_bytes()));
         let annotations = self.append(|bytes| bytes.extend_from_slice(annotations.as_bytes()));
-        self.note(labels, annotations, generator_url, times, None);
+        self.push_encoded(labels, annotations, generator_url, times, None);
     }
 
     /// Computes the fingerprints of the last few alerts, which would otherwise be recomputed each
     /// time the event loop needs them. Call it after the last alert was added.
     pub fn complete(&mut self) {
-        let rest = self.posted.len() % ABREAST;
+        let rest = self.posted.len() % HASH_LANES;
         let first = self.posted.len() - rest;
         for posted in &mut self.posted[first..] {
             posted.fingerprint = Some(Fingerprint(fnv1a(slice(&self.bytes, &posted.labels))));
@@ -149,7 +149,7 @@ impl AlertBatch {
     }
 
     /// Adds an alert whose label sets are in the buffer already.
-    fn note(
+    fn push_encoded(
         &mut self,
         labels: Range<u32>,
         annotations: Range<u32>,
@@ -167,8 +167,8 @@ impl AlertBatch {
             ends_at,
             invalid,
         });
-        if self.posted.len().is_multiple_of(ABREAST)
-            && let Some(last) = self.posted.last_chunk_mut::<ABREAST>()
+        if self.posted.len().is_multiple_of(HASH_LANES)
+            && let Some(last) = self.posted.last_chunk_mut::<HASH_LANES>()
         {
             let texts = last.each_ref().map(|posted| slice(&self.bytes, &posted.labels));
             for (posted, hash) in last.iter_mut().zip(fnv1a_each(texts)) {

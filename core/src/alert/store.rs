@@ -5,7 +5,7 @@ use core::{num::NonZeroU32, ops::Range, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Alert, AlertBatch, PostedRef, batch::ABREAST, limit::NameLimit};
+use super::{Alert, AlertBatch, PostedRef, batch::HASH_LANES, limit::NameLimit};
 use crate::{
     cow,
     hash::{Fingerprint, fnv1a_each, xxh64},
@@ -198,12 +198,12 @@ impl Store {
         let fingerprints = fingerprints(&alerts);
         self.by_fingerprint.reserve(alerts.len());
         for (alert, fingerprint) in alerts.into_iter().zip(fingerprints) {
-            ids.extend(self.put_back(alert, fingerprint, now));
+            ids.extend(self.restore_one(alert, fingerprint, now));
         }
         ids
     }
 
-    fn put_back(
+    fn restore_one(
         &mut self,
         mut alert: Alert,
         fingerprint: Fingerprint,
@@ -244,10 +244,10 @@ impl Store {
     ) -> usize {
         let mut count = 0;
         for index in indexes {
-            let ripe = |entry: &Entry| {
+            let is_collectable = |entry: &Entry| {
                 entry.groups == 0 && entry.alert.is_resolved(now) && !is_used(entry)
             };
-            if self.entries.get(index).is_some_and(ripe) {
+            if self.entries.get(index).is_some_and(is_collectable) {
                 let entry = self.take(AlertId(index));
                 gone(AlertId(index), &entry);
                 count += 1;
@@ -408,7 +408,7 @@ impl Store {
 /// Computes the fingerprints of alerts, several at a time.
 fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
     let mut out = Vec::with_capacity(alerts.len());
-    let (blocks, rest) = alerts.as_chunks::<ABREAST>();
+    let (blocks, rest) = alerts.as_chunks::<HASH_LANES>();
     for block in blocks {
         out.extend(fnv1a_each(block.each_ref().map(|it| it.labels.as_bytes())).map(Fingerprint));
     }
@@ -438,13 +438,13 @@ fn shared_set(packed: &[u8], last: &mut Labels) -> Labels {
 
 /// Classifies the change that new times make to an alert.
 fn change_of(old: &Alert, (start, end, timeout): (Stamp, Stamp, bool), now: Timestamp) -> Change {
-    let was_over = old.is_resolved(now);
-    let is_over = end.at <= now;
-    if old.starts_at != start || old.timeout != timeout || was_over != is_over {
+    let was_resolved = old.is_resolved(now);
+    let is_resolved = end.at <= now;
+    if old.starts_at != start || old.timeout != timeout || was_resolved != is_resolved {
         Change::Life
     } else if old.ends_at == end {
         Change::Nothing
-    } else if is_over || end.at < old.ends_at.at {
+    } else if is_resolved || end.at < old.ends_at.at {
         Change::Life
     } else {
         Change::End
@@ -503,10 +503,10 @@ impl RouteLists {
     /// Returns the shared copy of a list.
     pub fn share(&mut self, routes: &[RouteId]) -> Arc<[RouteId]> {
         match self.0.binary_search_by(|known| (**known).cmp(routes)) {
-            Ok(place) => self.0[place].clone(),
-            Err(place) => {
+            Ok(index) => self.0[index].clone(),
+            Err(index) => {
                 let list: Arc<[RouteId]> = Arc::from(routes);
-                self.0.insert(place, list.clone());
+                self.0.insert(index, list.clone());
                 list
             }
         }
@@ -538,13 +538,13 @@ mod tests {
         store.upsert(&posted, times, now).expect("no limit")
     }
 
-    fn life(store: &Store, id: AlertId) -> (i64, i64) {
+    fn period(store: &Store, id: AlertId) -> (i64, i64) {
         let alert = &store.get(id).expect("stored").alert;
         (alert.starts_at.at.parts().0, alert.ends_at.at.parts().0)
     }
 
     #[test]
-    fn alerts_in_a_row_share_equal_annotations_also_after_a_start() {
+    fn consecutive_alerts_share_equal_annotations_also_after_a_restore() {
         let now = secs(1).at;
         let mut batch = AlertBatch::new();
         for (instance, text) in [("a", "same"), ("b", "same"), ("c", "other")] {
@@ -573,7 +573,7 @@ mod tests {
         let mut store = Store::new(0);
         let Upserted::New(id) = post(&mut store, "a", None, None, 1000) else { panic!("new") };
         assert_eq!(post(&mut store, "a", None, None, 1060), Upserted::Known(id, Change::End));
-        assert_eq!(life(&store, id), (1000, 1360));
+        assert_eq!(period(&store, id), (1000, 1360));
         assert_eq!(post(&mut store, "a", None, None, 1060), Upserted::Known(id, Change::Nothing));
         let ended = post(&mut store, "a", None, Some(1070), 1070);
         assert_eq!(ended, Upserted::Known(id, Change::Life));
@@ -586,21 +586,21 @@ mod tests {
             panic!()
         };
         post(&mut store, "a", None, None, 1060);
-        assert_eq!(life(&store, id), (1000, 9000));
+        assert_eq!(period(&store, id), (1000, 9000));
     }
 
     #[test]
-    fn a_refire_after_the_end_is_a_new_life() {
+    fn firing_again_after_resolution_starts_a_new_period() {
         let mut store = Store::new(0);
         let Upserted::New(id) = post(&mut store, "a", Some(1000), None, 1000) else { panic!() };
         post(&mut store, "a", Some(1000), Some(1100), 1100);
-        assert_eq!(life(&store, id), (1000, 1100));
+        assert_eq!(period(&store, id), (1000, 1100));
         post(&mut store, "a", Some(1200), None, 1200);
-        assert_eq!(life(&store, id), (1200, 1500));
+        assert_eq!(period(&store, id), (1200, 1500));
     }
 
     #[test]
-    fn sweeping_takes_ended_alerts_out_of_groups_only() {
+    fn sweep_removes_only_resolved_alerts_without_a_group() {
         let mut store = Store::new(0);
         let Upserted::New(a) = post(&mut store, "a", Some(1000), Some(1010), 1005) else {
             panic!()
@@ -632,7 +632,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_bucket_refuses_a_newcomer_until_a_member_ends() {
+    fn a_full_bucket_rejects_a_new_alert_until_one_resolves() {
         let mut store = Store::new(1);
         let mut batch = AlertBatch::new();
         for instance in ["1", "2"] {
@@ -648,6 +648,6 @@ mod tests {
         assert!(try_post(&mut store, 0, 1000).is_ok());
         assert_eq!(try_post(&mut store, 1, 1000), Err(Rejected::NameLimit { max: 1 }));
         assert!(try_post(&mut store, 0, 1010).is_ok(), "a known alert is always refreshed");
-        assert!(try_post(&mut store, 1, 1310).is_ok(), "the first has ended by now");
+        assert!(try_post(&mut store, 1, 1310).is_ok(), "the first has resolved by now");
     }
 }

@@ -9,7 +9,7 @@ mod tests;
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{Config, decode, place::find};
+use super::{Config, decode, location::find};
 use crate::{
     client::url,
     id::RouteId,
@@ -29,7 +29,7 @@ use crate::{
 pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
     let text = decode(text).unwrap_or_default();
     let root = yaml::load(&text).ok().flatten();
-    let mut found = look_at(config, root.as_ref()).found;
+    let mut found = lint(config, root.as_ref()).found;
     found.extend(comment::find(&text).into_iter().map(|it| {
         let line = it.line;
         let column = it.column;
@@ -44,25 +44,25 @@ pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
 }
 
 /// Returns the lint warnings which mean that a notification will not be sent.
-pub(super) fn untold(config: &Config, document: &Node) -> Vec<Warning> {
-    look_at(config, Some(document)).untold
+pub(super) fn undelivered(config: &Config, document: &Node) -> Vec<Warning> {
+    lint(config, Some(document)).undelivered
 }
 
-fn look_at<'a>(config: &Config, document: Option<&'a Node>) -> Advisor<'a> {
+fn lint<'a>(config: &Config, document: Option<&'a Node>) -> Linter<'a> {
     let found = Vec::new();
-    let untold = Vec::new();
-    let mut advisor = Advisor { document, found, untold, pairs_left: ADVICE_PAIRS_MAX };
+    let undelivered = Vec::new();
+    let mut linter = Linter { document, found, undelivered, pairs_left: ADVICE_PAIRS_MAX };
     let root = config.tree.root();
-    advisor.route(&config.tree, root, "route", &mut Vec::new());
+    linter.route(&config.tree, root, "route", &mut Vec::new());
     for (i, rule) in config.inhibit_rules.iter().enumerate() {
-        advisor.rule(rule, &format!("inhibit_rules[{i}]"));
+        linter.rule(rule, &format!("inhibit_rules[{i}]"));
     }
     for (i, receiver) in config.receivers.iter().enumerate().filter(|(_, r)| !r.used) {
         let text = format!("receiver {:?} is not used by any route", receiver.name);
-        advisor.advise_untold(&format!("receivers[{i}]"), text);
+        linter.warn_undelivered(&format!("receivers[{i}]"), text);
     }
-    advisor.services(config);
-    advisor
+    linter.services(config);
+    linter
 }
 
 /// Warnings about services that will not deliver notifications, or not to the expected place.
@@ -71,17 +71,17 @@ const CONNECTORS: &str = "Microsoft has retired Teams connectors, so no message 
 const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Management accepts the \
              same requests, so set api_url to the URL of its API integration";
 
-struct Advisor<'d> {
+struct Linter<'d> {
     document: Option<&'d Node>,
     found: Vec<Warning>,
     /// The subset of `found` which means that a notification will not be sent.
-    untold: Vec<Warning>,
+    undelivered: Vec<Warning>,
     /// How many more pairs of routes may be compared.
     pairs_left: usize,
 }
 
-impl Advisor<'_> {
-    fn note(&mut self, path: &str, text: String) {
+impl Linter<'_> {
+    fn warn(&mut self, path: &str, text: String) {
         let node = self.document.and_then(|root| find(root, path));
         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
         self.found.push(Warning(Problem { line, column, path: path.to_owned(), text }));
@@ -96,16 +96,16 @@ impl Advisor<'_> {
                 let path = format!("receivers[{i}].{list}[{index}]");
                 match &integration.kind {
                     Kind::MsTeams(it) if is_at(it.webhook_url.0.expose(), "office.com") => {
-                        self.advise_untold(&path, CONNECTORS.into());
+                        self.warn_undelivered(&path, CONNECTORS.into());
                     }
                     Kind::Opsgenie(it) if is_at(&it.api_url.0, "opsgenie.com") => {
-                        self.note(&path, OPSGENIE.into());
+                        self.warn(&path, OPSGENIE.into());
                     }
                     Kind::Slack(it) if is_at(it.api_url.0.expose(), "hooks.slack.com") => {
                         let url = it.api_url.0.expose();
                         let known = channels.iter().find(|(known, _)| *known == url);
                         if known.is_some_and(|(_, channel)| *channel != it.channel) {
-                            self.note(
+                            self.warn(
                                 &path,
                                 "another receiver uses the same webhook with a different \
                                  channel; the webhook of a Slack app ignores `channel`, so \
@@ -122,28 +122,28 @@ impl Advisor<'_> {
         }
     }
 
-    fn advise_untold(&mut self, path: &str, text: String) {
-        self.note(path, text);
-        self.untold.extend(self.found.last().cloned());
+    fn warn_undelivered(&mut self, path: &str, text: String) {
+        self.warn(path, text);
+        self.undelivered.extend(self.found.last().cloned());
     }
 
-    /// Checks a route and its descendants. `above` holds the matchers of its ancestors.
+    /// Checks a route and its descendants. `inherited` holds the matchers of its ancestors.
     fn route<'a>(
         &mut self,
         tree: &'a Tree,
         route: &'a Route,
         path: &str,
-        above: &mut Vec<&'a Matcher>,
+        inherited: &mut Vec<&'a Matcher>,
     ) {
-        let before = above.len();
-        above.extend(route.matchers.iter());
-        if let Some(why) = logic::contradiction(above) {
-            self.advise_untold(path, format!("no alert can match this route: {why}"));
-            above.truncate(before);
+        let before = inherited.len();
+        inherited.extend(route.matchers.iter());
+        if let Some(why) = logic::contradiction(inherited) {
+            self.warn_undelivered(path, format!("no alert can match this route: {why}"));
+            inherited.truncate(before);
             return;
         }
         for matcher in route.matchers.iter().filter(|matcher| logic::is_always(matcher)) {
-            self.note(
+            self.warn(
                 path,
                 format!(
                     "{matcher} matches every alert, even without the label; use {}=~\".+\" to \
@@ -156,11 +156,11 @@ impl Advisor<'_> {
         for (i, id) in route.children.iter().enumerate() {
             let child = tree.route(*id);
             let child_path = format!("{path}.routes[{i}]");
-            let conditions: Vec<&Matcher> =
-                above.iter().copied().chain(child.matchers.iter()).collect();
-            let taken = self.taken(tree, &route.children[..i], &conditions);
-            match taken {
-                Some(other) => self.advise_untold(
+            let matchers: Vec<&Matcher> =
+                inherited.iter().copied().chain(child.matchers.iter()).collect();
+            let shadowed_by = self.shadowed_by(tree, &route.children[..i], &matchers);
+            match shadowed_by {
+                Some(other) => self.warn_undelivered(
                     &child_path,
                     format!(
                         "this route is never reached: {path}.routes[{other}] matches all of its \
@@ -168,27 +168,27 @@ impl Advisor<'_> {
                          there"
                     ),
                 ),
-                None => self.route(tree, child, &child_path, above),
+                None => self.route(tree, child, &child_path, inherited),
             }
         }
-        above.truncate(before);
+        inherited.truncate(before);
     }
 
     /// Returns the first of the `earlier` routes that shadows a route with these matchers.
-    fn taken(
+    fn shadowed_by(
         &mut self,
         tree: &Tree,
         earlier: &[RouteId],
-        conditions: &[&Matcher],
+        matchers: &[&Matcher],
     ) -> Option<usize> {
         // A route that can never match gets its own warning.
-        if earlier.is_empty() || logic::contradiction(conditions).is_some() {
+        if earlier.is_empty() || logic::contradiction(matchers).is_some() {
             return None;
         }
         self.pairs_left = self.pairs_left.checked_sub(earlier.len())?;
         earlier.iter().position(|id| {
             let other = tree.route(*id);
-            !other.continues && other.matchers.iter().all(|weak| logic::implies(conditions, weak))
+            !other.continues && other.matchers.iter().all(|weak| logic::implies(matchers, weak))
         })
     }
 
@@ -210,7 +210,7 @@ impl Advisor<'_> {
                 format_prometheus(interval),
                 format_prometheus(real),
             );
-            self.note(path, text);
+            self.warn(path, text);
         }
     }
 
@@ -219,7 +219,7 @@ impl Advisor<'_> {
         let target: Vec<&Matcher> = rule.target.iter().collect();
         for (side, matchers) in [("source", &source), ("target", &target)] {
             if let Some(why) = logic::contradiction(matchers) {
-                self.note(path, format!("no alert can match the {side}: {why}"));
+                self.warn(path, format!("no alert can match the {side}: {why}"));
                 return;
             }
         }
@@ -228,7 +228,7 @@ impl Advisor<'_> {
                 "this rule never inhibits: equal lists {name}, but source and target can never \
                  have the same value for it"
             );
-            self.note(path, text);
+            self.warn(path, text);
         }
     }
 }

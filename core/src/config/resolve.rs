@@ -12,14 +12,13 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    Config, OnFailure, Receiver, Rules, Warning, dump,
+    Config, OnFailure, Receiver, Rules, Warning, dump, file_problem,
     raw::{
         File,
         inhibit::{InhibitRule, Side},
         receiver,
         route::Route,
     },
-    whole,
 };
 use crate::{
     inhibit,
@@ -50,12 +49,12 @@ pub(super) fn resolve(
     let intervals = checks.intervals(file);
     let Some(root) = &file.route else {
         let text = "no routes provided; add at least `route: {receiver: NAME}`";
-        checks.problems.push(whole(text.to_owned()));
+        checks.problems.push(file_problem(text.to_owned()));
         return Err(checks.problems);
     };
     checks.root(root);
     checks.route(root, &names, &intervals);
-    checks.stand_ins(file, &names);
+    checks.fallbacks(file, &names);
     if !checks.problems.is_empty() {
         checks.problems.sort_by_key(|problem| (problem.line, problem.column));
         return Err(checks.problems);
@@ -64,7 +63,7 @@ pub(super) fn resolve(
     let tree = Tree::new(draft(root));
     let mut used: BTreeSet<&str> = tree.iter().map(|route| &*route.receiver).collect();
     for name in used.clone() {
-        used.extend(stand_ins(file, name).map(|it| &*it.receiver));
+        used.extend(fallback_chain(file, name).map(|it| &*it.receiver));
     }
     let receivers =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
@@ -209,13 +208,13 @@ impl Checks {
     }
 
     /// Checks that fallback receivers are defined and do not form a cycle.
-    fn stand_ins(&mut self, file: &File, names: &BTreeSet<&str>) {
+    fn fallbacks(&mut self, file: &File, names: &BTreeSet<&str>) {
         for receiver in &file.receivers {
             let Some(on_failure) = &receiver.on_failure else { continue };
             let other = &on_failure.receiver;
             let text = if !names.contains(&**other) {
                 format!("undefined receiver {other:?}; define it under receivers")
-            } else if stand_ins(file, &receiver.name).any(|it| it.receiver == receiver.name) {
+            } else if fallback_chain(file, &receiver.name).any(|it| it.receiver == receiver.name) {
                 let name = &receiver.name;
                 format!(
                     "the fallback receivers form a cycle back to {name:?}; use a different \
@@ -266,7 +265,7 @@ impl Checks {
 }
 
 /// Returns the fallback chain of a receiver: its fallback, the fallback of that one, and so on.
-fn stand_ins<'a>(
+fn fallback_chain<'a>(
     file: &'a File,
     name: &str,
 ) -> impl Iterator<Item = &'a receiver::OnFailure> + use<'a> {
@@ -287,7 +286,7 @@ fn draft(raw: &Route) -> Draft {
     }
     Draft {
         receiver: (!raw.receiver.is_empty()).then(|| Arc::from(&*raw.receiver)),
-        matchers: conditions(&raw.equal, &raw.regex, &raw.matchers),
+        matchers: all_matchers(&raw.equal, &raw.regex, &raw.matchers),
         continues: raw.continues,
         group_by: raw.group_by.as_ref().map(|names| {
             if names.iter().any(|name| name == "...") {
@@ -309,7 +308,7 @@ fn draft(raw: &Route) -> Draft {
 
 /// Combines the three forms of matchers. `match_re` expressions include their anchors in the value,
 /// because route and group keys show them that way.
-fn conditions(
+fn all_matchers(
     equal: &[(String, String)],
     regex: &[(String, String)],
     matchers: &[Matcher],
@@ -325,7 +324,8 @@ fn conditions(
 }
 
 pub(super) fn build_rule(raw: &InhibitRule) -> inhibit::Rule {
-    let side = |side: &Side| Matchers::sorted(conditions(&side.equal, &side.regex, &side.matchers));
+    let side =
+        |side: &Side| Matchers::sorted(all_matchers(&side.equal, &side.regex, &side.matchers));
     inhibit::Rule {
         name: (!raw.name.is_empty()).then(|| Arc::from(&*raw.name)),
         source: side(&raw.source),

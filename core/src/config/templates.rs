@@ -8,9 +8,8 @@ use alloc::{
 };
 
 use super::{
-    Config, ConfigError, Warning, glob,
-    place::{find, find_texts},
-    whole,
+    Config, ConfigError, Warning, file_problem, glob,
+    location::{find, find_texts},
 };
 use crate::{
     client::http::{Auth, TlsConfig},
@@ -75,23 +74,23 @@ impl Config {
             };
             if !is_text {
                 let text = "the file is not valid UTF-8; invalid bytes are replaced with U+FFFD";
-                self.warnings.push(Warning(whole(format!("{}: {text}", file.path))));
+                self.warnings.push(Warning(file_problem(format!("{}: {text}", file.path))));
             }
             set.parse(name, &text).map_err(|error| {
                 let line = error.line(name).unwrap_or(1);
-                let problem = Problem { line, ..whole(error.to_string()) };
+                let problem = Problem { line, ..file_problem(error.to_string()) };
                 ConfigError { file: file.path.clone(), problems: Vec::from([problem]) }
             })?;
         }
-        self.try_receivers(&set, files);
+        self.check_templates(&set, files);
         self.templates = Some(set);
         Ok(self)
     }
 
     /// Warns about failing templates of the receivers in use.
-    fn try_receivers(&mut self, set: &Set, files: &[TemplateFile]) {
+    fn check_templates(&mut self, set: &Set, files: &[TemplateFile]) {
         let document = self.document.take();
-        let elsewhere = self.elsewhere(files);
+        let unmatched_hint = self.unmatched_hint(files);
         let mut trials = Trials::new(set);
         let others = self.untold.len();
         for (i, receiver) in self.receivers.iter().enumerate().filter(|(_, it)| it.used) {
@@ -99,8 +98,9 @@ impl Config {
                 let path =
                     format!("receivers[{i}].{}[{}]", integration.kind.list(), integration.index);
                 for flaw in trials.flaws(&receiver.name, integration) {
-                    let text = flaw_text(&receiver.name, integration, &flaw, &elsewhere);
-                    for (path, node) in places(document.as_deref(), &path, &flaw) {
+                    let text =
+                        describe_failure(&receiver.name, integration, &flaw, &unmatched_hint);
+                    for (path, node) in locations(document.as_deref(), &path, &flaw) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                         let warning = Warning(Problem { line, column, path, text: text.clone() });
                         if flaw.is_certain {
@@ -126,7 +126,7 @@ impl Config {
 
     /// Returns a message suffix that lists the patterns without a matching file, which may explain
     /// an undefined template.
-    fn elsewhere(&self, files: &[TemplateFile]) -> String {
+    fn unmatched_hint(&self, files: &[TemplateFile]) -> String {
         match &*self.unmatched_globs(files) {
             [] => String::new(),
             patterns => {
@@ -192,15 +192,20 @@ pub fn is_undefined_template(error: &str) -> bool {
 }
 
 /// Describes a template error and its effect on notifications.
-fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: &str) -> String {
+fn describe_failure(
+    receiver: &str,
+    integration: &Integration,
+    flaw: &Flaw,
+    unmatched_hint: &str,
+) -> String {
     let Broken { field, error } = &flaw.broken;
     if !flaw.is_certain {
         let kind = integration.name;
         let index = integration.index;
-        let place = if field.is_empty() { String::new() } else { format!(" in {field}") };
+        let location = if field.is_empty() { String::new() } else { format!(" in {field}") };
         return format!(
             "receiver {receiver:?}: rendering a sample notification for {kind}[{index}] \
-             fails{place}: {error}"
+             fails{location}: {error}"
         );
     }
     let end = match flaw.role {
@@ -208,13 +213,13 @@ fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: 
         Role::Beside => "so the notification is sent without it",
         Role::Needed => "so no notification can be sent",
     };
-    let elsewhere = if is_undefined_template(error) { elsewhere } else { "" };
-    format!("receiver {receiver:?}: this template always fails, {end}: {error}{elsewhere}")
+    let unmatched_hint = if is_undefined_template(error) { unmatched_hint } else { "" };
+    format!("receiver {receiver:?}: this template always fails, {end}: {error}{unmatched_hint}")
 }
 
 /// Returns the paths and nodes of the strings that contain the failing template in the integration
 /// at `path`. If no string contains it, returns the node of the whole integration.
-fn places<'a>(
+fn locations<'a>(
     document: Option<&'a Node>,
     path: &str,
     flaw: &Flaw,

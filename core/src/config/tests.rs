@@ -24,7 +24,7 @@ fn the_default_prints_to_the_log() {
 }
 
 #[test]
-fn mistakes_are_collected_and_broken_rules_stand_alone() {
+fn type_errors_are_collected_and_a_validation_error_is_reported_alone() {
     let text = "route:\n  receivr: a\n  continue: maybe\nreceivers:\n- name: a\n  name: b\n";
     assert_eq!(
         error(text),
@@ -38,7 +38,7 @@ fn mistakes_are_collected_and_broken_rules_stand_alone() {
 }
 
 #[test]
-fn text_that_is_no_yaml_is_refused() {
+fn empty_or_undecodable_input_is_rejected() {
     assert!(error("").contains("no route provided in config"));
     assert!(error("# nothing\n").contains("no route provided in config"));
     assert!(error("~").contains("no route provided in config"));

@@ -4,7 +4,7 @@ mod names;
 
 use alloc::{borrow::ToOwned as _, format, string::String, sync::Arc, vec::Vec};
 
-use super::{ConfigError, Origin, invisible, whole};
+use super::{ConfigError, Origin, file_problem, invisible};
 use crate::{
     client::{
         Secret, SecretSource,
@@ -151,7 +151,8 @@ fn read(text: &str, origin: &Origin<'_>) -> Result<GossipTls, Vec<Problem>> {
     if !problems.is_empty() {
         return Err(problems);
     }
-    let missing = |name| one(whole(format!("missing '{name}' entry in the TLS configuration")));
+    let missing =
+        |name| one(file_problem(format!("missing '{name}' entry in the TLS configuration")));
     Ok(GossipTls {
         server: server.ok_or_else(|| missing("tls_server_config"))?,
         client: client.ok_or_else(|| missing("tls_client_config"))?,
@@ -218,7 +219,7 @@ fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
         Ok(())
     })?;
     if cipher_suites.is_empty() && !unspoken.is_empty() && min_version != Some(TlsVersion::Tls13) {
-        let (listed, known) = (unspoken.join(", "), SUITES.spoken.join(", "));
+        let (listed, known) = (unspoken.join(", "), SUITES.supported.join(", "));
         let text = format!("no supported cipher suite in [{listed}]: {OLD_SUITES}; use {known}");
         return Err(at.fail(text));
     }
@@ -261,20 +262,20 @@ fn read_server(at: &At<'_>, context: &Context<'_>) -> Result<ServerTls, Abort> {
 }
 
 /// The values that a list of cipher suites or curves may contain.
-struct Words {
+struct KnownNames {
     what: &'static str,
-    spoken: &'static [&'static str],
+    supported: &'static [&'static str],
     /// The values that Alertmanager supports and campana does not implement.
-    unspoken: &'static [&'static str],
+    unsupported: &'static [&'static str],
 }
 
-/// Why the suites in `SUITES.unspoken` cannot be used.
+/// Why the suites in `SUITES.unsupported` cannot be used.
 const OLD_SUITES: &str = "campana does not support CBC suites and RSA key exchange";
 
 /// The cipher suites, by Go's names.
-const SUITES: Words = Words {
+const SUITES: KnownNames = KnownNames {
     what: "cipher suite",
-    spoken: &[
+    supported: &[
         "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
         "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
         "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
@@ -285,7 +286,7 @@ const SUITES: Words = Words {
         "TLS_AES_256_GCM_SHA384",
         "TLS_CHACHA20_POLY1305_SHA256",
     ],
-    unspoken: &[
+    unsupported: &[
         "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA",
         "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
         "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA",
@@ -298,29 +299,29 @@ const SUITES: Words = Words {
 };
 
 /// The key exchange groups, by Go's names.
-const CURVES: Words = Words {
+const CURVES: KnownNames = KnownNames {
     what: "curve",
-    spoken: &["X25519", "CurveP256", "CurveP384", "CurveP521", "X25519MLKEM768"],
-    unspoken: &[],
+    supported: &["X25519", "CurveP256", "CurveP384", "CurveP521", "X25519MLKEM768"],
+    unsupported: &[],
 };
 
-impl Words {
+impl KnownNames {
     fn read(&self, at: &At<'_>, unspoken: &mut Vec<Arc<str>>) -> Result<Vec<Arc<str>>, Abort> {
-        let mut words = Vec::new();
+        let mut accepted = Vec::new();
         for item in at.texts().unwrap_or_default() {
             let text = item.text().unwrap_or_default();
-            if self.spoken.contains(&text) {
-                words.push(Arc::from(text));
-            } else if self.unspoken.contains(&text) {
+            if self.supported.contains(&text) {
+                accepted.push(Arc::from(text));
+            } else if self.unsupported.contains(&text) {
                 unspoken.push(Arc::from(text));
             } else {
                 let what = self.what;
-                let known = self.spoken.join(", ");
+                let known = self.supported.join(", ");
                 let text = format!("{what} {text:?} is not supported; use one of {known}");
                 return Err(item.fail(text));
             }
         }
-        Ok(words)
+        Ok(accepted)
     }
 }
 
@@ -404,7 +405,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told() {
+    fn invalid_settings_are_reported() {
         let client = "tls_client_config: {insecure_skip_verify: true}\n";
         let server = |keys: &str| error(&format!("{client}tls_server_config: {{{keys}}}"));
         assert!(error("").contains("missing 'tls_server_config'"));

@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told() {
+    fn invalid_settings_are_reported() {
         for (text, part) in [
             ("a: b", "field a not found"),
             ("basic_auth_users: {a: secret}", "not a bcrypt hash"),

@@ -23,8 +23,8 @@ use crate::{
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
 
 /// Returns whether a notification was delivered.
-fn is_taken(told: &Told) -> bool {
-    told.error.is_empty()
+fn is_delivered(notification: &Told) -> bool {
+    notification.error.is_empty()
 }
 
 /// Adds a note if other cluster members sent some notifications; their positions are not known.
@@ -75,7 +75,7 @@ pub(super) fn compare_tallies(
         comparison.changed.push(Changed {
             labels: labels.clone(),
             starts_at: Timestamp::from_micros(starts_at),
-            why: why(new, labels, Timestamp::from_micros(starts_at), &is, unsendable),
+            why: explain(new, labels, Timestamp::from_micros(starts_at), &is, unsendable),
             difference,
             before: names(&was, &is),
             after: names(&is, &was),
@@ -130,7 +130,7 @@ fn differ(was: &Received<'_>, is: &Received<'_>) -> Option<Difference> {
 }
 
 /// Explains where `config` routes an alert, or why the alert is not delivered.
-fn why(
+fn explain(
     config: &Config,
     labels: &Labels,
     at: Timestamp,
@@ -175,25 +175,29 @@ pub struct Verdict {
 }
 
 /// A delivered notification, identified by its time, integration and alerts.
-struct Notice {
+struct Notification {
     at: i64,
     who: String,
     alerts: BTreeSet<String>,
     is_found: bool,
 }
 
-fn notices(past: &Past, since: i64, until: i64) -> Vec<Notice> {
+fn notifications(past: &Past, since: i64, until: i64) -> Vec<Notification> {
     let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
-    let told = events.filter_map(|event| match event.what {
-        What::Told(place) => Some((event.at, &past.told[place as usize])),
+    let sent = events.filter_map(|event| match event.what {
+        What::Told(index) => Some((event.at, &past.told[index as usize])),
         _ => None,
     });
-    told.filter(|(_, told)| is_taken(told))
-        .map(|(at, told)| Notice {
+    sent.filter(|(_, notification)| is_delivered(notification))
+        .map(|(at, notification)| Notification {
             at,
-            who: format!("{}/{}", past.text(told.receiver), past.text(told.integration)),
+            who: format!(
+                "{}/{}",
+                past.text(notification.receiver),
+                past.text(notification.integration)
+            ),
             alerts: past
-                .told_alerts(told)
+                .told_alerts(notification)
                 .iter()
                 .map(|(alert, resolved)| {
                     let state = if *resolved { "resolved " } else { "" };
@@ -219,28 +223,36 @@ pub fn verify(
         gaps.map(|gap| (gap.from - slack).as_micros()..=gap.from.as_micros()).collect();
     let slack = i64::try_from(slack.as_micros()).unwrap_or(i64::MAX);
     let (since, until) = (since.as_micros(), until.as_micros());
-    let mut then = notices(then, since + slack, until - slack);
-    let mut now = notices(replayed, since, until);
+    let mut then = notifications(then, since + slack, until - slack);
+    let mut now = notifications(replayed, since, until);
     let mut verdict = Verdict { told: then.len(), ..Verdict::default() };
     // The replayed notifications with the same integration and alerts, in chronological order.
-    let mut alike: BTreeMap<(String, BTreeSet<String>), Vec<usize>> = BTreeMap::new();
-    for (place, notice) in now.iter().enumerate() {
-        alike.entry((notice.who.clone(), notice.alerts.clone())).or_default().push(place);
+    let mut identical: BTreeMap<(String, BTreeSet<String>), Vec<usize>> = BTreeMap::new();
+    for (index, notification) in now.iter().enumerate() {
+        identical
+            .entry((notification.who.clone(), notification.alerts.clone()))
+            .or_default()
+            .push(index);
     }
-    for notice in &mut then {
-        let Some(places) = alike.get(&(notice.who.clone(), notice.alerts.clone())) else {
+    for notification in &mut then {
+        let Some(indexes) = identical.get(&(notification.who.clone(), notification.alerts.clone()))
+        else {
             continue;
         };
-        let first = places.partition_point(|place| now[*place].at < notice.at - slack);
-        let near = places[first..].iter().take_while(|place| now[**place].at <= notice.at + slack);
-        let free = near.filter(|place| !now[**place].is_found);
-        if let Some(place) = free.min_by_key(|place| (now[**place].at - notice.at).abs()).copied() {
-            (now[place].is_found, notice.is_found) = (true, true);
+        let first = indexes.partition_point(|index| now[*index].at < notification.at - slack);
+        let near =
+            indexes[first..].iter().take_while(|index| now[**index].at <= notification.at + slack);
+        let free = near.filter(|index| !now[**index].is_found);
+        if let Some(index) =
+            free.min_by_key(|index| (now[**index].at - notification.at).abs()).copied()
+        {
+            (now[index].is_found, notification.is_found) = (true, true);
             verdict.same += 1;
         }
     }
-    now.retain(|notice| !unknown.iter().any(|span| span.contains(&notice.at)));
-    let inner = |it: &&Notice| (since + slack..=until - slack).contains(&it.at) && !it.is_found;
+    now.retain(|notification| !unknown.iter().any(|span| span.contains(&notification.at)));
+    let inner =
+        |it: &&Notification| (since + slack..=until - slack).contains(&it.at) && !it.is_found;
     let mut differences: Vec<(i64, String)> = Vec::new();
     for (list, what) in [(&then, "only in history"), (&now, "only in the replay")] {
         differences.extend(list.iter().filter(inner).map(|it| {

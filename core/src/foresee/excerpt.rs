@@ -259,24 +259,24 @@ fn write_state(writer: &mut Writer, now: Timestamp, view: &View) {
     writer.whole(now);
 }
 
-fn write_notification(writer: &mut Writer, now: Timestamp, past: &Past, told: &Told) {
+fn write_notification(writer: &mut Writer, now: Timestamp, past: &Past, notification: &Told) {
     let mut alerts = Vec::new();
-    for (alert, is_resolved) in past.told_alerts(told) {
+    for (alert, is_resolved) in past.told_alerts(notification) {
         let (alert, hash) = recorded_alert(past, *alert, Text::default(), now);
         writer.alert(&alert, hash);
         alerts.push((hash, *is_resolved));
     }
     let words = Words {
-        receiver: &past.text(told.receiver),
-        integration: &past.text(told.integration),
-        group_key: &past.text(told.group_key),
-        reason: &past.text(told.reason),
-        error: &clean_error(&past.text(told.error)),
-        attempts: told.attempts,
-        took_us: told.took_us,
+        receiver: &past.text(notification.receiver),
+        integration: &past.text(notification.integration),
+        group_key: &past.text(notification.group_key),
+        reason: &past.text(notification.reason),
+        error: &clean_error(&past.text(notification.error)),
+        attempts: notification.attempts,
+        took_us: notification.took_us,
     };
-    if told.outcome != Outcome::default() {
-        writer.detail(now, &Detail::Outcome(told.outcome));
+    if notification.outcome != Outcome::default() {
+        writer.detail(now, &Detail::Outcome(notification.outcome));
     }
     writer.told(now, &words, alerts.into_iter());
 }

@@ -12,7 +12,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use self::world::{Findings, Then};
+use self::world::{Findings, ReplayWorld};
 use super::{Run, undisturbed};
 use crate::{
     alert::Alert,
@@ -84,7 +84,7 @@ fn options_of(restart: &Restart) -> Options {
 /// A replay in progress, through one configuration or through the recorded ones.
 #[derive(Debug)]
 pub struct Replay {
-    run: Run<Then>,
+    run: Run<ReplayWorld>,
     script: Arc<Script>,
     /// The index of the next step.
     next: usize,
@@ -102,7 +102,7 @@ fn start_node(
     now: Now,
     (restart, saved): (&Restart, Saved),
     fixed: Option<&Config>,
-    world: &Then,
+    world: &ReplayWorld,
 ) -> Result<Node, String> {
     let options = options_of(restart);
     let config = match fixed {
@@ -150,7 +150,7 @@ impl Replay {
 
     /// Starts a script. The node's first turn runs when the replay is played.
     pub(super) fn of(script: Arc<Script>, fixed: Option<Config>) -> Result<Self, String> {
-        let (world, first) = (Then::new(&script), &script.first);
+        let (world, first) = (ReplayWorld::new(&script), &script.first);
         let now = Now { instant: FIRST, wall: first.wall };
         let node = start_node(now, (first, first.saved.clone()), fixed.as_ref(), &world)?;
         let run = Run { node, world, now, inputs: VecDeque::from([Input::Timeout]) };
@@ -412,17 +412,17 @@ mod tests {
 
     /// Receivers that respond with a delay, and a disk.
     #[derive(Default)]
-    struct Slow(Then, u64);
+    struct SlowReceivers(ReplayWorld, u64);
 
-    impl World for Slow {
+    impl World for SlowReceivers {
         fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
             let Output::Send(id, ..) = output else { return self.0.carry_out(now, output) };
-            self.0.asked += 1;
+            self.0.requests += 1;
             // From 3 to 400 ms.
             self.1 = self.1.wrapping_mul(0x5851_F42D_4C95_7F2D).wrapping_add(0x1405_7B7E_F767_814F);
             let took = Duration::from_millis([3, 20, 90, 400][(self.1 >> 62) as usize]);
             let answer = Input::Sent(id, Ok(Answer { status: 200, ..Answer::default() }));
-            self.0.answers.insert((now.instant + took, self.0.asked), answer);
+            self.0.responses.insert((now.instant + took, self.0.requests), answer);
             None
         }
 
@@ -437,7 +437,7 @@ mod tests {
 
     /// Alerts fire and resolve while notifications for their groups are in flight.
     #[test]
-    fn what_came_while_a_group_was_told_is_replayed_as_it_was() {
+    fn posts_during_a_notification_are_replayed_exactly() {
         let text = b"
 route: {receiver: a, group_by: [alertname], group_wait: 1s, group_interval: 2s}
 receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]}]
@@ -454,20 +454,24 @@ receivers: [{name: a, webhook_configs: [{url: 'http://h/'}, {url: 'http://h/2'}]
             saved: Saved { history: Some(Vec::new()), ..Saved::default() },
             seed: Seed::from_number(1),
         };
-        let mut run = Run::begin(Now { instant: FIRST, wall }, start, Slow::default());
-        let mut drawn: u64 = 7;
-        let mut draw = |below: u64| {
-            drawn = drawn.wrapping_mul(0x5851_F42D_4C95_7F2D).wrapping_add(0x1405_7B7E_F767_814F);
-            (drawn >> 33) % below
+        let mut run = Run::begin(Now { instant: FIRST, wall }, start, SlowReceivers::default());
+        let mut rng_state: u64 = 7;
+        let mut random = |below: u64| {
+            rng_state =
+                rng_state.wrapping_mul(0x5851_F42D_4C95_7F2D).wrapping_add(0x1405_7B7E_F767_814F);
+            (rng_state >> 33) % below
         };
         for _ in 0..4000 {
-            let until = run.now.instant + Duration::from_millis(1 + draw(300));
+            let until = run.now.instant + Duration::from_millis(1 + random(300));
             run.play_until(until);
-            let name = format!("A{}", draw(4));
+            let name = format!("A{}", random(4));
             let labels =
-                Labels::from_pairs([("alertname", &*name), ("n", ["1", "2"][draw(2) as usize])]);
-            let ends =
-                if draw(2) == 0 { run.now.wall } else { run.now.wall + Duration::from_secs(3600) };
+                Labels::from_pairs([("alertname", &*name), ("n", ["1", "2"][random(2) as usize])]);
+            let ends = if random(2) == 0 {
+                run.now.wall
+            } else {
+                run.now.wall + Duration::from_secs(3600)
+            };
             let mut batch = AlertBatch::new();
             batch.push_labels(&labels, &Labels::empty(), "", (None, Some(Stamp::utc(ends))));
             run.input(Input::Call(CallId(1), Call::PostAlerts(batch)));

@@ -21,22 +21,22 @@ use crate::{
 
 /// Returns, as JSON, the effect of a new configuration on groups and receivers. Only the effects of
 /// the change itself are listed, not notifications that are due anyway.
-pub fn answer(rehearsal: Rehearsal) -> String {
-    let Rehearsal { view, options, config } = rehearsal;
+pub fn answer(dry_run: Rehearsal) -> String {
+    let Rehearsal { view, options, config } = dry_run;
     let options = Arc::new(undisturbed(&options));
     let before = Arc::new(printing((*view.config).clone()));
     let node = Node::fork(&view, options.clone(), before.clone());
     let change = node.compare_groups(&config);
-    let due = told(node, &view, None);
+    let due = flush_all(node, &view, None);
     let after = Arc::new(printing((*config).clone()));
-    let told = told(Node::fork(&view, options, before), &view, Some(after));
-    let caused = caused(&view, &config, &change, &due, told);
+    let sent = flush_all(Node::fork(&view, options, before), &view, Some(after));
+    let caused = caused(&view, &config, &change, &due, sent);
     report(&view, &config, &change, &caused)
 }
 
 /// Returns the notifications that a node sends if every group flushes now, after applying `config`
 /// if one is given.
-fn told(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> {
+fn flush_all(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> {
     let mut run = Run::of(view.at, node, Ears::default());
     // Growing a large list may make the allocator copy it while other threads wait for memory.
     run.world.told.reserve(view.groups.len());
@@ -54,23 +54,23 @@ fn caused(
     config: &Config,
     change: &Change,
     due: &[Told],
-    mut told: Vec<Told>,
+    mut sent: Vec<Told>,
 ) -> Vec<Told> {
     let due: BTreeSet<(&str, &str, &str)> =
         due.iter().map(|it| (&*it.receiver, &*it.integration, &*it.group_key)).collect();
     // The current key of each surviving group, by its new key.
-    let goes_on = change.kept.iter().chain(&change.rekeyed);
-    let names: BTreeMap<String, &str> = goes_on
+    let surviving = change.kept.iter().chain(&change.rekeyed);
+    let names: BTreeMap<String, &str> = surviving
         .filter_map(|next| {
             let old = view.groups.get(next.id?.0)?;
             Some((config.tree.route(next.route).group_key(&next.labels), &*old.key))
         })
         .collect();
-    told.retain(|it| {
+    sent.retain(|it| {
         let name = names.get(&*it.group_key);
         name.is_none_or(|old| !due.contains(&(&*it.receiver, &*it.integration, old)))
     });
-    told
+    sent
 }
 
 fn report(view: &View, config: &Config, change: &Change, caused: &[Told]) -> String {
@@ -97,12 +97,12 @@ fn report(view: &View, config: &Config, change: &Change, caused: &[Told]) -> Str
             json.text("groupKey", &group.key);
             json.number("alerts", group.members.len());
         });
-        list(json, "notifications", caused, |json, told| {
-            json.text("receiver", &told.receiver);
-            json.text("integration", &told.integration);
-            json.text("groupKey", &told.group_key);
-            json.text("reason", &told.reason);
-            json.number("alerts", told.firing + told.resolved);
+        list(json, "notifications", caused, |json, sent| {
+            json.text("receiver", &sent.receiver);
+            json.text("integration", &sent.integration);
+            json.text("groupKey", &sent.group_key);
+            json.text("reason", &sent.reason);
+            json.number("alerts", sent.firing + sent.resolved);
         });
         json.number("warningsCount", config.warnings.len());
         json.key("warnings");

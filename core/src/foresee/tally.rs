@@ -115,12 +115,15 @@ impl Tally {
         all.filter(|(_, it)| it.ended_at.is_none_or(|at| at >= self.since))
     }
 
-    fn add_notification(&mut self, past: &Past, told: &Told, at: i64) {
-        let is_repeat = past.text(told.reason) == Reason::RepeatIntervalElapsed.as_str();
-        if !told.error.is_empty() || at > self.until && is_repeat {
+    fn add_notification(&mut self, past: &Past, notification: &Told, at: i64) {
+        let is_repeat = past.text(notification.reason) == Reason::RepeatIntervalElapsed.as_str();
+        if !notification.error.is_empty() || at > self.until && is_repeat {
             return;
         }
-        let slot = self.slot((past.text(told.receiver).into(), past.text(told.integration).into()));
+        let slot = self.slot((
+            past.text(notification.receiver).into(),
+            past.text(notification.integration).into(),
+        ));
         if at >= self.since {
             let counts = &mut self.slots[slot].1;
             if (6..22).contains(&at.div_euclid(3_600_000_000).rem_euclid(24)) {
@@ -130,7 +133,9 @@ impl Tally {
             }
         }
         // An alert that was due is delivered as firing even after it has resolved.
-        for (alert, _) in past.told_alerts(told).iter().filter(|(_, is_resolved)| !is_resolved) {
+        for (alert, _) in
+            past.told_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
+        {
             if let Some(episode) = self.latest(&past.alerts[*alert as usize].0) {
                 episode.receive(slot, at);
             }

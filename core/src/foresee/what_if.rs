@@ -118,7 +118,7 @@ impl Job {
             return Ok(Some(self.report(Comparison::default())));
         }
         for (replay, tally) in &mut self.sides {
-            let is_done = play_part(replay, self.tail.unwrap_or_default()).map_err(unreadable)?;
+            let is_done = run_step(replay, self.tail.unwrap_or_default()).map_err(unreadable)?;
             if is_done && self.tail.is_some() {
                 replay.stop();
             }
@@ -167,7 +167,7 @@ impl Job {
 }
 
 /// Runs a replay for a few tenths of a second of CPU time. Returns whether it has ended.
-fn play_part(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
+fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
     let mut work = 0;
     while work < REPLAY_STOPS {
         // A stop can flush every alert, and each stop can add alerts.
@@ -193,27 +193,27 @@ fn time_to_send(replay: &Replay) -> Duration {
 
 /// A job on a server.
 #[derive(Debug)]
-struct Limited {
+struct ServerJob {
     job: Job,
     budget: Budget,
 }
 
 /// Starts a job on a server: reads the history and both configurations.
-pub fn begin(asked: WhatIf) -> Parted {
-    match Limited::new(asked) {
-        Ok(limited) => Parted::GoesOn(0.0, Box::new(limited)),
+pub fn begin(request: WhatIf) -> Parted {
+    match ServerJob::new(request) {
+        Ok(job) => Parted::GoesOn(0.0, Box::new(job)),
         Err(error) => Parted::Ended(Err(error)),
     }
 }
 
-impl Limited {
-    fn new(asked: WhatIf) -> Result<Self, String> {
-        let config = read_config(asked.config.as_bytes(), &asked.options)?;
+impl ServerJob {
+    fn new(request: WhatIf) -> Result<Self, String> {
+        let config = read_config(request.config.as_bytes(), &request.options)?;
         // A request must not make the server read files.
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
-        let budget = Budget::new(asked.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
-        let period = Period { since: asked.since, until: asked.until };
-        let past = Past::read(asked.files);
+        let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
+        let period = Period { since: request.since, until: request.until };
+        let past = Past::read(request.files);
         let job = Job::prepare(&past, candidate, period, Budget::check_state)?;
         Ok(Self { job, budget })
     }
@@ -224,7 +224,7 @@ impl Limited {
     }
 }
 
-impl Part for Limited {
+impl Part for ServerJob {
     fn go_on(mut self: Box<Self>) -> Parted {
         match self.step() {
             Ok(None) => Parted::GoesOn(self.job.progress(), self),

@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn files_come_out_as_they_went_in() {
+    fn files_round_trip() {
         let files = [("a".into(), b"x".to_vec()), ("b".into(), Vec::new())];
         let packed = pack(&files);
         assert_eq!(unpack(&packed).as_deref(), Ok(&files[..]));

@@ -59,32 +59,32 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
                 time(json, "endsAt", ended_at);
                 json.truth("said", how != End::Silent);
             }
-            What::Told(place) => {
-                let told = &past.told[place as usize];
-                json.text("receiver", &past.text(told.receiver));
-                json.text("integration", &past.text(told.integration));
-                json.text("groupKey", &past.text(told.group_key));
-                json.truth("delivered", told.error.is_empty());
-                if told.is_by_peer() {
+            What::Told(index) => {
+                let notification = &past.told[index as usize];
+                json.text("receiver", &past.text(notification.receiver));
+                json.text("integration", &past.text(notification.integration));
+                json.text("groupKey", &past.text(notification.group_key));
+                json.truth("delivered", notification.error.is_empty());
+                if notification.is_by_peer() {
                     json.truth("peer", true);
                 }
-                if told.error.is_empty() {
-                    json.text("reason", &past.text(told.reason));
+                if notification.error.is_empty() {
+                    json.text("reason", &past.text(notification.reason));
                 } else {
-                    json.text("error", &past.text(told.error));
+                    json.text("error", &past.text(notification.error));
                 }
-                json.number("attempts", told.attempts);
-                json.number("milliseconds", told.took_us / 1000);
+                json.number("attempts", notification.attempts);
+                json.number("milliseconds", notification.took_us / 1000);
                 json.key("alerts");
-                json.list(past.told_alerts(told), |json, (id, resolved)| {
+                json.list(past.told_alerts(notification), |json, (id, resolved)| {
                     json.object(|json| {
                         alert(json, past, *id);
                         json.text("status", if *resolved { "resolved" } else { "firing" });
                     });
                 });
             }
-            What::Silence(place, _) => {
-                let silence = &past.silences[place as usize];
+            What::Silence(index, _) => {
+                let silence = &past.silences[index as usize];
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);
                 json.text("comment", &silence.comment);
@@ -109,24 +109,27 @@ pub fn event_json(json: &mut Json, past: &Past, event: &Event) {
 }
 
 /// Writes one firing episode of an alert as an object.
-pub fn problem_json(json: &mut Json, past: &Past, problem: &Problem) {
+pub fn problem_json(json: &mut Json, past: &Past, episode: &Problem) {
     json.object(|json| {
-        alert(json, past, problem.alert);
-        json.map("annotations", past.words(problem.words).iter());
-        time(json, "startsAt", problem.starts_at);
-        if let Some(ended_at) = problem.ended_at {
+        alert(json, past, episode.alert);
+        json.map("annotations", past.words(episode.words).iter());
+        time(json, "startsAt", episode.starts_at);
+        if let Some(ended_at) = episode.ended_at {
             time(json, "endsAt", ended_at);
         }
-        json.number("notifications", problem.told.len());
-        json.number("failed", problem.failed);
-        let mut receivers: alloc::vec::Vec<_> =
-            problem.told.iter().map(|told| past.text(past.told[*told as usize].receiver)).collect();
+        json.number("notifications", episode.told.len());
+        json.number("failed", episode.failed);
+        let mut receivers: alloc::vec::Vec<_> = episode
+            .told
+            .iter()
+            .map(|notification| past.text(past.told[*notification as usize].receiver))
+            .collect();
         receivers.sort();
         receivers.dedup();
         json.texts("receivers", receivers.iter().map(|name| &**name));
         json.key("silences");
-        json.list(&problem.silences, |json, place| {
-            let silence = &past.silences[*place as usize];
+        json.list(&episode.silences, |json, index| {
+            let silence = &past.silences[*index as usize];
             json.object(|json| {
                 json.text("id", &silence.id.0);
                 json.text("createdBy", &silence.created_by);

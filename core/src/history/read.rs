@@ -5,9 +5,9 @@ use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec
 use core::time::Duration;
 
 use super::{
-    choice::Choice,
     coverage::FileSpan,
     detail::{Detail, Outcome, State},
+    filter::AlertFilter,
     format::{End, Life, Reader, began, is_torn, next_block, tag},
     number_of,
     search::Asked,
@@ -217,28 +217,28 @@ impl Past {
     }
 
     /// Reads the part of the files that a query needs, omitting other alerts and later files.
-    pub fn read_about(mut files: Vec<(String, Vec<u8>)>, asked: &Asked) -> Self {
-        if let Some(until) = asked.until {
+    pub fn read_about(mut files: Vec<(String, Vec<u8>)>, query: &Asked) -> Self {
+        if let Some(until) = query.until {
             let until = until.as_micros();
             // The first later file shows whether there is a gap before it.
             let later = files.iter().rposition(|(_, it)| began(it).is_ok_and(|at| at <= until));
             files.truncate(later.map_or(1, |last| last + 2));
         }
-        Self::default().with(files, Choice::new(asked))
+        Self::default().with(files, AlertFilter::new(query))
     }
 
-    fn with(mut self, files: Vec<(String, Vec<u8>)>, mut choice: Option<Choice<'_>>) -> Self {
+    fn with(mut self, files: Vec<(String, Vec<u8>)>, mut filter: Option<AlertFilter<'_>>) -> Self {
         for (name, bytes) in files {
-            self.file(&name, bytes, &mut choice);
+            self.file(&name, bytes, &mut filter);
         }
         self
     }
 
     /// Resolves a string reference.
     pub fn text(&self, text: Text) -> Cow<'_, str> {
-        let place = (text.number as usize).checked_sub(1);
+        let index = (text.number as usize).checked_sub(1);
         let tables = self.tables.get(text.file as usize);
-        match place.zip(tables).and_then(|(place, tables)| tables.texts.get(place)) {
+        match index.zip(tables).and_then(|(index, tables)| tables.texts.get(index)) {
             Some((from, to)) => {
                 String::from_utf8_lossy(&self.files[text.file as usize][*from..*to])
             }
@@ -256,8 +256,8 @@ impl Past {
     }
 
     /// Returns the alerts of a notification, each with whether it was resolved.
-    pub fn told_alerts(&self, told: &Told) -> &[(u32, bool)] {
-        &self.told_alerts[told.alerts.0 as usize..told.alerts.1 as usize]
+    pub fn told_alerts(&self, notification: &Told) -> &[(u32, bool)] {
+        &self.told_alerts[notification.alerts.0 as usize..notification.alerts.1 as usize]
     }
 
     /// Returns whether an event only changes the annotations of an alert that is firing already.
@@ -308,25 +308,25 @@ impl Past {
     fn each_pair(&self, file: usize, set: u32, mut take: impl FnMut(&[u8], &[u8])) {
         let Some(tables) = self.tables.get(file) else { return };
         let bytes = &self.files[file];
-        let place = (set as usize).checked_sub(1);
-        let Some((from, to)) = place.and_then(|place| tables.sets.get(place)) else { return };
+        let index = (set as usize).checked_sub(1);
+        let Some((from, to)) = index.and_then(|index| tables.sets.get(index)) else { return };
         for pair in &tables.set_pairs[*from..*to] {
-            let place = (*pair as usize).checked_sub(1);
-            if let Some([name, value]) = place.and_then(|place| tables.pairs.get(place)) {
+            let index = (*pair as usize).checked_sub(1);
+            if let Some([name, value]) = index.and_then(|index| tables.pairs.get(index)) {
                 take(&bytes[name.0..name.1], &bytes[value.0..value.1]);
             }
         }
     }
 
-    fn file(&mut self, name: &str, bytes: Vec<u8>, choice: &mut Option<Choice<'_>>) {
+    fn file(&mut self, name: &str, bytes: Vec<u8>, filter: &mut Option<AlertFilter<'_>>) {
         let began = match began(&bytes) {
             Ok(began) => Timestamp::from_micros(began),
             Err(error) => return self.problems.push(format!("{name}: {error}")),
         };
         let known_problems = self.problems.len();
         self.spans.push(FileSpan::new(name.rsplit('/').next().and_then(number_of), began));
-        if let Some(choice) = choice {
-            choice.begin_file();
+        if let Some(filter) = filter {
+            filter.begin_file();
         }
         let file = self.files.len();
         self.files.push(bytes);
@@ -340,7 +340,7 @@ impl Past {
         while let Some(records) = next_block(&mut rest) {
             let mut reader = Reader::new(records);
             while !reader.is_done() {
-                self.record(&bytes, &mut reader, (&mut time, &mut late), &mut scratch, choice);
+                self.record(&bytes, &mut reader, (&mut time, &mut late), &mut scratch, filter);
             }
             if reader.is_broken() {
                 self.problems.push(format!(
@@ -379,18 +379,18 @@ impl Past {
         reader: &mut Reader<'_>,
         (time, late): (&mut i64, &mut u64),
         scratch: &mut Vec<u8>,
-        choice: &mut Option<Choice<'_>>,
+        filter: &mut Option<AlertFilter<'_>>,
     ) {
         let file = self.tables.len() - 1;
         let tables = &mut self.tables[file];
         // Returns the byte range of a slice of the file.
-        let place = |part: &[u8]| {
+        let range_of = |part: &[u8]| {
             let from = part.as_ptr() as usize - bytes.as_ptr() as usize;
             if part.is_empty() { (0, 0) } else { (from, from + part.len()) }
         };
         let text = |number: u32| Text { file: file as u32, number };
         let known = |alerts: &[u32], number: u32| {
-            let alert = (number as usize).checked_sub(1).and_then(|place| alerts.get(place));
+            let alert = (number as usize).checked_sub(1).and_then(|index| alerts.get(index));
             alert.copied().filter(|alert| *alert != OTHER)
         };
         let (at, span) = (Timestamp::from_micros, &mut self.spans[file]);
@@ -410,10 +410,10 @@ impl Past {
                 let is_text = |part: &&[u8]| core::str::from_utf8(part).is_ok();
                 let [name, value] = [reader.bytes(), reader.bytes()];
                 let pair = [name, value].map(|part| if is_text(&part) { part } else { b"" });
-                if let Some(choice) = choice {
-                    choice.pair(pair[0], pair[1]);
+                if let Some(filter) = filter {
+                    filter.pair(pair[0], pair[1]);
                 }
-                tables.pairs.push(pair.map(place));
+                tables.pairs.push(pair.map(range_of));
                 return;
             }
             tag::SET => {
@@ -428,7 +428,7 @@ impl Past {
                 return;
             }
             tag::TEXT => {
-                tables.texts.push(place(reader.bytes()));
+                tables.texts.push(range_of(reader.bytes()));
                 return;
             }
             tag::ALERT => {
@@ -441,7 +441,7 @@ impl Past {
                     let pair = tables.pairs.get((pair as usize).checked_sub(1)?)?;
                     Some(pair.map(|(from, to)| &bytes[from..to]))
                 };
-                if choice.as_mut().is_some_and(|choice| !choice.takes(pairs, texts)) {
+                if filter.as_mut().is_some_and(|filter| !filter.selects(pairs, texts)) {
                     tables.alerts.push(OTHER);
                     return;
                 }
@@ -492,7 +492,7 @@ impl Past {
                     }
                 }
                 let alerts = (from, self.told_alerts.len() as u32);
-                if choice.is_some() && alerts.0 == alerts.1 {
+                if filter.is_some() && alerts.0 == alerts.1 {
                     return;
                 }
                 self.told.push(Told {

@@ -25,8 +25,8 @@ impl Recent {
 
     /// Returns the number of a hash.
     pub(super) fn get(&mut self, hash: u64) -> Option<u32> {
-        let place = self.place(hash);
-        let bucket = self.buckets.get_mut(place)?;
+        let bucket_index = self.bucket_index(hash);
+        let bucket = self.buckets.get_mut(bucket_index)?;
         let found = bucket.iter().position(|(known, number)| *known == hash && *number > 0)?;
         bucket[..=found].rotate_right(1);
         Some(bucket[0].1)
@@ -37,13 +37,13 @@ impl Recent {
         if self.buckets.is_empty() {
             self.buckets.resize(self.count, Bucket::default());
         }
-        let place = self.place(hash);
-        let bucket = &mut self.buckets[place];
+        let bucket_index = self.bucket_index(hash);
+        let bucket = &mut self.buckets[bucket_index];
         bucket.rotate_right(1);
         bucket[0] = (hash, number);
     }
 
-    const fn place(&self, hash: u64) -> usize {
+    const fn bucket_index(&self, hash: u64) -> usize {
         hash as usize & (self.count - 1)
     }
 }
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_used_stays() {
+    fn recently_used_entries_are_kept() {
         let mut recent = Recent::new(2);
         assert_eq!(recent.get(0), None);
         for n in 1..=100u32 {

@@ -453,9 +453,9 @@ impl<'a> Builder<'a> {
                 Action::Step(Step::Clock(by))
             }
             What::Told(index) => {
-                let told = &past.told[index as usize];
-                self.had_peers |= told.is_by_peer();
-                if let Some(failure) = self.responses.notification(past, now, told) {
+                let notification = &past.told[index as usize];
+                self.had_peers |= notification.is_by_peer();
+                if let Some(failure) = self.responses.notification(past, now, notification) {
                     self.push_now(failure.until, Action::Recover(Box::new(failure)));
                 }
                 return;

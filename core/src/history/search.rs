@@ -96,12 +96,12 @@ impl What {
 }
 
 /// Returns whether a string contains all `words`, which must be lowercase.
-fn holds(text: &str, words: &[String]) -> bool {
+fn contains_words(text: &str, words: &[String]) -> bool {
     words.iter().all(|word| holds_word(text.as_bytes(), word.as_bytes()))
 }
 
 /// Returns whether labels contain all `words`: in a name, in a value, or as `name=value`.
-fn have(labels: &Labels, words: &[String]) -> bool {
+fn labels_contain_words(labels: &Labels, words: &[String]) -> bool {
     words.iter().all(|word| {
         let has = |text: &[u8]| holds_word(text, word.as_bytes());
         labels.iter_bytes().any(|(name, value)| {
@@ -112,31 +112,31 @@ fn have(labels: &Labels, words: &[String]) -> bool {
 
 impl Past {
     /// Returns, for each alert, whether the query selects it.
-    fn chosen(&self, asked: &Asked) -> Vec<bool> {
-        let is_chosen = |(labels, _): &(Labels, Text)| {
-            asked.matches(labels)
-                && asked.fingerprint.is_none_or(|it| labels.fingerprint().0 == it)
-                && have(labels, &asked.words)
+    fn selected(&self, query: &Asked) -> Vec<bool> {
+        let is_selected = |(labels, _): &(Labels, Text)| {
+            query.matches(labels)
+                && query.fingerprint.is_none_or(|it| labels.fingerprint().0 == it)
+                && labels_contain_words(labels, &query.words)
         };
-        self.alerts.iter().map(is_chosen).collect()
+        self.alerts.iter().map(is_selected).collect()
     }
 
-    fn is_for(&self, told: &Told, asked: &Asked, chosen: &[bool]) -> bool {
-        let receiver = || self.text(told.receiver);
-        asked.receiver.as_ref().is_none_or(|it| it.is_match(receiver().as_bytes()))
-            && (self.told_alerts(told).iter().any(|(alert, _)| chosen[*alert as usize])
-                || asked.matchers.is_empty()
-                    && asked.fingerprint.is_none()
-                    && holds(&receiver(), &asked.words))
+    fn is_for(&self, notification: &Told, query: &Asked, selected: &[bool]) -> bool {
+        let receiver = || self.text(notification.receiver);
+        query.receiver.as_ref().is_none_or(|it| it.is_match(receiver().as_bytes()))
+            && (self.told_alerts(notification).iter().any(|(alert, _)| selected[*alert as usize])
+                || query.matchers.is_empty()
+                    && query.fingerprint.is_none()
+                    && contains_words(&receiver(), &query.words))
     }
 
     /// Returns the events that match a query, oldest first. The limit keeps the newest.
-    pub fn select(&self, asked: &Asked) -> Vec<&Event> {
-        let chosen = self.chosen(asked);
-        let (since, until) = asked.span();
-        let is_about_alerts = asked.is_about_some() || asked.receiver.is_some();
+    pub fn select(&self, query: &Asked) -> Vec<&Event> {
+        let selected = self.selected(query);
+        let (since, until) = query.span();
+        let is_about_alerts = query.is_about_some() || query.receiver.is_some();
         let is_kind =
-            |kind: &str| asked.kinds.is_empty() || asked.kinds.iter().any(|it| it == kind);
+            |kind: &str| query.kinds.is_empty() || query.kinds.iter().any(|it| it == kind);
         let is_wanted = |event: &&Event| {
             (since..=until).contains(&event.at)
                 && is_kind(event.what.kind())
@@ -147,26 +147,26 @@ impl Past {
                     | What::Clock(_)
                     | What::Whole(_) => false,
                     What::Fires { alert, .. } | What::Ends { alert, .. } => {
-                        asked.receiver.is_none() && chosen[alert as usize]
+                        query.receiver.is_none() && selected[alert as usize]
                     }
-                    What::Told(place) => self.is_for(&self.told[place as usize], asked, &chosen),
-                    What::Silence(place, false) => {
-                        let silence = &self.silences[place as usize];
-                        !is_about_alerts && holds(&silence.comment, &asked.words)
-                            || !asked.matchers.is_empty()
-                                && asked.receiver.is_none()
-                                && self
-                                    .alerts
-                                    .iter()
-                                    .zip(&chosen)
-                                    .any(|((labels, _), chosen)| *chosen && silence.matches(labels))
+                    What::Told(position) => {
+                        self.is_for(&self.told[position as usize], query, &selected)
+                    }
+                    What::Silence(position, false) => {
+                        let silence = &self.silences[position as usize];
+                        !is_about_alerts && contains_words(&silence.comment, &query.words)
+                            || !query.matchers.is_empty()
+                                && query.receiver.is_none()
+                                && self.alerts.iter().zip(&selected).any(
+                                    |((labels, _), selected)| *selected && silence.matches(labels),
+                                )
                     }
                     What::Config(..) | What::Member(..) | What::Run(..) => {
-                        !event.is_restated && !is_about_alerts && asked.words.is_empty()
+                        !event.is_restated && !is_about_alerts && query.words.is_empty()
                     }
                 }
         };
-        let newest = self.events.iter().rev().filter(is_wanted).skip(asked.skip).take(asked.limit);
+        let newest = self.events.iter().rev().filter(is_wanted).skip(query.skip).take(query.limit);
         let mut found: Vec<&Event> = newest.collect();
         found.reverse();
         // A peer's notification is recorded when its log entry arrives, which is later.
@@ -181,27 +181,31 @@ impl Past {
     }
 
     /// Returns the firing episodes in the period of a query, latest first.
-    pub fn problems(&self, asked: &Asked) -> Vec<Problem> {
-        let chosen = self.chosen(asked);
-        let (since, until) = asked.span();
-        let mut all = self.episodes(&chosen, until);
-        all.retain(|problem| {
-            let receivers = || problem.told.iter().map(|told| &self.told[*told as usize]);
-            problem.ended_at.is_none_or(|ended| ended >= since)
-                && asked.receiver.as_ref().is_none_or(|it| {
-                    receivers().any(|told| it.is_match(self.text(told.receiver).as_bytes()))
+    pub fn problems(&self, query: &Asked) -> Vec<Problem> {
+        let selected = self.selected(query);
+        let (since, until) = query.span();
+        let mut all = self.episodes(&selected, until);
+        all.retain(|episode| {
+            let receivers =
+                || episode.told.iter().map(|notification| &self.told[*notification as usize]);
+            episode.ended_at.is_none_or(|ended| ended >= since)
+                && query.receiver.as_ref().is_none_or(|it| {
+                    receivers().any(|notification| {
+                        it.is_match(self.text(notification.receiver).as_bytes())
+                    })
                 })
         });
         // In an order that does not depend on which files were read.
-        let labels = |problem: &Problem| self.alerts[problem.alert as usize].0.as_bytes();
+        let labels = |episode: &Problem| self.alerts[episode.alert as usize].0.as_bytes();
         all.sort_by(|a, b| b.starts_at.cmp(&a.starts_at).then_with(|| labels(a).cmp(labels(b))));
-        let mut chosen: Vec<Problem> = all.into_iter().skip(asked.skip).take(asked.limit).collect();
-        self.add_silences(&mut chosen);
-        chosen
+        let mut selected: Vec<Problem> =
+            all.into_iter().skip(query.skip).take(query.limit).collect();
+        self.add_silences(&mut selected);
+        selected
     }
 
     /// Returns the firing episodes of the selected alerts, up to `until`.
-    fn episodes(&self, chosen: &[bool], until: i64) -> Vec<Problem> {
+    fn episodes(&self, selected: &[bool], until: i64) -> Vec<Problem> {
         let mut all: Vec<Problem> = Vec::new();
         // The index of the latest episode of each alert.
         let mut latest: Vec<Option<usize>> = alloc::vec![None; self.alerts.len()];
@@ -214,7 +218,7 @@ impl Past {
         };
         for event in self.events.iter().filter(|event| event.at <= until) {
             match event.what {
-                What::Fires { alert, words, starts_at, is_known } if chosen[alert as usize] => {
+                What::Fires { alert, words, starts_at, is_known } if selected[alert as usize] => {
                     if is_known {
                         restated.insert(alert);
                     }
@@ -241,21 +245,21 @@ impl Past {
                     });
                 }
                 What::Ends { alert, ended_at, .. } => {
-                    let Some(problem) = latest[alert as usize].map(|it| &mut all[it]) else {
+                    let Some(episode) = latest[alert as usize].map(|it| &mut all[it]) else {
                         continue;
                     };
-                    if problem.ended_at.is_none()
+                    if episode.ended_at.is_none()
                         || event.at == file_began && vanished.remove(&alert)
                     {
-                        problem.ended_at = Some(ended_at.max(problem.starts_at));
+                        episode.ended_at = Some(ended_at.max(episode.starts_at));
                     }
                 }
-                What::Told(place) => {
-                    let told = &self.told[place as usize];
-                    for (alert, _) in self.told_alerts(told) {
+                What::Told(position) => {
+                    let notification = &self.told[position as usize];
+                    for (alert, _) in self.told_alerts(notification) {
                         let Some(index) = latest[*alert as usize] else { continue };
-                        if told.error.is_empty() {
-                            all[index].told.push(place);
+                        if notification.error.is_empty() {
+                            all[index].told.push(position);
                         } else {
                             all[index].failed += 1;
                         }
@@ -265,10 +269,10 @@ impl Past {
                 What::Whole(file) => {
                     (vanished, file_began) = (BTreeSet::new(), event.at);
                     for index in latest.iter().flatten() {
-                        let problem = &mut all[*index];
-                        if problem.ended_at.is_none() && !restated.contains(&problem.alert) {
-                            problem.ended_at = Some(last_before(file).unwrap_or(event.at));
-                            vanished.insert(problem.alert);
+                        let episode = &mut all[*index];
+                        if episode.ended_at.is_none() && !restated.contains(&episode.alert) {
+                            episode.ended_at = Some(last_before(file).unwrap_or(event.at));
+                            vanished.insert(episode.alert);
                         }
                     }
                     restated.clear();
@@ -283,20 +287,20 @@ impl Past {
     fn add_silences(&self, problems: &mut [Problem]) {
         // Only the last version of each silence counts.
         let mut last: BTreeMap<&str, u32> = BTreeMap::new();
-        for (place, silence) in self.silences.iter().enumerate() {
-            last.insert(&silence.id.0, place as u32);
+        for (position, silence) in self.silences.iter().enumerate() {
+            last.insert(&silence.id.0, position as u32);
         }
-        for problem in problems {
-            let (labels, _) = &self.alerts[problem.alert as usize];
-            let until = problem.ended_at.unwrap_or(i64::MAX);
-            let muted = last.values().copied().filter(|place| {
-                let silence = &self.silences[*place as usize];
+        for episode in problems {
+            let (labels, _) = &self.alerts[episode.alert as usize];
+            let until = episode.ended_at.unwrap_or(i64::MAX);
+            let muted = last.values().copied().filter(|position| {
+                let silence = &self.silences[*position as usize];
                 silence.starts_at < silence.ends_at
                     && silence.starts_at.as_micros() < until
-                    && silence.ends_at.as_micros() > problem.starts_at
+                    && silence.ends_at.as_micros() > episode.starts_at
                     && silence.matches(labels)
             });
-            problem.silences = muted.collect();
+            episode.silences = muted.collect();
         }
     }
 }

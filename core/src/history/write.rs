@@ -21,7 +21,7 @@ use crate::{
 
 /// The state of an alert as recorded in the current file.
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
+struct KnownAlert {
     /// When it started firing, in microseconds; `None` if it is not firing.
     fires: Option<i64>,
     /// The hash and the set number of its last recorded annotations.
@@ -56,7 +56,7 @@ enum Kind {
 
 /// A set with the numbers of its pairs. The next set usually shares most of them.
 #[derive(Debug, Default)]
-struct Numbered {
+struct NumberedSet {
     set: Labels,
     /// The byte range and the number of each pair.
     pairs: Vec<(Range<usize>, u32)>,
@@ -73,11 +73,11 @@ pub struct Writer {
     annotations: Recent,
     texts: Recent,
     /// The sets that were written last.
-    last: [Numbered; 2],
+    last: [NumberedSet; 2],
     /// A reusable buffer for the pairs of the next set.
     spare: Vec<(Range<usize>, u32)>,
     /// The alerts of the file, by their numbers, which begin with 1.
-    alerts: Vec<Known>,
+    alerts: Vec<KnownAlert>,
     /// The numbers of alerts, by the notification log's hashes.
     by_hash: Map<u64, u32>,
     /// The notifications of a cluster that are known, so that a copied log entry is not a new one.
@@ -137,26 +137,26 @@ impl Writer {
         }
         let hash = xxh64(alert.annotations.as_bytes());
         let words = (hash, self.annotations(&alert.annotations, hash));
-        self.alerts[number as usize - 1] = Known { fires: Some(starts_at), words };
+        self.alerts[number as usize - 1] = KnownAlert { fires: Some(starts_at), words };
         self.fire(now, number, is_known);
     }
 
     /// Records the current annotations of an alert, if they have changed.
     pub fn reworded(&mut self, now: Timestamp, hash: u64, annotations: &Labels) {
         let Some(&number) = self.by_hash.get(&hash) else { return };
-        let place = number as usize - 1;
-        if self.alerts[place].fires.is_none() {
+        let index = number as usize - 1;
+        if self.alerts[index].fires.is_none() {
             return;
         }
         let hash = xxh64(annotations.as_bytes());
-        if self.alerts[place].words.0 != hash {
-            self.alerts[place].words = (hash, self.annotations(annotations, hash));
+        if self.alerts[index].words.0 != hash {
+            self.alerts[index].words = (hash, self.annotations(annotations, hash));
             self.fire(now, number, false);
         }
     }
 
     fn fire(&mut self, now: Timestamp, number: u32, is_known: bool) {
-        let Known { fires, words } = self.alerts[number as usize - 1];
+        let KnownAlert { fires, words } = self.alerts[number as usize - 1];
         self.begin(tag::FIRES, now);
         put(&mut self.records, u64::from(number));
         put(&mut self.records, u64::from(words.1));
@@ -366,7 +366,7 @@ impl Writer {
             wider.append(&mut self.alerts);
             self.alerts = wider;
         }
-        self.alerts.push(Known::default());
+        self.alerts.push(KnownAlert::default());
         let number = self.alerts.len() as u32;
         self.by_hash.insert(hash, number);
         number
@@ -413,7 +413,7 @@ impl Writer {
         for (_, number) in &pairs {
             put(&mut self.records, u64::from(*number));
         }
-        self.last[kind as usize] = Numbered { set: set.clone(), pairs };
+        self.last[kind as usize] = NumberedSet { set: set.clone(), pairs };
         self.spare = last.pairs;
         self.spare.clear();
         self.counts.sets += 1;

@@ -13,7 +13,7 @@ use crate::{
 const SHARDS: usize = 16;
 
 /// The result of a scan past this many resolved sources is cached for the rest of its query.
-const PATIENCE: usize = 8;
+const UNCACHED_SCAN_MAX: usize = 8;
 
 /// Why an alert is muted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -198,7 +198,7 @@ impl<F: FnMut(AlertId) -> bool> Query<'_, F> {
     }
 
     fn first_live(&mut self, ids: &[AlertId]) -> Option<AlertId> {
-        let (first, rest) = ids.split_at(ids.len().min(PATIENCE));
+        let (first, rest) = ids.split_at(ids.len().min(UNCACHED_SCAN_MAX));
         if let Some(live) = first.iter().copied().find(|&id| (self.is_live)(id)) {
             return Some(live);
         }

@@ -64,11 +64,11 @@ struct Alert {
 
 #[derive(Deserialize)]
 struct Response {
-    results: Vec<Answer>,
+    results: Vec<AlertResult>,
 }
 
 #[derive(Deserialize)]
-struct Answer {
+struct AlertResult {
     fingerprint: String,
     inhibited_by: Vec<String>,
 }
@@ -99,11 +99,11 @@ fn alerts_are_inhibited_as_recorded() {
         let live: Vec<bool> = vector.request.alerts.iter().map(|a| a.ends_at.is_none()).collect();
         let inhibitor = inhibitor(recorded_rules(&vector.request.yaml), &alerts);
         let got = muted(&inhibitor, &alerts, &live);
-        for ((alert, answer), got) in alerts.iter().zip(&vector.response.results).zip(got) {
+        for ((alert, result), got) in alerts.iter().zip(&vector.response.results).zip(got) {
             let print = |labels: &Labels| alloc::format!("{}", labels.fingerprint());
-            assert_eq!(print(alert), answer.fingerprint);
+            assert_eq!(print(alert), result.fingerprint);
             let got = got.map(|source| print(&alerts[source as usize]));
-            assert_eq!(got.as_slice(), answer.inhibited_by, "{alert}");
+            assert_eq!(got.as_slice(), result.inhibited_by, "{alert}");
         }
     }
 }
@@ -169,7 +169,7 @@ fn the_first_rule_that_inhibits_is_reported() {
 }
 
 #[test]
-fn dead_sources_are_passed_once_for_a_query() {
+fn resolved_sources_are_scanned_once_per_query() {
     let rules = vec![rule(&[("s", Op::Equal, "1")], &[("t", Op::Equal, "1")], &[])];
     let mut inhibitor = Inhibitor::new(rules);
     for id in 0..10_000 {
@@ -178,18 +178,18 @@ fn dead_sources_are_passed_once_for_a_query() {
     let target = labels(&[("t", "1")]);
     let index = inhibitor.index();
     let mut scratch = Scratch::default();
-    let asked = Cell::new(0);
+    let calls = Cell::new(0);
     for last in [Some(9_000), None, Some(0)] {
-        asked.set(0);
+        calls.set(0);
         let is_live = |id: AlertId| {
-            asked.set(asked.get() + 1);
+            calls.set(calls.get() + 1);
             Some(id.0) == last
         };
         let mut query = index.query(is_live, &mut scratch);
         for _ in 0..1000 {
             assert_eq!(query.inhibited_by(&target).map(|i| i.source.0), last);
         }
-        assert!(asked.get() < 20_000, "{}", asked.get());
+        assert!(calls.get() < 20_000, "{}", calls.get());
     }
 }
 

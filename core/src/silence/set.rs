@@ -7,7 +7,7 @@ use thiserror::Error;
 use uuid::Uuid;
 
 use super::{
-    Counts, Draft, Id, Silence, State, Table, size::wire_size, tiers::Pouring, wire::OTHERS,
+    Counts, Draft, Id, Silence, State, Table, size::wire_size, tiers::Compaction, wire::OTHERS,
 };
 use crate::{
     label::{self, Matcher, Matchers, quote::quote},
@@ -104,10 +104,10 @@ pub enum InvalidSilence {
 pub struct NotFound;
 
 /// How many silences are reindexed with each change: more than a change adds to the backlog.
-const POURED_EACH: usize = 8;
+const COMPACTED_PER_CHANGE: usize = 8;
 
 /// How many silences are reindexed with each call of a sweep.
-const POURED_SWEEPING: usize = 256;
+const COMPACTED_PER_SWEEP: usize = 256;
 
 /// The silences of one node.
 #[derive(Clone, Debug)]
@@ -117,20 +117,20 @@ pub struct Silences {
     mode: label::Mode,
     table: Arc<Table>,
     /// The index compaction in progress.
-    pouring: Option<Pouring>,
+    compaction: Option<Compaction>,
 }
 
 impl Silences {
     /// Creates an empty store. Expired silences are kept for `retention`; `mode` determines which
     /// label names are valid in matchers.
     pub fn new(retention: Duration, limits: Limits, mode: label::Mode) -> Self {
-        Self { retention, limits, mode, table: Arc::default(), pouring: None }
+        Self { retention, limits, mode, table: Arc::default(), compaction: None }
     }
 
     /// Replaces the stored silences with those of a table.
     pub fn set_table(&mut self, table: Arc<Table>) {
         self.table = table;
-        self.pouring = None;
+        self.compaction = None;
     }
 
     /// Returns a snapshot of the read side. While it is held, writes copy the parts they change.
@@ -176,7 +176,7 @@ impl Silences {
         if let Some(old) = &old
             && may_update(old, &draft, starts_at, now)
         {
-            let silence = made(old.id.clone(), draft, starts_at, updated_after(old, now));
+            let silence = from_draft(old.id.clone(), draft, starts_at, updated_after(old, now));
             self.check_size(&silence)?;
             let id = silence.id.clone();
             self.put(silence);
@@ -188,7 +188,7 @@ impl Silences {
             return Err(SetError::TooMany { count, limit });
         }
         let id = Id::from(&*new_id().hyphenated().encode_lower(&mut Uuid::encode_buffer()));
-        let silence = made(id.clone(), draft, starts_at.max(now), now);
+        let silence = from_draft(id.clone(), draft, starts_at.max(now), now);
         self.check_size(&silence)?;
         let change = match old {
             None => Change::Created,
@@ -253,10 +253,10 @@ impl Silences {
         if has_gone {
             removed = Arc::make_mut(&mut self.table).remove_if(slots, gone);
         }
-        if is_last && self.pouring.is_none() && self.table.is_loose() {
-            self.pouring = Some(Arc::make_mut(&mut self.table).pour_all());
+        if is_last && self.compaction.is_none() && self.table.is_mostly_stale() {
+            self.compaction = Some(Arc::make_mut(&mut self.table).start_full_compaction());
         }
-        self.pour(POURED_SWEEPING);
+        self.compact(COMPACTED_PER_SWEEP);
         removed
     }
 
@@ -271,20 +271,23 @@ impl Silences {
 
     fn put(&mut self, silence: Silence) {
         Arc::make_mut(&mut self.table).put([Arc::new(silence)]);
-        self.pour(POURED_EACH);
+        self.compact(COMPACTED_PER_CHANGE);
     }
 
     /// Advances the index compaction by `count` slots, starting one if needed.
-    fn pour(&mut self, count: usize) {
-        let Some(mut pouring) = self.pouring.take().or_else(|| self.table.pour()) else { return };
-        if pouring.is_over() {
-            if pouring.free_some(count) {
+    fn compact(&mut self, count: usize) {
+        let Some(mut compaction) = self.compaction.take().or_else(|| self.table.start_compaction())
+        else {
+            return;
+        };
+        if compaction.is_installed() {
+            if compaction.free_some(count) {
                 return;
             }
-        } else if self.table.go_on(&mut pouring, count) {
-            Arc::make_mut(&mut self.table).end_pouring(&mut pouring);
+        } else if self.table.advance(&mut compaction, count) {
+            Arc::make_mut(&mut self.table).finish_compaction(&mut compaction);
         }
-        self.pouring = Some(pouring);
+        self.compaction = Some(compaction);
     }
 
     fn end(&mut self, now: Timestamp, silence: &Silence) -> bool {
@@ -329,7 +332,7 @@ fn updated_after(old: &Silence, now: Timestamp) -> Timestamp {
     now.max(old.updated_at + Duration::from_nanos(1))
 }
 
-fn made(id: Id, draft: Draft, starts_at: Timestamp, updated_at: Timestamp) -> Silence {
+fn from_draft(id: Id, draft: Draft, starts_at: Timestamp, updated_at: Timestamp) -> Silence {
     Silence {
         id,
         matcher_sets: draft.matcher_sets,

@@ -5,7 +5,7 @@ use core::{cmp::Reverse, fmt, ops::Range};
 
 use super::{
     Id, Silence, State,
-    tiers::{Pouring, Tiers},
+    tiers::{Compaction, Tiers},
 };
 use crate::{
     cow::{Slab, Sorted},
@@ -197,7 +197,7 @@ impl Table {
     }
 
     /// Returns whether most entries of the index are stale.
-    pub(super) fn is_loose(&self) -> bool {
+    pub(super) fn is_mostly_stale(&self) -> bool {
         self.tiers.len() > 2 * self.silences.len()
     }
 
@@ -230,23 +230,23 @@ impl Table {
     }
 
     /// Starts a compaction if there are too many tiers.
-    pub(super) fn pour(&self) -> Option<Pouring> {
-        self.tiers.pour()
+    pub(super) fn start_compaction(&self) -> Option<Compaction> {
+        self.tiers.start_compaction()
     }
 
     /// Starts a compaction of all tiers.
-    pub(super) fn pour_all(&mut self) -> Pouring {
-        self.tiers.pour_all()
+    pub(super) fn start_full_compaction(&mut self) -> Compaction {
+        self.tiers.start_full_compaction()
     }
 
     /// Advances a compaction by `count` slots, and returns whether it has processed all of them.
-    pub(super) fn go_on(&self, pouring: &mut Pouring, count: usize) -> bool {
-        pouring.go_on(count, |slot| sets_of(&self.silences, slot))
+    pub(super) fn advance(&self, compaction: &mut Compaction, count: usize) -> bool {
+        compaction.advance(count, |slot| sets_of(&self.silences, slot))
     }
 
     /// Installs the tier that a compaction built.
-    pub(super) fn end_pouring(&mut self, pouring: &mut Pouring) {
-        self.tiers.replace(pouring);
+    pub(super) fn finish_compaction(&mut self, compaction: &mut Compaction) {
+        self.tiers.replace(compaction);
     }
 
     fn index(&mut self, slots: Vec<u32>) {

@@ -72,7 +72,7 @@ fn a_new_silence_starts_no_earlier_than_now() {
 }
 
 #[test]
-fn refusals_have_alertmanagers_texts() {
+fn errors_have_alertmanagers_messages() {
     let limits = Limits { count_max: 1, bytes_max: 99 };
     let mut s = Silences::new(RETENTION, limits, Mode::Classic);
     let made = s.set(at(100), draft(None, "1", 0, 200), uuid(1)).expect("made");
@@ -134,7 +134,7 @@ fn a_replacement_over_the_size_limit_leaves_the_old_silence() {
 }
 
 #[test]
-fn what_may_change_in_place_depends_on_the_state() {
+fn updates_in_place_depend_on_the_state() {
     // Stored: pending until 150, active until 200. Rows: now, new matcher value, start, end.
     let rows = [
         (120, "1", 130, 300, true),
@@ -203,12 +203,12 @@ fn a_change_wins_over_a_version_of_a_faster_clock() {
     peers.updated_at = at(105);
     assert!(s.merge(at(101), peers.clone()));
     assert_eq!(s.expire(at(102), &id.0), Ok(true));
-    assert!(!s.merge(at(103), peers), "the older version stays beaten");
+    assert!(!s.merge(at(103), peers), "the older version still loses");
     assert!(silenced(&s, "1", at(103)).is_empty());
 }
 
 #[test]
-fn the_sweep_forgets_after_the_retention_and_slots_are_used_again() {
+fn the_sweep_removes_after_the_retention_and_slots_are_reused() {
     let mut s = silences();
     for n in 0..40 {
         let value = if n % 2 == 0 { "even" } else { "odd" };
@@ -276,7 +276,7 @@ fn a_damaged_silence_of_a_peer_mutes_nothing() {
 }
 
 #[test]
-fn new_matchers_for_a_known_id_are_found_and_packed_by_the_sweep() {
+fn new_matchers_for_a_known_id_are_found_and_compacted_by_the_sweep() {
     let mut s = silences();
     s.set(at(0), draft(None, "1", 0, 200), uuid(1)).expect("made");
     let mut silence = Silence::clone(s.table().iter().next().expect("stored"));
@@ -292,7 +292,7 @@ fn new_matchers_for_a_known_id_are_found_and_packed_by_the_sweep() {
 }
 
 #[test]
-fn thousands_of_silences_are_found_while_the_index_is_made_smaller() {
+fn thousands_of_silences_are_found_during_compaction() {
     let count = 40_000;
     let mut s = silences();
     let mut most = 0;
@@ -307,11 +307,12 @@ fn thousands_of_silences_are_found_while_the_index_is_made_smaller() {
             assert_eq!(silenced(&s, &older, at(100)).len(), 1, "{older} of {n}");
         }
     }
-    assert!(most <= 8, "{most} indexes are asked");
+    assert!(most <= 8, "{most} indexes per lookup");
     // Three quarters are garbage collected, and the index drops them a little later.
     assert_eq!(s.sweep(at(1200)), 30_000);
-    assert!(s.table().is_loose());
-    let sweeps = (0..).take_while(|_| s.sweep(at(1200)) == 0 && s.table().is_loose()).count();
+    assert!(s.table().is_mostly_stale());
+    let sweeps =
+        (0..).take_while(|_| s.sweep(at(1200)) == 0 && s.table().is_mostly_stale()).count();
     assert!((100..200).contains(&sweeps), "after {sweeps} sweeps");
     for n in (0..count).step_by(997) {
         let found = silenced(&s, &n.to_string(), at(1200)).len();
@@ -371,7 +372,7 @@ proptest! {
     }
 
     #[test]
-    fn the_index_finds_what_a_scan_finds(
+    fn the_index_agrees_with_a_scan(
         writes in many(), more in many(), now in 0i64..16, sweep in 1000i64..1016,
         pairs in proptest::collection::vec(("[abc]", "[01]{0,1}"), 0..3),
     ) {

@@ -23,7 +23,7 @@ const FACTOR: usize = 16;
 const OPEN: usize = 3;
 
 /// How many closed tiers of about the same size trigger a compaction.
-const ALIKE: usize = 2;
+const MERGE_COUNT: usize = 2;
 
 /// About how many slots are freed at once, which takes less than half a millisecond.
 const FREED: usize = 2000;
@@ -45,7 +45,7 @@ pub(super) struct Tiers {
 
 /// An incremental merge of closed tiers into one.
 #[derive(Clone, Debug)]
-pub(super) struct Pouring {
+pub(super) struct Compaction {
     from: Vec<Arc<Tier>>,
     /// The number of processed slots in the current source tier.
     next: usize,
@@ -69,7 +69,7 @@ impl Tier {
 
     /// Returns about how many compactions the tier has been through, estimated from its size.
     fn age(&self) -> u32 {
-        self.slots.len().div_ceil(FACTOR.pow(OPEN as u32)).max(1).ilog(ALIKE)
+        self.slots.len().div_ceil(FACTOR.pow(OPEN as u32)).max(1).ilog(MERGE_COUNT)
     }
 }
 
@@ -120,41 +120,41 @@ impl Tiers {
     }
 
     /// Starts merging closed tiers once there are enough of about the same size.
-    pub(super) fn pour(&self) -> Option<Pouring> {
-        if self.closed.len() < ALIKE {
+    pub(super) fn start_compaction(&self) -> Option<Compaction> {
+        if self.closed.len() < MERGE_COUNT {
             return None;
         }
         let mut ages: Vec<u32> = self.closed.iter().map(|tier| tier.age()).collect();
         ages.sort_unstable();
-        let age = ages.chunk_by(|a, b| a == b).find(|alike| alike.len() >= ALIKE)?[0];
+        let age = ages.chunk_by(|a, b| a == b).find(|alike| alike.len() >= MERGE_COUNT)?[0];
         // Smaller tiers are merged along with them.
         let from = self.closed.iter().filter(|tier| tier.age() <= age);
-        Some(Pouring::of(from.cloned().collect()))
+        Some(Compaction::of(from.cloned().collect()))
     }
 
     /// Starts merging all tiers into one.
-    pub(super) fn pour_all(&mut self) -> Pouring {
+    pub(super) fn start_full_compaction(&mut self) -> Compaction {
         let open = take(&mut self.open).into_iter().filter(|tier| !tier.slots.is_empty());
         self.closed.extend(open);
-        Pouring::of(self.closed.clone())
+        Compaction::of(self.closed.clone())
     }
 
     /// Replaces the source tiers of a compaction with the tier that it built.
-    pub(super) fn replace(&mut self, poured: &mut Pouring) {
-        self.closed.retain(|tier| !poured.from.iter().any(|old| Arc::ptr_eq(tier, old)));
-        let made = poured.into.take().filter(|tier| !tier.slots.is_empty());
+    pub(super) fn replace(&mut self, compaction: &mut Compaction) {
+        self.closed.retain(|tier| !compaction.from.iter().any(|old| Arc::ptr_eq(tier, old)));
+        let made = compaction.into.take().filter(|tier| !tier.slots.is_empty());
         self.closed.extend(made.map(Arc::new));
     }
 }
 
-impl Pouring {
+impl Compaction {
     fn of(from: Vec<Arc<Tier>>) -> Self {
         Self { from, next: 0, done: 0, into: Some(Tier::default()) }
     }
 
     /// Indexes up to `count` slots, and returns whether all are done. `sets_of` returns the current
     /// matcher sets of a slot.
-    pub(super) fn go_on<'a>(
+    pub(super) fn advance<'a>(
         &mut self,
         count: usize,
         sets_of: impl Fn(u32) -> &'a [Matchers],
@@ -174,7 +174,7 @@ impl Pouring {
     }
 
     /// Returns whether the new tier has replaced the old ones.
-    pub(super) fn is_over(&self) -> bool {
+    pub(super) fn is_installed(&self) -> bool {
         self.into.is_none()
     }
 

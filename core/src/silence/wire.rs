@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn the_forms_of_old_versions_are_lifted() {
+    fn records_of_old_versions_are_converted() {
         let matcher = |kind, pattern| MatcherRecord { kind, name: "a", pattern };
         let old = SilenceRecord {
             id: "1",
@@ -195,7 +195,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn silences_come_back_at_the_size_foreseen(
+        fn silences_round_trip_at_the_computed_size(
             id in "\\PC{0,9}", texts in ("\\PC{0,9}", "\\PC{0,9}"), times: (i64, i64, i64, i64),
             sets in list_of(list_of(
                 (select(&[Op::Equal, Op::NotEqual, Op::Regex, Op::NotRegex][..]), "[a-z]{0,3}",

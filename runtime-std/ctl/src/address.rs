@@ -113,7 +113,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "\\PC{0,40}|(https?://)?[a-z:@/%\\[\\]0-9]{0,30}") {
+        fn arbitrary_input_does_not_panic(text in "\\PC{0,40}|(https?://)?[a-z:@/%\\[\\]0-9]{0,30}") {
             Address::parse(&text).ok();
             percent(&mut String::new(), &text);
         }

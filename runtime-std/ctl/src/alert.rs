@@ -3,17 +3,17 @@
 use serde::Serialize;
 
 use crate::{
+    args,
     client::{Client, Query},
     format,
-    model::{Alert, Pairs, When, to_json},
+    model::{Alert, ApiTime, Pairs, to_json},
     server::connect,
     session::{Failure, Session, print},
-    words,
 };
 
 /// Shows the alerts the server holds.
 pub(crate) fn query(session: &Session) -> Result<(), Failure> {
-    let matchers = words::filters(session)?;
+    let matchers = args::filters(session)?;
     let client = connect(session)?;
     let names = ["active", "inhibited", "silenced", "unprocessed"];
     let any = names.iter().any(|name| session.switch(name));
@@ -40,9 +40,9 @@ struct NewAlert {
     #[serde(skip_serializing_if = "Pairs::is_empty")]
     annotations: Pairs,
     #[serde(skip_serializing_if = "Option::is_none")]
-    ends_at: Option<When>,
+    ends_at: Option<ApiTime>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    starts_at: Option<When>,
+    starts_at: Option<ApiTime>,
     #[serde(rename = "generatorURL", skip_serializing_if = "String::is_empty")]
     generator_url: String,
     labels: Pairs,
@@ -51,10 +51,10 @@ struct NewAlert {
 /// Posts one alert.
 pub(crate) fn add(session: &Session) -> Result<(), Failure> {
     let alert = NewAlert {
-        labels: words::labels(session)?,
-        annotations: words::annotations(session)?,
-        starts_at: words::time(session, "start")?,
-        ends_at: words::time(session, "end")?,
+        labels: args::labels(session)?,
+        annotations: args::annotations(session)?,
+        starts_at: args::time(session, "start")?,
+        ends_at: args::time(session, "end")?,
         generator_url: session.text("generator-url").to_owned(),
     };
     let client: Client = connect(session)?;

@@ -34,7 +34,7 @@ use crate::{
 };
 
 /// The maximum size of a response: far more than the alerts of any server.
-const ANSWER_BYTES_MAX: u64 = 1 << 30;
+const RESPONSE_BYTES_MAX: u64 = 1 << 30;
 
 /// The clock skew above which a warning is printed.
 const SKEW_MAX: Duration = Duration::from_secs(60);
@@ -47,19 +47,19 @@ pub(crate) struct Client {
     agent: Agent,
     address: Address,
     headers: Vec<(String, String)>,
-    due: Instant,
+    deadline: Instant,
     /// How far this host's clock is ahead of the server's, in seconds, as of the last response.
     ahead: Mutex<Option<i64>>,
 }
 
 /// A response from the server.
-pub(crate) struct Answer {
+pub(crate) struct Response {
     /// The status.
     pub(crate) status: u16,
     /// The body.
     pub(crate) body: String,
     /// The request URL, for messages.
-    shown: String,
+    url: String,
 }
 
 impl Client {
@@ -100,43 +100,43 @@ impl Client {
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
         let style = Style { proxy: way.proxy, tls, server_name };
         let agent = client::agent(config, style);
-        let within = session.span("timeout").unwrap_or_default();
-        let due = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
-        Ok(Self { agent, address, headers, due, ahead: Mutex::new(None) })
+        let within = session.duration("timeout").unwrap_or_default();
+        let deadline = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
+        Ok(Self { agent, address, headers, deadline, ahead: Mutex::new(None) })
     }
 
     /// Sends a GET request for an API path, such as `/alerts?active=true`.
-    pub(crate) fn get(&self, path: &str) -> Result<Answer, Failure> {
+    pub(crate) fn get(&self, path: &str) -> Result<Response, Failure> {
         self.send("GET", path, None)
     }
 
     /// Posts JSON.
-    pub(crate) fn post(&self, path: &str, body: &str) -> Result<Answer, Failure> {
+    pub(crate) fn post(&self, path: &str, body: &str) -> Result<Response, Failure> {
         self.send("POST", path, Some(body))
     }
 
     /// Sends a DELETE request for an API path.
-    pub(crate) fn delete(&self, path: &str) -> Result<Answer, Failure> {
+    pub(crate) fn delete(&self, path: &str) -> Result<Response, Failure> {
         self.send("DELETE", path, None)
     }
 
     /// Downloads a file from an API path.
     pub(crate) fn download(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        let (status, bytes, shown) = self.exchange("GET", path, "*/*", None)?;
+        let (status, bytes, url) = self.exchange("GET", path, "*/*", None)?;
         if status == 200 {
             return Ok(bytes);
         }
         let body = String::from_utf8_lossy(&bytes).into_owned();
         let path = path.split('?').next().unwrap_or(path);
-        Answer { status, body, shown }.check(&format!("GET {path}"))?;
+        Response { status, body, url }.check(&format!("GET {path}"))?;
         Ok(Vec::new())
     }
 
-    fn send(&self, method: &str, path: &str, body: Option<&str>) -> Result<Answer, Failure> {
-        let (status, body, shown) = self.exchange(method, path, "application/json", body)?;
+    fn send(&self, method: &str, path: &str, body: Option<&str>) -> Result<Response, Failure> {
+        let (status, body, url) = self.exchange(method, path, "application/json", body)?;
         let body = String::from_utf8(body)
-            .map_err(|_| format!("{method} {}: the response is not valid UTF-8", quote(&shown)))?;
-        Ok(Answer { status, body, shown })
+            .map_err(|_| format!("{method} {}: the response is not valid UTF-8", quote(&url)))?;
+        Ok(Response { status, body, url })
     }
 
     /// Makes a request; returns the status, the body and the URL.
@@ -150,7 +150,7 @@ impl Client {
         let url = format!("{}/api/v2{path}", self.address.url);
         let verb = format!("{}{}", &method[..1], method[1..].to_ascii_lowercase());
         let failed = |why: &str| format!("{verb} {}: {why}", quote(&url));
-        let rest = self.due.saturating_duration_since(Instant::now());
+        let rest = self.deadline.saturating_duration_since(Instant::now());
         if rest.is_zero() {
             return Err(failed("context deadline exceeded"));
         }
@@ -180,7 +180,7 @@ impl Client {
             *self.ahead.lock().unwrap_or_else(PoisonError::into_inner) = Some(ahead);
         }
         let status = response.status().as_u16();
-        let read = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
+        let read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
         let body = read.map_err(|e| failed(&client::words(e).message))?;
         Ok((status, body, url))
     }
@@ -205,7 +205,7 @@ impl Client {
     }
 }
 
-impl Answer {
+impl Response {
     /// Parses the body as JSON if the request succeeded. `operation` names the request in messages,
     /// such as `GET /alerts`.
     pub(crate) fn json<T: for<'de> Deserialize<'de>>(&self, operation: &str) -> Result<T, Failure> {
@@ -219,7 +219,7 @@ impl Answer {
             };
             format!(
                 "the response from {} is not a valid Alertmanager API response: {e}{advice}",
-                self.shown
+                self.url
             )
         })
     }
@@ -239,10 +239,10 @@ impl Answer {
             return quote(&text);
         }
         #[derive(Deserialize)]
-        struct Refusal {
+        struct ErrorBody {
             message: String,
         }
-        if let Ok(Refusal { message }) = serde_json::from_str(body) {
+        if let Ok(ErrorBody { message }) = serde_json::from_str(body) {
             return message;
         }
         match self.status {
@@ -274,7 +274,7 @@ fn first_line(body: &str) -> &str {
 fn read_http_config(path: &str) -> Result<HttpConfig, Failure> {
     source::check(path)?;
     let text = source::read(path)?;
-    let directory = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+    let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
     config::http_client(&text, &Origin { file: path, directory })
         .map_err(|e| format!("failed to load HTTP config file: {e}"))
 }

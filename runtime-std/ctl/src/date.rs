@@ -36,7 +36,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "\\PC{0,40}|[A-Za-z0-9, :]{0,40}") {
+        fn arbitrary_input_does_not_panic(text in "\\PC{0,40}|[A-Za-z0-9, :]{0,40}") {
             parse(&text);
         }
     }

@@ -6,7 +6,7 @@ use campana_core::label::quote::quote;
 
 use crate::{
     model::{Alert, Cluster, Pairs, Silence, SilenceMatcher, Status, to_json},
-    session::{Form, Session},
+    session::{OutputFormat, Session},
     tabs::align,
 };
 
@@ -72,13 +72,13 @@ fn paint_states(rows: &str) -> String {
 /// Shows alerts, the oldest first.
 pub(crate) fn alerts(session: &Session, mut alerts: Vec<Alert>) -> String {
     let layout = session.text("date.format");
-    if session.form() == Form::Json {
+    if session.output_format() == OutputFormat::Json {
         return to_json(&alerts);
     }
     alerts.sort_by_key(|alert| alert.starts_at.0.at);
     let value = |pairs: &Pairs, name: &str| pairs.get(name).cloned().unwrap_or_default();
     let mut table;
-    if session.form() == Form::Extended {
+    if session.output_format() == OutputFormat::Extended {
         let names = ["Labels", "Annotations", "Starts At", "Ends At", "Generator URL", "State"];
         table = Table::new(session, &names);
         for alert in alerts {
@@ -113,12 +113,12 @@ fn pairs(pairs: &Pairs) -> String {
 /// Shows silences, those that end first at the top.
 pub(crate) fn silences(session: &Session, mut silences: Vec<Silence>) -> String {
     let layout = session.text("date.format");
-    if session.form() == Form::Json {
+    if session.output_format() == OutputFormat::Json {
         return to_json(&silences);
     }
     silences.sort_by_key(|silence| silence.body.ends_at.0.at);
     let mut table;
-    if session.form() == Form::Extended {
+    if session.output_format() == OutputFormat::Extended {
         let names =
             ["ID", "Matchers", "Starts At", "Ends At", "Updated At", "Created By", "Comment"];
         table = Table::new(session, &names);
@@ -158,10 +158,10 @@ fn matchers(matchers: &[SilenceMatcher], between: &str) -> String {
 
 /// Shows the configuration.
 pub(crate) fn config(session: &Session, status: &Status) -> String {
-    match session.form() {
-        Form::Json => to_json(status),
-        Form::Simple => format!("{}\n", status.config.original),
-        Form::Extended => {
+    match session.output_format() {
+        OutputFormat::Json => to_json(status),
+        OutputFormat::Simple => format!("{}\n", status.config.original),
+        OutputFormat::Extended => {
             let version = &status.version_info;
             let mut text = format!("{}\n", status.config.original);
             for (name, value) in [
@@ -182,13 +182,13 @@ pub(crate) fn config(session: &Session, status: &Status) -> String {
 
 /// Shows the cluster's state.
 pub(crate) fn cluster(session: &Session, cluster: &Cluster) -> String {
-    if session.form() == Form::Json {
+    if session.output_format() == OutputFormat::Json {
         return to_json(cluster);
     }
     let mut text = format!("Cluster Status:\t{}\nNode Name:\t{}\n", cluster.status, cluster.name);
-    if session.form() == Form::Extended {
+    if session.output_format() == OutputFormat::Extended {
         let mut peers: Vec<_> = cluster.peers.iter().collect();
-        peers.sort_by_key(|peer| place(&peer.address));
+        peers.sort_by_key(|peer| sort_key(&peer.address));
         text.push_str("\nAddress\tName\n");
         for peer in peers {
             text.push_str(&format!("{}\t{}\t\n", peer.address, peer.name));
@@ -198,7 +198,7 @@ pub(crate) fn cluster(session: &Session, cluster: &Cluster) -> String {
 }
 
 /// Returns the sort key of a peer: the bytes of its address, then its port.
-fn place(address: &str) -> (Vec<u8>, u16) {
+fn sort_key(address: &str) -> (Vec<u8>, u16) {
     let (host, port) = address.rsplit_once(':').unwrap_or((address, ""));
     let host = host.trim_matches(['[', ']']);
     let bytes = match host.parse() {

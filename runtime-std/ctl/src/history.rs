@@ -19,19 +19,19 @@ use campana_core::{
 use campana_host::history;
 
 use crate::{
+    args,
     client::{Client, Query},
-    model::When,
-    session::{Failure, Form, Session, now, print},
+    model::ApiTime,
+    session::{Failure, OutputFormat, Session, now, print},
     source,
     tabs::align,
-    words,
 };
 
 /// The maximum number of entries that a comparison or report lists.
 pub(crate) const SHOWN_MAX: usize = 50;
 
 /// Parses a time flag: an RFC 3339 timestamp, or a duration before now.
-pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
+pub(crate) fn time_flag(session: &Session, flag: &str) -> Result<Option<Timestamp>, Failure> {
     let Some(text) = session.optional(flag) else { return Ok(None) };
     if let Ok(at) = parse_rfc3339(text) {
         return Ok(Some(at.at));
@@ -49,14 +49,14 @@ pub(crate) fn moment(session: &Session, flag: &str) -> Result<Option<Timestamp>,
 fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, Failure> {
     let Some(path) = session.optional("history") else {
         let mut query = Query::default();
-        query.push("since", &When(Stamp::utc(since)).text());
+        query.push("since", &ApiTime(Stamp::utc(since)).text());
         let bytes = Client::new(session)?.download(&format!("/history/files{query}"))?;
         return bundle::unpack(&bytes)
             .map_err(|e| format!("cannot read the server's history: {e}"));
     };
-    let folder = Path::new(path);
-    let files = if folder.is_dir() {
-        history::read(folder, since).map_err(|e| format!("{path}: {e}"))?
+    let directory = Path::new(path);
+    let files = if directory.is_dir() {
+        history::read(directory, since).map_err(|e| format!("{path}: {e}"))?
     } else {
         bundle::unpack(&source::read(path)?).map_err(|e| format!("{path}: {e}"))?
     };
@@ -69,7 +69,7 @@ fn files(session: &Session, since: Timestamp) -> Result<Vec<(String, Vec<u8>)>, 
 }
 
 /// Reads history, and warns about the parts that cannot be read.
-pub(crate) fn past(session: &Session, since: Timestamp) -> Result<Past, Failure> {
+pub(crate) fn read_history(session: &Session, since: Timestamp) -> Result<Past, Failure> {
     let mut past = Past::read(files(session, since)?);
     if session.optional("history").is_some() {
         past.end_at_last_record();
@@ -79,15 +79,16 @@ pub(crate) fn past(session: &Session, since: Timestamp) -> Result<Past, Failure>
 }
 
 /// Builds the history query from the flags and arguments.
-pub(crate) fn asked(session: &Session) -> Result<Asked, Failure> {
-    let texts = words::matcher_texts(session)?;
+pub(crate) fn query(session: &Session) -> Result<Asked, Failure> {
+    let texts = args::matcher_texts(session)?;
     let matchers = texts.iter().map(|text| session.matcher(text)).collect::<Result<_, _>>()?;
     // Commands for which a receiver makes no sense do not have this flag.
     let receiver = session.line.given.get("receiver").and_then(|values| values.last());
     let receiver = receiver
         .filter(|pattern| !pattern.is_empty())
         .map(|pattern| Regex::anchored(pattern).map_err(|e| format!("--receiver: {e}")));
-    let (since, until) = (moment(session, "since")?.unwrap_or_default(), moment(session, "until")?);
+    let (since, until) =
+        (time_flag(session, "since")?.unwrap_or_default(), time_flag(session, "until")?);
     if until.is_some_and(|until| until < since) {
         return Err("--since must be before --until".to_owned());
     }
@@ -108,22 +109,22 @@ fn gaps(past: &Past, since: Timestamp, until: Option<Timestamp>) -> Vec<Gap> {
 
 /// Shows the events as a timeline.
 pub(crate) fn show(session: &Session) -> Result<(), Failure> {
-    if session.form() == Form::Json {
+    if session.output_format() == OutputFormat::Json {
         return export(session);
     }
-    let asked = asked(session)?;
-    let past = past(session, asked.since)?;
-    let gaps = gaps(&past, asked.since, asked.until);
-    print(&align(&timeline::write(&past, &asked, &gaps, session.text("date.format"))))
+    let query = query(session)?;
+    let past = read_history(session, query.since)?;
+    let gaps = gaps(&past, query.since, query.until);
+    print(&align(&timeline::write(&past, &query, &gaps, session.text("date.format"))))
 }
 
 /// Writes the events as lines of JSON, and the gaps as warnings.
 pub(crate) fn export(session: &Session) -> Result<(), Failure> {
-    let asked = asked(session)?;
-    let past = past(session, asked.since)?;
-    gaps(&past, asked.since, asked.until).iter().for_each(|gap| session.warn(gap.describe()));
+    let query = query(session)?;
+    let past = read_history(session, query.since)?;
+    gaps(&past, query.since, query.until).iter().for_each(|gap| session.warn(gap.describe()));
     let mut out = String::new();
-    for event in past.select(&asked) {
+    for event in past.select(&query) {
         let mut json = Json::new(Escape::Separators);
         event_json(&mut json, &past, event);
         out += &json.text;
@@ -134,7 +135,7 @@ pub(crate) fn export(session: &Session) -> Result<(), Failure> {
 
 /// Writes the history since a time into one file.
 pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
-    let since = moment(session, "since")?.unwrap_or_default();
+    let since = time_flag(session, "since")?.unwrap_or_default();
     let [path] = session.values() else { return Err("no output file specified".to_owned()) };
     // Devices and pipes have no length.
     if fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() > 0)
@@ -144,7 +145,7 @@ pub(crate) fn bundle(session: &Session) -> Result<(), Failure> {
             "cannot write {path}: it exists and is not a bundle; use another name"
         ));
     }
-    let past = past(session, since)?;
+    let past = read_history(session, since)?;
     let files = excerpt(&past, since)?;
     if files.is_empty() {
         return Err("history has no record of this period; use an earlier --since".to_owned());
@@ -171,10 +172,10 @@ pub(crate) fn show_progress(session: &Session, done: f64) {
 }
 
 /// Replays history, and reports whether it produces the same notifications.
-pub(crate) fn play(session: &Session) -> Result<(), Failure> {
-    let since = moment(session, "since")?.unwrap_or_default();
-    let until = moment(session, "until")?;
-    let past = past(session, since)?;
+pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
+    let since = time_flag(session, "since")?.unwrap_or_default();
+    let until = time_flag(session, "until")?;
+    let past = read_history(session, since)?;
     let period = (since, until.unwrap_or(Timestamp::MAX));
     let replayed = repeat(&past, period, |done| show_progress(session, done))?;
     let verdict = verify(&past, &replayed.past, replayed.span, SAME_TIME);

@@ -22,7 +22,7 @@ use crate::{
     model::{Imported, NewSilence, SILENCE_FIELDS, to_json},
     server::connect,
     session::{Failure, Session, print},
-    silence::{bring, bring_many, takes_many},
+    silence::{import_many, import_one, supports_bulk_import},
     source,
 };
 
@@ -50,7 +50,7 @@ pub(crate) fn import(session: &Session) -> Result<(), Failure> {
         }
     };
     let client = connect(session)?;
-    let many = takes_many(&client);
+    let many = supports_bulk_import(&client);
     let progress = Progress::new();
     let (sender, receiver) = sync_channel(usize::try_from(workers).unwrap_or(1));
     let receiver = Mutex::new(receiver);
@@ -182,17 +182,17 @@ fn work(client: &Client, batches: &Mutex<Receiver<Vec<Item>>>, many: bool, progr
         let Ok(batch) = next else { return };
         let results = if many {
             let texts: Vec<&str> = batch.iter().map(|item| &*item.text).collect();
-            results(bring_many(client, &format!("[{}]", texts.join(","))), batch.len())
+            results(import_many(client, &format!("[{}]", texts.join(","))), batch.len())
         } else {
-            batch.iter().map(|item| bring(client, &item.silence, &item.text)).collect()
+            batch.iter().map(|item| import_one(client, &item.silence, &item.text)).collect()
         };
         progress.add(batch.iter().map(|item| &*item.silence.id).zip(results));
     }
 }
 
 /// Returns the result for each of `count` silences.
-fn results(answer: Result<Imported, Failure>, count: usize) -> Vec<Result<String, Failure>> {
-    let Imported { silence_ids, errors } = match answer {
+fn results(response: Result<Imported, Failure>, count: usize) -> Vec<Result<String, Failure>> {
+    let Imported { silence_ids, errors } = match response {
         Ok(imported) => imported,
         Err(e) => return vec![Err(e); count],
     };
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn silences_are_put_together_as_far_as_a_request_goes() {
+    fn silences_are_batched_up_to_the_request_limits() {
         let list = format!("[{}]", [ONE; 5].join(","));
         assert_eq!(batches(list.as_bytes(), 2), (vec![2, 2, 1], true));
         assert_eq!(batches(list.as_bytes(), 1), (vec![1; 5], true));
@@ -320,17 +320,17 @@ mod tests {
 
     #[test]
     fn every_silence_has_a_result() {
-        let answer = |text: &str| serde_json::from_str(text).map_err(|e| e.to_string());
+        let response = |text: &str| serde_json::from_str(text).map_err(|e| e.to_string());
         let some = r#"{"silenceIDs":["x",""],"errors":[{"index":1,"message":"bad"}]}"#;
         let missing = "the server's response has no result for this silence".to_owned();
         let want = vec![Ok("x".to_owned()), Err("bad".to_owned()), Err(missing)];
-        assert_eq!(results(answer(some), 3), want);
+        assert_eq!(results(response(some), 3), want);
         assert_eq!(results(Err("away".to_owned()), 2), vec![Err("away".to_owned()); 2]);
     }
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "\\PC{0,40}|[\\[\\]{}\",:a0]{0,40}") {
+        fn arbitrary_input_does_not_panic(text in "\\PC{0,40}|[\\[\\]{}\",:a0]{0,40}") {
             count(&text);
         }
     }

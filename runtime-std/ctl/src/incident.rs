@@ -21,8 +21,8 @@ use campana_sim::scenario::{judge::Notice, notation, play::span_text, simulated}
 use serde_json::Value;
 
 use crate::{
-    history::{asked, past},
-    model::When,
+    history::{query, read_history},
+    model::ApiTime,
     session::{Failure, Session, now, print},
     source,
 };
@@ -32,12 +32,12 @@ const EVENTS_MAX: usize = 2_000;
 
 /// Prints the history of the selected alerts as a test.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
-    let asked = asked(session)?;
-    let until = asked.until.unwrap_or_else(now);
-    let past = past(session, asked.since)?;
-    let course = course(&past, asked.since, until).ok_or("history has no record of this period")?;
+    let query = query(session)?;
+    let until = query.until.unwrap_or_else(now);
+    let past = read_history(session, query.since)?;
+    let course = course(&past, query.since, until).ok_or("history has no record of this period")?;
     let mut reloads = course.steps.iter().filter_map(|timed| match &timed.step {
-        Step::Config(text) if timed.at <= asked.since => Some(text),
+        Step::Config(text) if timed.at <= query.since => Some(text),
         _ => None,
     });
     let recorded = reloads.next_back().unwrap_or(&course.config);
@@ -49,7 +49,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     };
     let mut crashes = past.gaps(course.begins, course.ends);
     crashes.retain(|gap| gap.cause == GapCause::Crashed);
-    let mut incident = Incident::new(&course, &asked, &config, &crashes)?;
+    let mut incident = Incident::new(&course, &query, &config, &crashes)?;
     let gaps = past.gaps(incident.begins.max(course.begins), incident.ends);
     incident.notes.extend(gaps.iter().map(|gap| gap.describe()));
     if course.flags.split_whitespace().any(|word| word.starts_with("--")) {
@@ -60,7 +60,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.switch("anonymise") {
         incident.anonymise(&config);
     }
-    print(&incident.write(path, &text, &Delivered::of(&past, &asked))?)
+    print(&incident.write(path, &text, &Delivered::of(&past, &query))?)
 }
 
 /// The delivered notifications of history about the selected alerts.
@@ -72,16 +72,16 @@ struct Delivered {
 }
 
 impl Delivered {
-    fn of(past: &Past, asked: &Asked) -> Self {
+    fn of(past: &Past, query: &Asked) -> Self {
         let mut all = Self::default();
-        for event in past.select(asked) {
+        for event in past.select(query) {
             let What::Told(index) = event.what else { continue };
             let notification = &past.told[index as usize];
             if notification.error.is_empty() {
                 all.count += 1;
                 let firing = past.told_alerts(notification).iter().filter(|it| !it.1);
                 let firing = firing.map(|it| it.0);
-                let selected = firing.filter(|it| asked.matches(&past.alerts[*it as usize].0));
+                let selected = firing.filter(|it| query.matches(&past.alerts[*it as usize].0));
                 let receiver = past.text(notification.receiver).into_owned();
                 all.firing.entry(receiver).or_default().extend(selected);
             }
@@ -91,9 +91,9 @@ impl Delivered {
 }
 
 /// An event of an incident.
-enum Happening {
+enum IncidentEvent {
     Fires(Labels),
-    Ends(Labels),
+    Resolves(Labels),
     Silenced(Box<Silence>),
     Fails(String),
     Works(String),
@@ -107,7 +107,7 @@ struct Incident {
     ends: Timestamp,
     /// The time zone of the server.
     local_zone: LocalZone,
-    happenings: Vec<(Timestamp, Happening)>,
+    events: Vec<(Timestamp, IncidentEvent)>,
     /// Notes on the parts that the test cannot reproduce.
     notes: Vec<String>,
 }
@@ -115,31 +115,32 @@ struct Incident {
 impl Incident {
     fn new(
         course: &Course,
-        asked: &Asked,
+        query: &Asked,
         config: &Config,
         crashes: &[Gap],
     ) -> Result<Self, Failure> {
-        let is_asked = |labels: &Labels| asked.matches(labels);
-        let targets = targets(course, asked.since, is_asked);
-        let is_meant = |labels: &Labels| {
+        let is_selected = |labels: &Labels| query.matches(labels);
+        let targets = targets(course, query.since, is_selected);
+        let is_relevant = |labels: &Labels| {
             let mut rules = config.inhibit_rules.iter().filter(|rule| rule.source.matches(labels));
-            is_asked(labels) || rules.any(|rule| targets.iter().any(|it| rule.inhibits(labels, it)))
+            is_selected(labels)
+                || rules.any(|rule| targets.iter().any(|it| rule.inhibits(labels, it)))
         };
         let mut firing: BTreeSet<Vec<u8>> = BTreeSet::new();
-        let mut happenings = Vec::new();
+        let mut events = Vec::new();
         let mut notes = Vec::new();
-        let since = asked.since.max(course.begins);
+        let since = query.since.max(course.begins);
         let mut alert = |at: Timestamp, alert: &Alert, ends: bool| {
             let labels = &alert.labels;
-            if !is_meant(labels) {
+            if !is_relevant(labels) {
                 return;
             }
             let key = labels.as_bytes().to_vec();
             // Only a change of state is an event.
             if ends && firing.remove(&key) {
-                happenings.push((at, Happening::Ends(labels.clone())));
+                events.push((at, IncidentEvent::Resolves(labels.clone())));
             } else if !ends && firing.insert(key) {
-                happenings.push((at, Happening::Fires(labels.clone())));
+                events.push((at, IncidentEvent::Fires(labels.clone())));
             }
         };
         let mut others = Vec::new();
@@ -147,82 +148,82 @@ impl Incident {
             alert(course.begins, known, false);
         }
         for silence in &course.saved.silences {
-            others.push((course.begins, Happening::Silenced(Box::new(silence.clone()))));
+            others.push((course.begins, IncidentEvent::Silenced(Box::new(silence.clone()))));
         }
         for timed in &course.steps {
             match &timed.step {
                 Step::Alert(it) => alert(timed.at, it, it.ends_at.at <= timed.at),
                 Step::Silence(silence) => {
-                    others.push((timed.at, Happening::Silenced(Box::new(silence.clone()))));
+                    others.push((timed.at, IncidentEvent::Silenced(Box::new(silence.clone()))));
                 }
                 Step::Start if timed.at >= since => {
                     let is_clean =
                         !crashes.iter().any(|gap| gap.until.as_micros() == timed.at.as_micros());
-                    others.push((timed.at, Happening::Restarted(is_clean)));
+                    others.push((timed.at, IncidentEvent::Restarted(is_clean)));
                 }
                 Step::Config(_) if timed.at > since => {
-                    let at = When(Stamp::utc(timed.at)).text();
+                    let at = ApiTime(Stamp::utc(timed.at)).text();
                     notes.push(format!("another configuration was loaded at {at}"));
                 }
                 Step::Clock(_) | Step::Config(_) | Step::Start | Step::Stop => {}
             }
         }
         for outage in course.outages.iter().filter(|outage| outage.until > since) {
-            others.push((outage.from, Happening::Fails(outage.receiver.clone())));
-            others.push((outage.until, Happening::Works(outage.receiver.clone())));
+            others.push((outage.from, IncidentEvent::Fails(outage.receiver.clone())));
+            others.push((outage.until, IncidentEvent::Works(outage.receiver.clone())));
         }
-        happenings.extend(others);
-        happenings.sort_by_key(|(at, _)| *at);
+        events.extend(others);
+        events.sort_by_key(|(at, _)| *at);
         // Episodes that ended before the period are not part of the incident.
         let mut over: BTreeSet<Vec<u8>> = BTreeSet::new();
-        let kept = happenings.into_iter().rev().filter(|(at, happening)| match happening {
-            Happening::Ends(labels) if *at < since => {
+        let kept = events.into_iter().rev().filter(|(at, event)| match event {
+            IncidentEvent::Resolves(labels) if *at < since => {
                 over.insert(labels.as_bytes().to_vec());
                 false
             }
-            Happening::Fires(labels) if *at < since => !over.remove(labels.as_bytes()),
+            IncidentEvent::Fires(labels) if *at < since => !over.remove(labels.as_bytes()),
             _ => true,
         });
-        let mut happenings: Vec<(Timestamp, Happening)> = kept.collect();
-        happenings.reverse();
+        let mut events: Vec<(Timestamp, IncidentEvent)> = kept.collect();
+        events.reverse();
         // Silences of other alerts do not matter.
         let mut seen: Vec<Labels> = Vec::new();
-        for (_, happening) in &happenings {
-            if let Happening::Fires(labels) = happening {
+        for (_, event) in &events {
+            if let IncidentEvent::Fires(labels) = event {
                 seen.push(labels.clone());
             }
         }
-        happenings.retain(|(_, happening)| match happening {
-            Happening::Silenced(silence) => {
+        events.retain(|(_, event)| match event {
+            IncidentEvent::Silenced(silence) => {
                 seen.iter().any(|labels| silence.matcher_sets.iter().any(|set| set.matches(labels)))
             }
             _ => true,
         });
-        let is_alert = |it: &&(Timestamp, Happening)| matches!(it.1, Happening::Fires(_));
-        let Some((first, _)) = happenings.iter().find(is_alert) else {
+        let is_alert = |it: &&(Timestamp, IncidentEvent)| matches!(it.1, IncidentEvent::Fires(_));
+        let Some((first, _)) = events.iter().find(is_alert) else {
             return Err("no matching alert fired in this period".to_owned());
         };
-        if happenings.len() > EVENTS_MAX {
+        if events.len() > EVENTS_MAX {
             return Err(format!(
                 "{} events are too many for a test; add matchers or use a later --since",
-                happenings.len()
+                events.len()
             ));
         }
         let first = (*first).max(since);
         let begins = Timestamp::from_parts(first.parts().0, 0);
-        Ok(Self { begins, ends: course.ends, local_zone: course.local_zone(), happenings, notes })
+        Ok(Self { begins, ends: course.ends, local_zone: course.local_zone(), events, notes })
     }
 
     fn labels(&mut self) -> impl Iterator<Item = &mut Labels> {
-        self.happenings.iter_mut().filter_map(|(_, happening)| match happening {
-            Happening::Fires(labels) | Happening::Ends(labels) => Some(labels),
+        self.events.iter_mut().filter_map(|(_, event)| match event {
+            IncidentEvent::Fires(labels) | IncidentEvent::Resolves(labels) => Some(labels),
             _ => None,
         })
     }
 
     fn silences(&self) -> impl Iterator<Item = &Matcher> {
-        let silences = self.happenings.iter().filter_map(|(_, happening)| match happening {
-            Happening::Silenced(silence) => Some(silence),
+        let silences = self.events.iter().filter_map(|(_, event)| match event {
+            IncidentEvent::Silenced(silence) => Some(silence),
             _ => None,
         });
         silences.flat_map(|it| &it.matcher_sets).flat_map(|set| set.as_slice())
@@ -267,7 +268,7 @@ impl Incident {
     ) -> Result<String, Failure> {
         let events = self.events();
         let test = |expect: Out| {
-            let begins = When(Stamp::utc(self.begins)).text();
+            let begins = ApiTime(Stamp::utc(self.begins)).text();
             let name = format!("what happened on {}", &begins[..10]);
             map(vec![
                 ("name", Out::text(&name)),
@@ -329,12 +330,12 @@ impl Incident {
     fn events(&self) -> Vec<Out> {
         let mut events: Vec<(u64, &str, Out)> = Vec::new();
         let mut silences: Vec<&str> = Vec::new();
-        for (at, happening) in &self.happenings {
+        for (at, event) in &self.events {
             let seconds = second(*at, self.begins) as u64;
-            let (action, value) = match happening {
-                Happening::Fires(labels) => ("post", alert(labels)),
-                Happening::Ends(labels) => ("resolve", alert(labels)),
-                Happening::Silenced(silence) => {
+            let (action, value) = match event {
+                IncidentEvent::Fires(labels) => ("post", alert(labels)),
+                IncidentEvent::Resolves(labels) => ("resolve", alert(labels)),
+                IncidentEvent::Silenced(silence) => {
                     let id = &*silence.id.0;
                     let number = silences.iter().position(|known| *known == id);
                     let is_known = number.is_some();
@@ -350,13 +351,13 @@ impl Incident {
                         }
                         ("expire", Out::text(&name))
                     } else {
-                        ("silence", written(silence, &name, self.begins))
+                        ("silence", silence_yaml(silence, &name, self.begins))
                     }
                 }
-                Happening::Fails(receiver) => ("fails", Out::text(receiver)),
-                Happening::Works(receiver) => ("works", Out::text(receiver)),
-                Happening::Restarted(true) => ("restart", Out::Bare("true".to_owned())),
-                Happening::Restarted(false) => ("restart", Out::Bare("kill".to_owned())),
+                IncidentEvent::Fails(receiver) => ("fails", Out::text(receiver)),
+                IncidentEvent::Works(receiver) => ("works", Out::text(receiver)),
+                IncidentEvent::Restarted(true) => ("restart", Out::Bare("true".to_owned())),
+                IncidentEvent::Restarted(false) => ("restart", Out::Bare("kill".to_owned())),
             };
             // Alerts that are posted or resolved at the same time share one event.
             match events.last_mut() {
@@ -386,7 +387,11 @@ impl Incident {
 }
 
 /// Returns the distinct labels of the selected alerts that fired from `since` on.
-fn targets(course: &Course, since: Timestamp, is_asked: impl Fn(&Labels) -> bool) -> Vec<&Labels> {
+fn targets(
+    course: &Course,
+    since: Timestamp,
+    is_selected: impl Fn(&Labels) -> bool,
+) -> Vec<&Labels> {
     let known = course.saved.alerts.iter().map(|alert| &alert.labels);
     let mut targets: BTreeMap<&[u8], &Labels> = known.map(|it| (it.as_bytes(), it)).collect();
     for timed in &course.steps {
@@ -397,7 +402,7 @@ fn targets(course: &Course, since: Timestamp, is_asked: impl Fn(&Labels) -> bool
             targets.insert(alert.labels.as_bytes(), &alert.labels);
         }
     }
-    targets.into_values().filter(|labels| is_asked(labels)).collect()
+    targets.into_values().filter(|labels| is_selected(labels)).collect()
 }
 
 fn map(entries: Vec<(&str, Out)>) -> Out {
@@ -414,7 +419,7 @@ fn second(at: Timestamp, begins: Timestamp) -> f64 {
     at.since(begins).as_secs_f64().round()
 }
 
-fn written(silence: &Silence, name: &str, begins: Timestamp) -> Out {
+fn silence_yaml(silence: &Silence, name: &str, begins: Timestamp) -> Out {
     let matchers = silence.matcher_sets.first().map_or(&[][..], |set| set.as_slice());
     let span = |at: Timestamp| Out::Bare(span_text(second(at, begins)));
     map(vec![

@@ -4,6 +4,7 @@
 
 mod address;
 mod alert;
+mod args;
 mod check;
 mod client;
 mod complete;
@@ -29,7 +30,6 @@ mod tabs;
 mod test;
 mod timeline;
 mod what_if;
-mod words;
 
 use std::{
     env,
@@ -117,7 +117,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["history", "export"] => history::export(session),
         ["bundle"] => history::bundle(session),
         ["report"] => report::report(session),
-        ["replay"] => history::play(session),
+        ["replay"] => history::replay(session),
         ["what-if"] => what_if::what_if(session),
         ["receiver", "show"] => receiver::show(session),
         ["receiver", "test"] => receiver::test(session),

@@ -14,9 +14,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de::Error as _};
 
 /// A timestamp in the API.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct When(pub(crate) Stamp);
+pub(crate) struct ApiTime(pub(crate) Stamp);
 
-impl When {
+impl ApiTime {
     /// Formats the time with a Go layout, in its own zone.
     pub(crate) fn format(self, layout: &str) -> String {
         Time::from(self.0).format(layout)
@@ -30,14 +30,14 @@ impl When {
     }
 }
 
-impl<'de> Deserialize<'de> for When {
+impl<'de> Deserialize<'de> for ApiTime {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         parse_api(&text).map(Self).map_err(D::Error::custom)
     }
 }
 
-impl Serialize for When {
+impl Serialize for ApiTime {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(&self.text())
     }
@@ -59,13 +59,13 @@ pub(crate) type Pairs = BTreeMap<String, String>;
 pub(crate) struct Alert {
     #[serde(deserialize_with = "nullable")]
     pub(crate) annotations: Pairs,
-    pub(crate) ends_at: When,
+    pub(crate) ends_at: ApiTime,
     pub(crate) fingerprint: String,
     #[serde(deserialize_with = "nullable")]
     pub(crate) receivers: Vec<Receiver>,
-    pub(crate) starts_at: When,
+    pub(crate) starts_at: ApiTime,
     pub(crate) status: AlertStatus,
-    pub(crate) updated_at: When,
+    pub(crate) updated_at: ApiTime,
     #[serde(rename = "generatorURL", skip_serializing_if = "String::is_empty")]
     pub(crate) generator_url: String,
     #[serde(deserialize_with = "nullable")]
@@ -97,7 +97,7 @@ pub(crate) struct Silence {
     #[serde(default)]
     pub(crate) status: SilenceStatus,
     #[serde(default)]
-    pub(crate) updated_at: When,
+    pub(crate) updated_at: ApiTime,
     #[serde(flatten)]
     pub(crate) body: SilenceBody,
 }
@@ -117,9 +117,9 @@ pub(crate) struct SilenceBody {
     pub(crate) comment: String,
     #[serde(default)]
     pub(crate) created_by: String,
-    pub(crate) ends_at: When,
+    pub(crate) ends_at: ApiTime,
     pub(crate) matchers: Vec<SilenceMatcher>,
-    pub(crate) starts_at: When,
+    pub(crate) starts_at: ApiTime,
 }
 
 /// The fields of a [`NewSilence`] in a file.
@@ -179,7 +179,7 @@ impl SilenceMatcher {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Foreseen {
-    pub(crate) at: When,
+    pub(crate) at: ApiTime,
     pub(crate) receiver: String,
     pub(crate) integration: String,
     pub(crate) group_key: String,
@@ -197,7 +197,7 @@ pub(crate) struct Foreseen {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct SilenceForecast {
     pub(crate) alerts: u64,
-    pub(crate) until: When,
+    pub(crate) until: ApiTime,
     /// Whether it covers the whole silence. Servers of version 0.2 omit this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) complete: Option<bool>,
@@ -240,7 +240,7 @@ pub(crate) struct Refused {
 pub(crate) struct Status {
     pub(crate) cluster: Cluster,
     pub(crate) config: Config,
-    pub(crate) uptime: When,
+    pub(crate) uptime: ApiTime,
     pub(crate) version_info: Version,
 }
 

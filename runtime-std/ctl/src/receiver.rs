@@ -24,7 +24,7 @@ use crate::{
     client::{Client, Query},
     model::to_json,
     server::connect,
-    session::{Failure, Form, Session, now, print},
+    session::{Failure, OutputFormat, Session, now, print},
     source,
     tabs::align,
 };
@@ -95,7 +95,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         ));
     }
     all.retain(|it| wanted.is_empty() || wanted.contains(&it.receiver));
-    if session.form() == Form::Json {
+    if session.output_format() == OutputFormat::Json {
         return print(&(to_json(&all) + "\n"));
     }
     let now = now();
@@ -138,7 +138,7 @@ impl Health {
 /// Where tests run: on a server, or in this process with a configuration file.
 enum Tester {
     Server(Client),
-    Here(Arc<Config>),
+    Local(Arc<Config>),
 }
 
 impl Tester {
@@ -149,7 +149,7 @@ impl Tester {
         let config = source::load(session)?;
         let files = trust::gather(&config.needs(), |_| ())?;
         let config = config.complete(&files).map_err(|e| e.to_string())?;
-        Ok(Self::Here(Arc::new(config)))
+        Ok(Self::Local(Arc::new(config)))
     }
 
     fn receivers(&self) -> Result<Vec<String>, Failure> {
@@ -158,7 +158,7 @@ impl Tester {
                 let all: Vec<Name> = client.get("/receivers")?.json("GET /receivers")?;
                 Ok(all.into_iter().map(|receiver| receiver.name).collect())
             }
-            Self::Here(config) => {
+            Self::Local(config) => {
                 Ok(config.receivers.iter().map(|receiver| receiver.name.to_string()).collect())
             }
         }
@@ -177,8 +177,10 @@ impl Tester {
             while let Some(name) = names.get(next.fetch_add(1, Ordering::Relaxed)) {
                 let result = match self {
                     // A client has one deadline for all its requests.
-                    Self::Server(_) => Client::new(session).and_then(|it| ask(&it, name, labels)),
-                    Self::Here(_) => self.test(name, labels),
+                    Self::Server(_) => {
+                        Client::new(session).and_then(|it| test_on_server(&it, name, labels))
+                    }
+                    Self::Local(_) => self.test(name, labels),
                 };
                 results
                     .push((name.clone(), result.unwrap_or_else(|it| vec![Drilled::unknown(it)])));
@@ -193,8 +195,8 @@ impl Tester {
 
     fn test(&self, name: &str, labels: &[String]) -> Result<Vec<Drilled>, Failure> {
         let config = match self {
-            Self::Server(client) => return ask(client, name, labels),
-            Self::Here(config) => config,
+            Self::Server(client) => return test_on_server(client, name, labels),
+            Self::Local(config) => config,
         };
         if config.receiver(name).is_none() {
             let known = self.receivers()?.join(", ");
@@ -239,14 +241,18 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
             .ok_or_else(|| "no receiver specified; pass its name, or --all".to_owned())?;
         BTreeMap::from([(name.clone(), tester.test(name, labels)?)])
     };
-    print(&if session.form() == Form::Json { to_json(&results) + "\n" } else { text(&results) })?;
+    print(&if session.output_format() == OutputFormat::Json {
+        to_json(&results) + "\n"
+    } else {
+        text(&results)
+    })?;
     let tests = results.values().flatten();
     match tests.clone().filter(|one| one.integration == UNKNOWN).count() {
         0 => {}
         1 => return Err("1 receiver could not be tested".to_owned()),
         n => return Err(format!("{n} receivers could not be tested")),
     }
-    let failed = tests.filter(|one| !one.firing.delivered || one.fails_to_end()).count();
+    let failed = tests.filter(|one| !one.firing.delivered || one.resolved_failed()).count();
     match failed {
         0 => Ok(()),
         1 => Err("1 integration failed to deliver".to_owned()),
@@ -254,7 +260,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     }
 }
 
-fn ask(client: &Client, name: &str, labels: &[String]) -> Result<Vec<Drilled>, Failure> {
+fn test_on_server(client: &Client, name: &str, labels: &[String]) -> Result<Vec<Drilled>, Failure> {
     let mut query = Query::default();
     for label in labels {
         query.push("label", label);
@@ -271,7 +277,7 @@ impl Drilled {
         Self { integration: UNKNOWN.to_owned(), firing, resolved: None }
     }
 
-    fn fails_to_end(&self) -> bool {
+    fn resolved_failed(&self) -> bool {
         self.resolved.as_ref().is_some_and(|resolved| !resolved.delivered)
     }
 }
@@ -283,10 +289,10 @@ fn text(results: &BTreeMap<String, Vec<Drilled>>) -> String {
             out += &format!("{name}\tno integrations, so nothing is sent\n");
         }
         for test in tests {
-            let place = format!("{name}\t{}", test.integration);
-            out += &format!("{place}\tfiring\t{}\n", line(&test.firing));
+            let prefix = format!("{name}\t{}", test.integration);
+            out += &format!("{prefix}\tfiring\t{}\n", line(&test.firing));
             if let Some(resolved) = &test.resolved {
-                out += &format!("{place}\tresolved\t{}\n", line(resolved));
+                out += &format!("{prefix}\tresolved\t{}\n", line(resolved));
             }
         }
     }

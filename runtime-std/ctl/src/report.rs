@@ -10,15 +10,15 @@ use campana_core::{
 use campana_host::zone;
 
 use crate::{
-    history::{SHOWN_MAX, moment, past},
-    session::{Failure, Form, Session, now, print},
+    history::{SHOWN_MAX, read_history, time_flag},
+    session::{Failure, OutputFormat, Session, now, print},
     tabs::align,
 };
 
 /// Prints the report.
 pub(crate) fn report(session: &Session) -> Result<(), Failure> {
-    let (start, since) = (now(), moment(session, "since")?.unwrap_or_default());
-    let until = moment(session, "until")?.map_or(start, |until| until.min(start));
+    let (start, since) = (now(), time_flag(session, "since")?.unwrap_or_default());
+    let until = time_flag(session, "until")?.map_or(start, |until| until.min(start));
     if since >= until {
         return Err("--since must be before --until and in the past".to_owned());
     }
@@ -27,17 +27,17 @@ pub(crate) fn report(session: &Session) -> Result<(), Failure> {
             .ok_or_else(|| format!("--timezone: {name:?} is not a time zone such as Asia/Tokyo"))?,
         None => zone::local()?,
     };
-    let past = past(session, needed_since(since, until))?;
+    let past = read_history(session, needed_since(since, until))?;
     let config = config_at(&past, until)?;
     let report = Report::new(&past, (since, until), &Clock::Zone(zone), config.as_ref());
     if !report.is_covered() {
         return Err("history has no record of this period; use an earlier --since".to_owned());
     }
-    print(&match session.form() {
+    print(&match session.output_format() {
         _ if session.switch("csv") => report.csv(),
-        Form::Json => report.json() + "\n",
-        Form::Simple => align(&report.text(SHOWN_MAX)),
-        Form::Extended => align(&report.text(usize::MAX)),
+        OutputFormat::Json => report.json() + "\n",
+        OutputFormat::Simple => align(&report.text(SHOWN_MAX)),
+        OutputFormat::Extended => align(&report.text(usize::MAX)),
     })
 }
 

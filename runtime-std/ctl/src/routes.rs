@@ -7,8 +7,9 @@ use campana_core::{
 };
 
 use crate::{
+    args,
     session::{Failure, Session, print},
-    source, words,
+    source,
 };
 
 /// Shows the tree.
@@ -18,7 +19,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
         "mermaid" => mermaid(&tree),
         "dot" => dot(&tree),
         _ => {
-            let root = Drawn::of(&tree, tree.root(), &|route| Some(whole(route)));
+            let root = TreeLine::of(&tree, tree.root(), &|route| Some(full_label(route)));
             format!("Routing tree:\n{}\n", draw(&root))
         }
     })
@@ -29,7 +30,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     // amtool ends these messages with an extra line feed.
     let ended = |e: Failure| if session.is_amtool() { format!("{e}\n") } else { e };
     let tree = source::load(session).map_err(ended)?.tree;
-    let labels = Labels::from_pairs(words::sample(session).map_err(ended)?);
+    let labels = Labels::from_pairs(args::sample(session).map_err(ended)?);
     let mut ids = Vec::new();
     tree.matches(&labels, &mut ids);
     let mut out = String::new();
@@ -45,7 +46,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
             let receiver = if is_end { receiver(route) } else { String::new() };
             on_path.contains(&route.id).then(|| format!("{}{receiver}", name(route)))
         };
-        let root = Drawn::of(&tree, tree.root(), &label);
+        let root = TreeLine::of(&tree, tree.root(), &label);
         out.push_str(&format!("Matching routes:\n{}\n\n", draw(&root)));
     }
     let receivers: Vec<&str> = ids.iter().map(|id| &*tree.route(*id).receiver).collect();
@@ -70,33 +71,33 @@ fn receiver(route: &Route) -> String {
     format!("  receiver: {}", route.receiver)
 }
 
-fn whole(route: &Route) -> String {
+fn full_label(route: &Route) -> String {
     let continues = if route.continues { "  continue: true" } else { "" };
     format!("{}{continues}{}", name(route), receiver(route))
 }
 
 /// A line of the printed tree, with its children.
-struct Drawn {
+struct TreeLine {
     line: Option<String>,
     below: Vec<Self>,
 }
 
-impl Drawn {
+impl TreeLine {
     fn of(tree: &Tree, route: &Route, label: &dyn Fn(&Route) -> Option<String>) -> Self {
         let below = route.children.iter().map(|id| Self::of(tree, tree.route(*id), label));
-        let below = below.filter(|drawn| drawn.line.is_some()).collect();
+        let below = below.filter(|node| node.line.is_some()).collect();
         Self { line: label(route), below }
     }
 }
 
-fn draw(root: &Drawn) -> String {
-    fn below(out: &mut String, drawn: &Drawn, indent: &str, is_last: bool) {
+fn draw(root: &TreeLine) -> String {
+    fn below(out: &mut String, node: &TreeLine, indent: &str, is_last: bool) {
         let (branch, more) =
             if is_last { ("└── ", "    ") } else { ("├── ", "│   ") };
-        out.push_str(&format!("{indent}{branch}{}\n", drawn.line.as_deref().unwrap_or_default()));
+        out.push_str(&format!("{indent}{branch}{}\n", node.line.as_deref().unwrap_or_default()));
         let indent = format!("{indent}{more}");
-        for (i, child) in drawn.below.iter().enumerate() {
-            below(out, child, &indent, i + 1 == drawn.below.len());
+        for (i, child) in node.below.iter().enumerate() {
+            below(out, child, &indent, i + 1 == node.below.len());
         }
     }
     let mut out = String::from(".\n");

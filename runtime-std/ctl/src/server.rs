@@ -14,7 +14,8 @@ pub(crate) fn connect(session: &Session) -> Result<Client, Failure> {
     let client = Client::new(session)?;
     if session.switch("version-check") {
         // A failure here recurs in the actual request, and is reported there.
-        let status = client.get("/status").and_then(|answer| answer.json::<Status>("GET /status"));
+        let status =
+            client.get("/status").and_then(|response| response.json::<Status>("GET /status"));
         if let Ok(status) = status {
             let ours = Build::this().compatible;
             let theirs = status.version_info.version;

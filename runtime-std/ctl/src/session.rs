@@ -42,7 +42,7 @@ pub(crate) struct Session {
 
 /// The output formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Form {
+pub(crate) enum OutputFormat {
     /// The most important columns.
     Simple,
     /// All columns.
@@ -158,17 +158,17 @@ impl Session {
     }
 
     /// Returns a duration flag; `None` if it is empty. A negative duration becomes zero.
-    pub(crate) fn span(&self, name: &str) -> Option<Duration> {
+    pub(crate) fn duration(&self, name: &str) -> Option<Duration> {
         let ns = duration::parse_flag(self.optional(name)?).expect("checked at the start");
         Some(Duration::from_nanos(u64::try_from(ns).unwrap_or(0)))
     }
 
     /// Returns the output format.
-    pub(crate) fn form(&self) -> Form {
+    pub(crate) fn output_format(&self) -> OutputFormat {
         match self.text("output") {
-            "json" => Form::Json,
-            "extended" => Form::Extended,
-            _ => Form::Simple,
+            "json" => OutputFormat::Json,
+            "extended" => OutputFormat::Extended,
+            _ => OutputFormat::Simple,
         }
     }
 
@@ -184,7 +184,7 @@ impl Session {
 
     /// Rejects matchers with characters that only look like those of the matcher syntax. As
     /// `amtool`, it only warns.
-    pub(crate) fn check_look(&self, text: &str) -> Result<(), Failure> {
+    pub(crate) fn check_lookalikes(&self, text: &str) -> Result<(), Failure> {
         match lookalike(text) {
             Some(odd) if self.is_amtool() => self.warn(format_args!("{text}: {odd}")),
             Some(odd) => return Err(format!("{text}: {odd}")),
@@ -195,7 +195,7 @@ impl Session {
 
     /// Parses one matcher, and warns if its syntax is deprecated or ambiguous.
     pub(crate) fn matcher(&self, text: &str) -> Result<Matcher, Failure> {
-        self.check_look(text)?;
+        self.check_lookalikes(text)?;
         let (matcher, warning) =
             parse::matcher(self.mode, text).map_err(|error| error.to_string())?;
         match warning {
@@ -368,7 +368,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_or_refused(text in "\\PC{0,60}|[a: \n\\[\\]{},'\"-]{0,40}") {
+        fn arbitrary_input_does_not_panic(text in "\\PC{0,60}|[a: \n\\[\\]{},'\"-]{0,40}") {
             parse_defaults(&text).ok();
         }
     }

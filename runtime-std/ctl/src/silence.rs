@@ -4,6 +4,7 @@ use std::{env, fs};
 
 use crate::{
     address::segment,
+    args,
     client::{Client, Query},
     format,
     model::{
@@ -11,22 +12,21 @@ use crate::{
         to_json,
     },
     server::connect,
-    session::{Failure, Form, Session, now, print},
+    session::{Failure, OutputFormat, Session, now, print},
     tabs::align,
-    words,
 };
 
 /// Shows silences.
 pub(crate) fn query(session: &Session) -> Result<(), Failure> {
-    let matchers = words::filters(session)?;
+    let matchers = args::filters(session)?;
     let client = connect(session)?;
     let silences: Vec<Silence> = match session.optional("id") {
         // Fetch the one silence by its id instead of listing all.
         Some(id) if matchers.is_empty() => {
-            let answer = client.get(&format!("/silence/{}", segment(id)))?;
-            match answer.status {
+            let response = client.get(&format!("/silence/{}", segment(id)))?;
+            match response.status {
                 404 | 422 => Vec::new(),
-                _ => vec![answer.json("GET /silence/{silenceID}")?],
+                _ => vec![response.json("GET /silence/{silenceID}")?],
             }
         }
         _ => {
@@ -51,7 +51,7 @@ fn is_shown(session: &Session, silence: &Silence) -> bool {
     let now = now();
     let ends_at = silence.body.ends_at.0.at;
     let expired = session.switch("expired");
-    let within = session.span("within").filter(|within| !within.is_zero());
+    let within = session.duration("within").filter(|within| !within.is_zero());
     let is_in_time = match (expired, within) {
         (false, None) => ends_at >= now,
         (false, Some(within)) => ends_at >= now && ends_at <= now + within,
@@ -65,7 +65,7 @@ fn is_shown(session: &Session, silence: &Silence) -> bool {
 /// Adds a silence.
 pub(crate) fn add(session: &Session) -> Result<(), Failure> {
     let mut matchers = Vec::new();
-    for text in words::matcher_texts(session)? {
+    for text in args::matcher_texts(session)? {
         let matcher = session.matcher(&text)?;
         matchers.push(SilenceMatcher {
             is_equal: matcher.op().is_positive(),
@@ -77,11 +77,11 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
     if matchers.is_empty() {
         return Err("no matchers specified".to_owned());
     }
-    let given_start = words::time(session, "start")?;
-    let starts_at = given_start.unwrap_or_else(words::present);
-    let ends_at = match words::time(session, "end")? {
+    let given_start = args::time(session, "start")?;
+    let starts_at = given_start.unwrap_or_else(args::current_time);
+    let ends_at = match args::time(session, "end")? {
         Some(end) => end,
-        None => words::end_after(starts_at.0.at, session.text("duration"))?,
+        None => args::end_after(starts_at.0.at, session.text("duration"))?,
     };
     if starts_at.0.at > ends_at.0.at {
         return Err("silence cannot start after it ends".to_owned());
@@ -90,7 +90,7 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
         return Err("comment required by config".to_owned());
     }
     let body = SilenceBody {
-        annotations: words::annotations(session)?,
+        annotations: args::annotations(session)?,
         comment: session.text("comment").to_owned(),
         created_by: session.optional("author").map_or_else(user, str::to_owned),
         ends_at,
@@ -99,7 +99,7 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
     };
     let client = connect(session)?;
     if session.switch("dry-run") {
-        return foresee(session, &client, body);
+        return dry_run(session, &client, body);
     }
     let id = post(&client, &NewSilence { id: String::new(), body })?;
     if given_start.is_none() {
@@ -109,12 +109,12 @@ pub(crate) fn add(session: &Session) -> Result<(), Failure> {
 }
 
 /// Prints what a silence would change, without adding it.
-fn foresee(session: &Session, client: &Client, body: SilenceBody) -> Result<(), Failure> {
+fn dry_run(session: &Session, client: &Client, body: SilenceBody) -> Result<(), Failure> {
     let (date_format, ends_at) = (session.text("date.format"), body.ends_at);
     let silence = to_json(&NewSilence { id: String::new(), body });
-    let answer = client.post("/silences/forecast", &silence)?;
-    let forecast: SilenceForecast = answer.json("POST /silences/forecast")?;
-    if session.form() == Form::Json {
+    let response = client.post("/silences/forecast", &silence)?;
+    let forecast: SilenceForecast = response.json("POST /silences/forecast")?;
+    if session.output_format() == OutputFormat::Json {
         return print(&to_json(&forecast));
     }
     let mut out = match forecast.alerts {
@@ -164,8 +164,8 @@ fn foresee(session: &Session, client: &Client, body: SilenceBody) -> Result<(), 
 
 /// Posts a silence and returns its id.
 fn post(client: &Client, silence: &NewSilence) -> Result<String, Failure> {
-    let answer = client.post("/silences", &to_json(silence))?;
-    answer.json("POST /silences").map(|posted: Posted| posted.silence_id)
+    let response = client.post("/silences", &to_json(silence))?;
+    response.json("POST /silences").map(|posted: Posted| posted.silence_id)
 }
 
 /// Returns the name of the current user.
@@ -187,14 +187,16 @@ pub(crate) fn expire(session: &Session) -> Result<(), Failure> {
     }
     let client = connect(session)?;
     for id in session.values() {
-        let answer = client.delete(&format!("/silence/{}", segment(id)))?;
-        answer.check("DELETE /silence/{silenceID}").map_err(|e| explained(id, answer.status, e))?;
+        let response = client.delete(&format!("/silence/{}", segment(id)))?;
+        response
+            .check("DELETE /silence/{silenceID}")
+            .map_err(|e| explain_error(id, response.status, e))?;
     }
     Ok(())
 }
 
 /// Adds the id of the silence and the cause to an error.
-fn explained(id: &str, status: u16, error: Failure) -> Failure {
+fn explain_error(id: &str, status: u16, error: Failure) -> Failure {
     match status {
         404 => format!("{error}: silence {id} does not exist; it may have been garbage collected"),
         422 => format!("{error}: {id} is not a valid silence ID"),
@@ -207,20 +209,21 @@ pub(crate) fn update(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
         return Err("no silence IDs specified".to_owned());
     }
-    let start = words::time(session, "start")?;
-    let end = words::time(session, "end")?;
+    let start = args::time(session, "start")?;
+    let end = args::time(session, "end")?;
     let client = connect(session)?;
     let mut updated = Vec::new();
     for id in session.values() {
-        let answer = client.get(&format!("/silence/{}", segment(id)))?;
-        let mut silence: Silence =
-            answer.json("GET /silence/{silenceID}").map_err(|e| explained(id, answer.status, e))?;
+        let response = client.get(&format!("/silence/{}", segment(id)))?;
+        let mut silence: Silence = response
+            .json("GET /silence/{silenceID}")
+            .map_err(|e| explain_error(id, response.status, e))?;
         let body = &mut silence.body;
         body.starts_at = start.unwrap_or(body.starts_at);
         if let Some(end) = end {
             body.ends_at = end;
         } else if let Some(text) = session.optional("duration") {
-            body.ends_at = words::end_after(body.starts_at.0.at, text)?;
+            body.ends_at = args::end_after(body.starts_at.0.at, text)?;
         }
         if body.starts_at.0.at > body.ends_at.0.at {
             return Err("silence cannot start after it ends".to_owned());
@@ -240,21 +243,25 @@ pub(crate) fn update(session: &Session) -> Result<(), Failure> {
 
 /// Returns whether the server supports bulk import. Alertmanager and older versions of campana do
 /// not.
-pub(crate) fn takes_many(client: &Client) -> bool {
-    bring_many(client, "[]").is_ok()
+pub(crate) fn supports_bulk_import(client: &Client) -> bool {
+    import_many(client, "[]").is_ok()
 }
 
 /// Posts a JSON list of imported silences.
-pub(crate) fn bring_many(client: &Client, silences: &str) -> Result<Imported, Failure> {
+pub(crate) fn import_many(client: &Client, silences: &str) -> Result<Imported, Failure> {
     client.post("/silences/import", silences)?.json("POST /silences/import")
 }
 
 /// Posts an imported silence under its own id, or as a new one if the server does not have that id.
 /// `text` is its JSON.
-pub(crate) fn bring(client: &Client, silence: &NewSilence, text: &str) -> Result<String, Failure> {
-    let answer = client.post("/silences", text)?;
-    if answer.status == 404 && !silence.id.is_empty() {
+pub(crate) fn import_one(
+    client: &Client,
+    silence: &NewSilence,
+    text: &str,
+) -> Result<String, Failure> {
+    let response = client.post("/silences", text)?;
+    if response.status == 404 && !silence.id.is_empty() {
         return post(client, &NewSilence { id: String::new(), body: silence.body.clone() });
     }
-    answer.json("POST /silences").map(|posted: Posted| posted.silence_id)
+    response.json("POST /silences").map(|posted: Posted| posted.silence_id)
 }

@@ -435,9 +435,10 @@ const SINCE: Flag = Flag::new(
 const UNTIL: Flag =
     Flag::new("until", Text, "", "End of the period: a duration ago or an RFC 3339 timestamp.")
         .of("TIME");
-const TOLD: Flag = Flag::new("receiver", Text, "", "Show only notifications to these receivers.")
-    .of("REGEX")
-    .short('r');
+const RECEIVER_FILTER: Flag =
+    Flag::new("receiver", Text, "", "Show only notifications to these receivers.")
+        .of("REGEX")
+        .short('r');
 
 const HISTORY: Command = Command {
     commands: &[
@@ -452,13 +453,13 @@ const HISTORY: Command = Command {
                     "the notifications to one receiver, as JSON",
                 ),
             ],
-            flags: &[SINCE, UNTIL, TOLD, HISTORY_FILE],
+            flags: &[SINCE, UNTIL, RECEIVER_FILTER, HISTORY_FILE],
             values: values("matchers", "Matchers that select alerts."),
             ..Command::new("show", "Show the history of alerts and notifications.")
         },
         Command {
             examples: &[("history export --since=7d > week.jsonl", "a week for other tools")],
-            flags: &[SINCE, UNTIL, TOLD, HISTORY_FILE],
+            flags: &[SINCE, UNTIL, RECEIVER_FILTER, HISTORY_FILE],
             values: values("matchers", "Matchers that select alerts."),
             ..Command::new("export", "Export the history as JSON Lines.")
         },
@@ -801,7 +802,7 @@ mod tests {
     }
 
     #[test]
-    fn examples_are_what_they_explain() {
+    fn examples_parse_as_their_own_command() {
         each(&PROGRAM, &mut Vec::new(), &mut |path, command| {
             for (line, _) in command.examples {
                 let line = read(&split(line)).unwrap_or_else(|e| panic!("{line}: {e}"));
@@ -817,7 +818,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_unique_along_every_way() {
+    fn flag_names_are_unique_along_every_command_path() {
         fn check(command: &Command, names: &[&str], letters: &[char]) {
             let mut names = names.to_vec();
             let mut letters = letters.to_vec();
@@ -837,7 +838,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_words_are_read_or_refused(
+        fn arbitrary_arguments_do_not_panic(
             words in proptest::collection::vec(
                 "\\PC{0,6}|-{0,2}[a-z.=-]{0,8}|alert|silence|query|add|config|routes|-[a-z]{1,3}|@x",
                 0..6,

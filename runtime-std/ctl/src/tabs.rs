@@ -58,7 +58,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn cells_stay(text in "[a-c\t\n]{0,40}") {
+        fn cell_contents_are_preserved(text in "[a-c\t\n]{0,40}") {
             let kept = |text: &str| text.replace(['\t', ' '], "");
             prop_assert_eq!(kept(&align(&text)), kept(&text));
         }

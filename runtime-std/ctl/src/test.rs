@@ -19,7 +19,7 @@ use campana_sim::scenario::{
 use crate::session::{Failure, Session, print};
 
 /// How often `--watch` polls the files for changes.
-const LOOK: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The files that the tests were loaded from, with their modification times.
 type Files = BTreeMap<String, Option<SystemTime>>;
@@ -51,7 +51,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         let mut suites: Vec<Suite> = session
             .values()
             .iter()
-            .map(|file| play(session, file, &mut files, &mut coverage))
+            .map(|file| run_file(session, file, &mut files, &mut coverage))
             .collect();
         if suites.iter().all(|suite| suite.outcomes.is_empty()) {
             let failure = Some(format!("no test has {:?} in its name", session.text("run")));
@@ -100,21 +100,21 @@ fn coverage_minimum(session: &Session) -> Result<Option<f64>, Failure> {
 
 /// Waits until one of the files changes.
 fn wait(files: &Files) {
-    while files.iter().all(|(path, at)| written(path) == *at) {
-        thread::sleep(LOOK);
+    while files.iter().all(|(path, at)| modified_time(path) == *at) {
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
-fn written(path: &str) -> Option<SystemTime> {
+fn modified_time(path: &str) -> Option<SystemTime> {
     fs::metadata(path).and_then(|data| data.modified()).ok()
 }
 
 fn read(path: &str, files: &mut Files) -> Result<String, String> {
-    files.insert(path.to_owned(), written(path));
+    files.insert(path.to_owned(), modified_time(path));
     fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))
 }
 
-fn play(
+fn run_file(
     session: &Session,
     file: &str,
     files: &mut Files,
@@ -163,7 +163,8 @@ fn load(
         read_file: &mut |path| read(path, files),
         glob: &mut |patterns| {
             let found = glob(patterns)?;
-            templates.extend(found.iter().map(|file| (file.path.clone(), written(&file.path))));
+            templates
+                .extend(found.iter().map(|file| (file.path.clone(), modified_time(&file.path))));
             Ok(found)
         },
     };

@@ -13,25 +13,26 @@ use campana_core::{
 };
 use campana_host::trust;
 
-use self::run::{Look, Looks, Plan};
+use self::run::{Flush, Plan, Simulation};
 use crate::{
+    args,
     model::{Pairs, to_json},
-    session::{Failure, Form, Session, now, print},
-    source, words,
+    session::{Failure, OutputFormat, Session, now, print},
+    source,
 };
 
 /// The maximum duration to simulate.
-const SPAN_MAX: Duration = Duration::from_secs(366 * 86_400);
+const DURATION_MAX: Duration = Duration::from_secs(366 * 86_400);
 
 /// The maximum number of flushes to simulate.
-const LOOKS_MAX: usize = 200_000;
+const FLUSHES_MAX: usize = 200_000;
 
 /// Prints when an alert's notifications would be sent.
 pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     let config = source::load(session)?;
-    let labels = words::sample(session)?;
-    let start = words::time(session, "from")?.map_or_else(now, |from| from.0.at);
-    let resend = session.span("resend").unwrap_or_default();
+    let labels = args::sample(session)?;
+    let start = args::time(session, "from")?.map_or_else(now, |from| from.0.at);
+    let resend = session.duration("resend").unwrap_or_default();
     if resend.is_zero() {
         return Err("--resend must be greater than 0".to_owned());
     }
@@ -46,11 +47,13 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     let mut ids = Vec::new();
     config.tree.matches(&set, &mut ids);
     let routes: Vec<Route> = ids.iter().map(|id| config.tree.route(*id).clone()).collect();
-    let resolve_after = session.span("resolve-after");
-    let span = session.span("for").unwrap_or_else(|| default_span(&routes, resolve_after));
-    let plan = Plan { labels: set, start, resend, resolve_after, span: span.min(SPAN_MAX) };
-    let run = run::run(config, &plan, LOOKS_MAX);
-    if session.form() == Form::Json {
+    let resolve_after = session.duration("resolve-after");
+    let duration =
+        session.duration("for").unwrap_or_else(|| default_duration(&routes, resolve_after));
+    let plan =
+        Plan { labels: set, start, resend, resolve_after, duration: duration.min(DURATION_MAX) };
+    let run = run::run(config, &plan, FLUSHES_MAX);
+    if session.output_format() == OutputFormat::Json {
         return print(&json(&run, &plan));
     }
     let layout = session.text("date.format");
@@ -58,25 +61,26 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     for route in &routes {
         about(&mut out, route);
         // Without `--for`, each route is shown for its own default duration.
-        let own = match session.span("for") {
-            Some(_) => plan.span,
-            None => default_span(std::slice::from_ref(route), resolve_after),
+        let own = match session.duration("for") {
+            Some(_) => plan.duration,
+            None => default_duration(std::slice::from_ref(route), resolve_after),
         };
-        let is_shown = |look: &&Look| look.route == route.id && look.at.since(plan.start) <= own;
-        let looks: Vec<&Look> = run.looks.iter().filter(is_shown).collect();
-        show(&mut out, &looks, &plan, layout);
+        let is_shown =
+            |flush: &&Flush| flush.route == route.id && flush.at.since(plan.start) <= own;
+        let flushes: Vec<&Flush> = run.flushes.iter().filter(is_shown).collect();
+        show(&mut out, &flushes, &plan, layout);
     }
-    if run.cut {
+    if run.is_truncated {
         let _ = writeln!(
             out,
-            "\nStopped after {LOOKS_MAX} flushes; use --for to shorten the timeline."
+            "\nStopped after {FLUSHES_MAX} flushes; use --for to shorten the timeline."
         );
     }
     print(&out)
 }
 
 /// Returns a duration that covers two repeats, or the resolution of an alert that resolves.
-fn default_span(routes: &[Route], resolve_after: Option<Duration>) -> Duration {
+fn default_duration(routes: &[Route], resolve_after: Option<Duration>) -> Duration {
     let longest = routes.iter().map(|route| {
         let rest = match resolve_after {
             Some(after) => after + 2 * route.group_interval,
@@ -124,31 +128,31 @@ fn about(out: &mut String, route: &Route) {
 }
 
 /// Prints flushes. Consecutive ones that send nothing for the same reason share a line.
-fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
-    if looks.is_empty() {
+fn show(out: &mut String, flushes: &[&Flush], plan: &Plan, layout: &str) {
+    if flushes.is_empty() {
         out.push_str("  No flush in this period.\n");
     }
     let mut at = 0;
-    while let Some(look) = looks.get(at) {
-        let same = |other: &&&Look| other.told.is_empty() && other.why == look.why;
-        let count = looks[at..].iter().take_while(same).count().max(1);
-        let last = looks[at + count - 1];
-        let offset = format!("+{}", format_go_span(rounded(look.at.since(plan.start))));
-        let _ = write!(out, "  {offset:<13} {}  ", date(look.at, layout));
-        if look.told.is_empty() {
-            let _ = write!(out, "nothing is sent: {}", look.why);
+    while let Some(flush) = flushes.get(at) {
+        let same = |other: &&&Flush| other.sent.is_empty() && other.why == flush.why;
+        let count = flushes[at..].iter().take_while(same).count().max(1);
+        let last = flushes[at + count - 1];
+        let offset = format!("+{}", format_go_span(rounded(flush.at.since(plan.start))));
+        let _ = write!(out, "  {offset:<13} {}  ", date(flush.at, layout));
+        if flush.sent.is_empty() {
+            let _ = write!(out, "nothing is sent: {}", flush.why);
             if count > 1 {
                 let until = format_go_span(rounded(last.at.since(plan.start)));
                 let _ = write!(out, " ({count} flushes, until +{until})");
             }
             out.push('\n');
         } else {
-            let told: Vec<String> = look
-                .told
+            let sent: Vec<String> = flush
+                .sent
                 .iter()
-                .map(|told| format!("{} sends {}: {}", told.integration, told.status, told.reason))
+                .map(|sent| format!("{} sends {}: {}", sent.integration, sent.status, sent.reason))
                 .collect();
-            let _ = writeln!(out, "{}", told.join("; "));
+            let _ = writeln!(out, "{}", sent.join("; "));
         }
         if last.gone {
             let _ = writeln!(out, "  {:<14}the group is removed", "");
@@ -158,41 +162,41 @@ fn show(out: &mut String, looks: &[&Look], plan: &Plan, layout: &str) {
 }
 
 /// Truncates to whole milliseconds; the remainder is the node's simulated processing time.
-fn rounded(span: Duration) -> Duration {
-    Duration::from_millis(u64::try_from(span.as_millis()).unwrap_or(u64::MAX))
+fn rounded(duration: Duration) -> Duration {
+    Duration::from_millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX))
 }
 
 fn date(at: Timestamp, layout: &str) -> String {
     Time::from(Stamp::utc(at)).format(layout)
 }
 
-fn json(run: &Looks, plan: &Plan) -> String {
-    let looks: Vec<serde_json::Value> = run
-        .looks
+fn json(run: &Simulation, plan: &Plan) -> String {
+    let flushes: Vec<serde_json::Value> = run
+        .flushes
         .iter()
-        .map(|look| {
-            let told: Vec<serde_json::Value> = look
-                .told
+        .map(|flush| {
+            let sent: Vec<serde_json::Value> = flush
+                .sent
                 .iter()
-                .map(|told| {
+                .map(|sent| {
                     serde_json::json!({
-                        "receiver": &*look.receiver,
-                        "integration": &*told.integration,
-                        "status": &*told.status,
-                        "reason": &*told.reason,
+                        "receiver": &*flush.receiver,
+                        "integration": &*sent.integration,
+                        "status": &*sent.status,
+                        "reason": &*sent.reason,
                     })
                 })
                 .collect();
             serde_json::json!({
-                "at": crate::model::When(Stamp::utc(look.at)).text(),
-                "afterSeconds": look.at.since(plan.start).as_secs_f64(),
-                "groupKey": &*look.group,
-                "receiver": &*look.receiver,
-                "notifications": told,
-                "skipped": look.told.is_empty().then_some(&look.why),
-                "groupEnds": look.gone,
+                "at": crate::model::ApiTime(Stamp::utc(flush.at)).text(),
+                "afterSeconds": flush.at.since(plan.start).as_secs_f64(),
+                "groupKey": &*flush.group,
+                "receiver": &*flush.receiver,
+                "notifications": sent,
+                "skipped": flush.sent.is_empty().then_some(&flush.why),
+                "groupEnds": flush.gone,
             })
         })
         .collect();
-    to_json(&looks)
+    to_json(&flushes)
 }

@@ -13,8 +13,8 @@ use campana_core::{
 use campana_host::files;
 
 use crate::{
-    history::{SHOWN_MAX, moment, past, show_progress},
-    session::{Failure, Form, Session, now, print},
+    history::{SHOWN_MAX, read_history, show_progress, time_flag},
+    session::{Failure, OutputFormat, Session, now, print},
     source,
     tabs::align,
 };
@@ -29,8 +29,8 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
         return Err("--fail-if has no condition; use dropped, lost or more>20%".to_owned());
     }
     let candidate = candidate(path)?;
-    let since = moment(session, "since")?.unwrap_or_default();
-    let past = past(session, since)?;
+    let since = time_flag(session, "since")?.unwrap_or_default();
+    let past = read_history(session, since)?;
     let period = Period { since, until: now() };
     let mut job = Job::new(&past, candidate, period)?;
     let report = loop {
@@ -40,10 +40,10 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
         }
     };
     let comparison = &report.comparison;
-    print(&match session.form() {
-        Form::Json => comparison.json(usize::MAX) + "\n",
-        Form::Simple => align(&comparison.text(SHOWN_MAX)),
-        Form::Extended => align(&comparison.text(usize::MAX)),
+    print(&match session.output_format() {
+        OutputFormat::Json => comparison.json(usize::MAX) + "\n",
+        OutputFormat::Simple => align(&comparison.text(SHOWN_MAX)),
+        OutputFormat::Extended => align(&comparison.text(usize::MAX)),
     })?;
     let mut failures: Vec<String> = conditions.iter().filter_map(|it| it.met(comparison)).collect();
     if !conditions.is_empty() {

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 /// A value that was parsed as a comment: its line (from 1), column, key and intended text.
-pub(super) struct Swallowed<'a> {
+pub(super) struct CommentedValue<'a> {
     pub(super) line: u32,
     pub(super) column: u32,
     pub(super) key: &'a str,
@@ -12,7 +12,7 @@ pub(super) struct Swallowed<'a> {
 
 /// Finds keys whose value is `#` directly followed by a word. A real comment has a space after the
 /// `#`, and the key of a section is followed by nested lines.
-pub(super) fn find(text: &str) -> Vec<Swallowed<'_>> {
+pub(super) fn find(text: &str) -> Vec<CommentedValue<'_>> {
     let mut found = Vec::new();
     let mut lines = (1..).zip(text.lines()).peekable();
     while let Some((number, line)) = lines.next() {
@@ -24,14 +24,14 @@ pub(super) fn find(text: &str) -> Vec<Swallowed<'_>> {
             word.starts_with(|c: char| c.is_alphanumeric() || matches!(c, '_' | '{'))
         });
         let indent = line.len() - begins.len();
-        let goes_on = lines.clone().map(|(_, next)| next).find(|next| !next.trim().is_empty());
-        let is_section = goes_on.is_some_and(|next| {
+        let next_line = lines.clone().map(|(_, next)| next).find(|next| !next.trim().is_empty());
+        let is_section = next_line.is_some_and(|next| {
             let inner = next.trim_start();
             next.len() - inner.len() > indent || inner.starts_with("- ") && !line.contains("- ")
         });
         if is_key && is_word && rest.starts_with(' ') && !is_section {
             let column = u32::try_from(line.len() - value.len() + 1).unwrap_or(1);
-            found.push(Swallowed { line: number, column, key, text: value.trim_end() });
+            found.push(CommentedValue { line: number, column, key, text: value.trim_end() });
         }
     }
     found

@@ -32,13 +32,13 @@ fn rule(rule: &str) -> Vec<String> {
 }
 
 #[track_caller]
-fn told(advice: &[String], place: &str, text: &str) {
+fn assert_one_warning(advice: &[String], location: &str, text: &str) {
     assert_eq!(advice.len(), 1, "{advice:#?}");
-    assert!(advice[0].starts_with(place) && advice[0].contains(text), "{advice:#?}");
+    assert!(advice[0].starts_with(location) && advice[0].contains(text), "{advice:#?}");
 }
 
 #[test]
-fn what_is_fine_gets_no_advice() {
+fn a_sound_configuration_gets_no_warning() {
     let fine = routes(
         "  - {matchers: ['team=\"db\"'], continue: true}\n  - {matchers: ['team=\"db\"']}\n  \
          - {matchers: ['team=~\"d.*\"']}\n  - {matchers: ['env!=\"x\"']}\n  - {group_by: [x]}",
@@ -56,31 +56,35 @@ fn values_that_are_comments_are_found() {
     let text = "route: {receiver: a}\n# receivers: #x\nreceivers: #all of them\n- name: a\n  \
                 slack_configs:\n  - api_url: http://x\n    channel: #db-alerts\n    title: # none\n    \
                 color: '#fff' #red\n    text: a #b\n";
-    told(&advice(text), "7:14: channel: ", "write channel: '#db-alerts'");
+    assert_one_warning(&advice(text), "7:14: channel: ", "write channel: '#db-alerts'");
     let text = "receivers: #all\n  - name: a\nroute: {receiver: a}\n";
     assert_eq!(advice(text), Vec::<String>::new());
 }
 
 #[test]
-fn routes_behind_others_are_found() {
+fn shadowed_routes_are_found() {
     let found =
         routes("  - {matchers: ['team=~\"db|web\"']}\n  - {matchers: ['team=\"db\"', 'x=\"y\"']}");
-    told(&found, "5:5: route.routes[1]: ", "never reached: route.routes[0]");
-    told(&routes("  - {group_by: [x]}\n  - {matchers: [a=b]}"), "5:5: ", "never reached");
+    assert_one_warning(&found, "5:5: route.routes[1]: ", "never reached: route.routes[0]");
+    assert_one_warning(
+        &routes("  - {group_by: [x]}\n  - {matchers: [a=b]}"),
+        "5:5: ",
+        "never reached",
+    );
     let nested = routes(
         "  - matchers: ['team=\"db\"']\n    routes:\n    - {matchers: ['team!=\"web\"']}\n    \
          - {matchers: [a=b]}\n    - {match_re: {a: 'b|c'}}",
     );
-    assert_eq!(nested.len(), 2, "what holds above holds below: {nested:#?}");
+    assert_eq!(nested.len(), 2, "child routes inherit matchers: {nested:#?}");
     let nested = routes(
         "  - matchers: ['team=\"db\"']\n    routes:\n    - {matchers: ['team!=\"\"']}\n    \
          - {matchers: [a=b]}",
     );
-    told(&nested, "7:7: route.routes[0].routes[1]: ", "never reached");
+    assert_one_warning(&nested, "7:7: route.routes[0].routes[1]: ", "never reached");
 }
 
 #[test]
-fn conditions_that_exclude_each_other_are_found() {
+fn contradictory_matchers_are_found() {
     for conditions in [
         "'a=\"x\"', 'a=\"y\"'",
         "'a=\"x\"', 'a!=\"x\"'",
@@ -90,24 +94,28 @@ fn conditions_that_exclude_each_other_are_found() {
         "'a!~\".*\"'",
     ] {
         let found = routes(&alloc::format!("  - {{matchers: [{conditions}]}}"));
-        told(&found, "4:5: route.routes[0]: ", "no alert can match this route");
+        assert_one_warning(&found, "4:5: route.routes[0]: ", "no alert can match this route");
     }
     let below = routes("  - matchers: [a=x]\n    routes:\n    - matchers: [a=y]");
-    told(&below, "6:7: route.routes[0].routes[0]: ", "a=\"x\" and a=\"y\" exclude each other");
-    told(&routes("  - {matchers: ['a=~\".*\"']}"), "4:5: ", "matches every alert");
+    assert_one_warning(
+        &below,
+        "6:7: route.routes[0].routes[0]: ",
+        "a=\"x\" and a=\"y\" exclude each other",
+    );
+    assert_one_warning(&routes("  - {matchers: ['a=~\".*\"']}"), "4:5: ", "matches every alert");
 }
 
 #[test]
-fn inhibition_is_looked_at() {
+fn inhibit_rules_are_checked() {
     // The usual rule.
     let usual = "{source_matchers: [s=p], target_matchers: [s=w], equal: [alertname, site]}";
     assert!(rule(usual).is_empty());
-    told(
+    assert_one_warning(
         &rule("{source_matchers: [s=p], target_matchers: [s=w], equal: [s]}"),
         "4:3: inhibit_rules[0]: ",
         "equal lists s, but",
     );
-    told(
+    assert_one_warning(
         &rule("{source_matchers: [s=p, s=q], target_matchers: [s=w]}"),
         "4:3: ",
         "no alert can match the source",
@@ -115,13 +123,13 @@ fn inhibition_is_looked_at() {
 }
 
 #[test]
-fn receivers_and_times_are_looked_at() {
+fn receivers_and_timers_are_checked() {
     let unused = advice("route: {receiver: a}\nreceivers:\n- name: a\n- name: b\n");
-    told(&unused, "4:3: receivers[1]: ", "receiver \"b\" is not used");
+    assert_one_warning(&unused, "4:3: receivers[1]: ", "receiver \"b\" is not used");
     let late = advice(
         "route: {receiver: a, group_interval: 15m, repeat_interval: 20m}\nreceivers: [{name: a}]",
     );
-    told(
+    assert_one_warning(
         &late,
         "1:1: route: ",
         "is not a multiple of group_interval 15m: notifications repeat every 30m",
@@ -142,7 +150,7 @@ fn matcher() -> impl Strategy<Value = Matcher> {
 
 proptest! {
     #[test]
-    fn what_is_certain_holds(
+    fn conclusions_hold_for_any_labels(
         list in proptest::collection::vec(matcher(), 0..4),
         weak in matcher(),
         a in "x?y?", b in "[xy]{0,2}",
@@ -158,7 +166,7 @@ proptest! {
     }
 
     #[test]
-    fn any_text_can_be_looked_at(text in "\\PC{0,80}") {
+    fn arbitrary_source_text_does_not_panic(text in "\\PC{0,80}") {
         let config = load(
             crate::config::default_text().as_bytes(),
             &Origin { file: "f", directory: "" },

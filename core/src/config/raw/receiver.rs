@@ -82,8 +82,8 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<Receiver, Abort> {
         }
         Ok(())
     })?;
-    let place = |list: &str| BUILD_ORDER.iter().position(|known| *known == list);
-    receiver.entries.sort_by_key(|entry| place(entry.kind.list()));
+    let rank = |list: &str| BUILD_ORDER.iter().position(|known| *known == list);
+    receiver.entries.sort_by_key(|entry| rank(entry.kind.list()));
     if receiver.name.is_empty() {
         if at.complaints() > before {
             return Ok(receiver);

@@ -15,7 +15,7 @@ use super::Slot;
 use crate::{
     client::{Answer, Exchange, Secret, secret::TemplateUrl},
     config::{Config, is_undefined_template},
-    foresee::{World, doing, print_of, smoothly, unsendable},
+    foresee::{World, doing, logging_kind, smoothly, unsendable},
     history::script::Script,
     node::{Done, Input, Output, Work},
     notify::{Kind, WebhookConfig},
@@ -25,14 +25,14 @@ use crate::{
 };
 
 /// An upper bound on the time between a turn and the start of the requests that it sends.
-const MOMENT: Duration = Duration::from_millis(5);
+const SEND_LEAD: Duration = Duration::from_millis(5);
 
 /// The address of the integrations whose responses matter, without their indexes.
 const HOST: &str = "http://then.invalid/";
 
 /// The simulated receivers and disk of a replay.
 #[derive(Debug, Default)]
-pub(super) struct Then {
+pub(super) struct ReplayWorld {
     /// The history files, by the number of their process and their paths.
     pub(super) files: BTreeMap<String, Vec<u8>>,
     process: u64,
@@ -42,8 +42,8 @@ pub(super) struct Then {
     /// integration and the group key as a JSON string. The empty key applies to all groups.
     periods: BTreeMap<(usize, Vec<u8>), Vec<Period>>,
     /// The delayed responses, by due time and request order.
-    pub(super) answers: BTreeMap<(Instant, u64), Input>,
-    pub(super) asked: u64,
+    pub(super) responses: BTreeMap<(Instant, u64), Input>,
+    pub(super) requests: u64,
     /// How many bytes of history were written.
     pub(super) written: u64,
     /// The configuration whose real integrations must be able to send each notification.
@@ -70,7 +70,7 @@ pub(in crate::foresee) struct Findings {
     pub(in crate::foresee) unchecked: BTreeMap<Slot, String>,
 }
 
-impl Then {
+impl ReplayWorld {
     pub(super) fn new(script: &Script) -> Self {
         let failures = script.failures.iter().map(|it| {
             // Unlike 503, a 500 does not make the circuit breaker pace other groups.
@@ -83,7 +83,7 @@ impl Then {
             ((it.receiver.clone(), it.integration.clone()), it.group_key.as_ref(), period)
         });
         let deliveries = script.course.deliveries.iter().map(|it| {
-            let period = Period { from: it.from - MOMENT, until: it.until, status: 200 };
+            let period = Period { from: it.from - SEND_LEAD, until: it.until, status: 200 };
             ((it.receiver.clone(), it.integration.clone()), Some(&it.group_key), period)
         });
         let all = failures.chain(deliveries);
@@ -113,7 +113,7 @@ impl Then {
         doing(config, |receiver, integration| {
             let who = Who { name: integration.name, index: integration.index }.to_string();
             let Ok(index) = self.slots.binary_search(&(receiver.into(), who)) else {
-                return print_of(integration);
+                return logging_kind(integration);
             };
             Kind::Webhook(Box::new(WebhookConfig {
                 send_resolved: integration.send_resolved,
@@ -128,7 +128,7 @@ impl Then {
     /// Discards the pending responses of a process that has exited.
     pub(super) fn end_process(&mut self) {
         self.process += 1;
-        self.answers.clear();
+        self.responses.clear();
     }
 
     /// Returns the status of the response to a notification, and its time.
@@ -158,7 +158,7 @@ fn group_key(body: &[u8]) -> Option<&[u8]> {
     Some(&rest[..=end])
 }
 
-impl World for Then {
+impl World for ReplayWorld {
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
         match output {
             Output::Record(id, path, bytes) => {
@@ -173,8 +173,8 @@ impl World for Then {
                 if at <= now.wall {
                     return Some(answer);
                 }
-                self.asked += 1;
-                self.answers.insert((now.instant + at.since(now.wall), self.asked), answer);
+                self.requests += 1;
+                self.responses.insert((now.instant + at.since(now.wall), self.requests), answer);
                 None
             }
             Output::Work(id, work) => Some(Input::Worked(id, self.work(work))),
@@ -203,11 +203,11 @@ impl World for Then {
     }
 
     fn next(&self) -> Option<Instant> {
-        self.answers.first_key_value().map(|((at, _), _)| *at)
+        self.responses.first_key_value().map(|((at, _), _)| *at)
     }
 
     fn answer(&mut self, now: Instant) -> Option<Input> {
-        let first = self.answers.first_entry().filter(|first| first.key().0 <= now)?;
+        let first = self.responses.first_entry().filter(|first| first.key().0 <= now)?;
         Some(first.remove())
     }
 }

@@ -102,27 +102,30 @@ impl Responses {
         &mut self,
         past: &Past,
         now: Timestamp,
-        told: &Told,
+        notification: &Told,
     ) -> Option<Failure> {
         // Without an attempt it is a peer's, or it was given up.
-        if told.attempts == 0 {
+        if notification.attempts == 0 {
             return None;
         }
         let target = Target {
-            receiver: past.text(told.receiver).into_owned(),
-            integration: past.text(told.integration).into_owned(),
-            group_key: past.text(told.group_key).into_owned(),
+            receiver: past.text(notification.receiver).into_owned(),
+            integration: past.text(notification.integration).into_owned(),
+            group_key: past.text(notification.group_key).into_owned(),
         };
-        let first_attempt = now - Duration::from_micros(told.took_us);
-        let last_attempt = match told.attempts {
+        let first_attempt = now - Duration::from_micros(notification.took_us);
+        let last_attempt = match notification.attempts {
             1 => first_attempt,
-            _ => now - Duration::from_micros(told.outcome.last_attempt_us),
+            _ => now - Duration::from_micros(notification.outcome.last_attempt_us),
         };
-        if told.attempts > 1 || !told.error.is_empty() {
+        if notification.attempts > 1 || !notification.error.is_empty() {
             self.retrying(&target, first_attempt);
         }
-        if !told.error.is_empty() {
-            return told.outcome.is_final.then(|| self.refuse(&target, told, last_attempt, now))?;
+        if !notification.error.is_empty() {
+            return notification
+                .outcome
+                .is_final
+                .then(|| self.refuse(&target, notification, last_attempt, now))?;
         }
         let next = self.changes.partition_point(|at| *at < last_attempt.as_micros());
         if now.since(last_attempt) > SLOW
@@ -148,12 +151,12 @@ impl Responses {
     fn refuse(
         &mut self,
         target: &Target,
-        told: &Told,
+        notification: &Told,
         began: Timestamp,
         now: Timestamp,
     ) -> Option<Failure> {
         let since = *self.failing_groups.get(target)?;
-        let from = if told.attempts > 1 { began } else { since.max(began - LEAD) };
+        let from = if notification.attempts > 1 { began } else { since.max(began - LEAD) };
         let retries = self.end_failure(target, from);
         self.failures.push(failure(target, from, now + super::TICK, true));
         retries

@@ -9,16 +9,16 @@ use campana_core::{
     wire::text::export::for_terminal,
 };
 
-use crate::model::When;
+use crate::model::ApiTime;
 
 /// Returns the lines, whose columns end with tabs. `layout` is the format of times.
-pub(super) fn write(past: &Past, asked: &Asked, gaps: &[Gap], layout: &str) -> String {
+pub(super) fn write(past: &Past, query: &Asked, gaps: &[Gap], layout: &str) -> String {
     let mut first_versions = BTreeMap::new();
     for (index, silence) in (0..).zip(&past.silences) {
         first_versions.entry(&*silence.id.0).or_insert(index);
     }
-    let timeline = Timeline { past, asked, layout, first_versions };
-    let (events, mut gaps) = (past.select(asked), gaps.iter().peekable());
+    let timeline = Timeline { past, query, layout, first_versions };
+    let (events, mut gaps) = (past.select(query), gaps.iter().peekable());
     let mut out = String::new();
     for event in &events {
         while let Some(gap) = gaps.next_if(|gap| gap.from < event.time()) {
@@ -36,7 +36,7 @@ pub(super) fn write(past: &Past, asked: &Asked, gaps: &[Gap], layout: &str) -> S
 
 struct Timeline<'a> {
     past: &'a Past,
-    asked: &'a Asked,
+    query: &'a Asked,
     layout: &'a str,
     /// The index of the first version of each silence, by its id.
     first_versions: BTreeMap<&'a str, u32>,
@@ -44,7 +44,7 @@ struct Timeline<'a> {
 
 impl Timeline<'_> {
     fn time(&self, at: Timestamp) -> String {
-        When(Stamp::utc(at)).format(self.layout)
+        ApiTime(Stamp::utc(at)).format(self.layout)
     }
 
     fn line(&self, at: Timestamp, kind: &str, text: &str) -> String {
@@ -92,27 +92,32 @@ impl Timeline<'_> {
     }
 
     /// Describes a notification by one alert that the query selects, preferably a firing one.
-    fn notification(&self, told: &Told) -> (&'static str, String) {
-        let (past, alerts) = (self.past, self.past.told_alerts(told));
-        let is_asked =
-            |(alert, _): &&(u32, bool)| self.asked.matches(&past.alerts[*alert as usize].0);
-        let mut text = format!("{} {}: ", past.text(told.receiver), past.text(told.integration));
-        text += &match alerts.iter().filter(is_asked).min_by_key(|(_, is_resolved)| *is_resolved) {
+    fn notification(&self, notification: &Told) -> (&'static str, String) {
+        let (past, alerts) = (self.past, self.past.told_alerts(notification));
+        let is_selected =
+            |(alert, _): &&(u32, bool)| self.query.matches(&past.alerts[*alert as usize].0);
+        let mut text = format!(
+            "{} {}: ",
+            past.text(notification.receiver),
+            past.text(notification.integration)
+        );
+        text += &match alerts.iter().filter(is_selected).min_by_key(|(_, is_resolved)| *is_resolved)
+        {
             Some((alert, false)) => format!("firing {}", self.alert(*alert)),
             Some((alert, true)) => format!("resolved {}", self.alert(*alert)),
-            None => format!("group {}", past.text(told.group_key)),
+            None => format!("group {}", past.text(notification.group_key)),
         };
         match alerts.len() {
             0 | 1 => {}
             2 => text += ", with 1 other alert",
             count => text += &format!(", with {} other alerts", count - 1),
         }
-        if !told.error.is_empty() {
-            ("FAILED", format!("{text}: {}", past.text(told.error)))
-        } else if told.is_by_peer() {
+        if !notification.error.is_empty() {
+            ("FAILED", format!("{text}: {}", past.text(notification.error)))
+        } else if notification.is_by_peer() {
             ("delivered", format!("{text} (by a peer)"))
         } else {
-            ("delivered", format!("{text} ({})", past.text(told.reason)))
+            ("delivered", format!("{text} ({})", past.text(notification.reason)))
         }
     }
 

@@ -8,7 +8,7 @@ use campana_core::{
     notify::data::quote_meta,
 };
 
-use super::{Happening, Incident, matchers};
+use super::{Incident, IncidentEvent, matchers};
 
 impl Incident {
     /// Replaces the values in labels and silences, and notes everything that stays real. A test has
@@ -20,8 +20,8 @@ impl Incident {
                 labels.iter().map(|(name, it)| (name, aliases.of(name, it))).collect();
             *labels = Labels::from_pairs(pairs);
         }
-        for (_, happening) in &mut self.happenings {
-            let Happening::Silenced(silence) = happening else { continue };
+        for (_, event) in &mut self.events {
+            let IncidentEvent::Silenced(silence) = event else { continue };
             for set in &mut silence.matcher_sets {
                 *set = Matchers::sorted(set.iter().map(|it| aliases.matcher(it)).collect());
             }

@@ -54,41 +54,41 @@ pub(super) fn test(
     };
     let mut node = Node::new(clock.now(), start);
     let (sender, inputs) = channel();
-    let drill = Drill { receiver: receiver.to_owned(), labels };
-    push(&sender, Input::Call(CallId(1), Call::Drill(Box::new(drill))));
+    let request = Drill { receiver: receiver.to_owned(), labels };
+    push(&sender, Input::Call(CallId(1), Call::Drill(Box::new(request))));
     let log = Log { level: Level::Error, format: Format::Logfmt };
-    let mut hands = Hands {
+    let mut executor = Executor {
         clock,
         client: Arc::new(Client::new(options.egress.clone(), log)),
         mailer: Arc::new(Mailer::new(options.egress, log)),
         inputs: sender,
         reply: None,
     };
-    play(&mut node, &inputs, &mut hands)
+    run_until_reply(&mut node, &inputs, &mut executor)
 }
 
 /// Runs the node until it replies.
-fn play(
+fn run_until_reply(
     node: &mut Node,
     inputs: &Receiver<Input>,
-    hands: &mut Hands,
+    executor: &mut Executor,
 ) -> Result<Vec<Drilled>, Failure> {
     let mut next = None;
     loop {
         let take = || next.take().or_else(|| inputs.try_recv().ok());
-        let deadline = drive::turn(node, hands.clock.now(), take, hands);
-        match hands.reply.take() {
+        let deadline = drive::turn(node, executor.clock.now(), take, executor);
+        match executor.reply.take() {
             Some(Reply::Drilled(Ok(results))) => return Ok(results),
             Some(reply) => return Err(format!("cannot start the receiver test: {reply:?}")),
             None => {}
         }
-        let wait = deadline.map_or(Duration::from_secs(1), |it| hands.clock.until(it.at));
+        let wait = deadline.map_or(Duration::from_secs(1), |it| executor.clock.until(it.at));
         next = inputs.recv_timeout(wait).ok();
     }
 }
 
 /// Executes the node's outputs.
-struct Hands {
+struct Executor {
     clock: Clock,
     client: Arc<Client>,
     mailer: Arc<Mailer>,
@@ -96,7 +96,7 @@ struct Hands {
     reply: Option<Reply>,
 }
 
-impl Hands {
+impl Executor {
     /// Runs a blocking delivery on its own thread.
     fn send(
         &self,
@@ -108,7 +108,7 @@ impl Hands {
     }
 }
 
-impl Execute for Hands {
+impl Execute for Executor {
     fn execute(&mut self, output: Output) {
         let clock = self.clock;
         match output {

@@ -28,11 +28,11 @@ pub(super) struct Plan {
     /// When it resolves, counted from the start.
     pub(super) resolve_after: Option<Duration>,
     /// How long to simulate.
-    pub(super) span: Duration,
+    pub(super) duration: Duration,
 }
 
 /// One flush of a group.
-pub(super) struct Look {
+pub(super) struct Flush {
     /// The time of the flush.
     pub(super) at: Timestamp,
     /// The group's route.
@@ -42,7 +42,7 @@ pub(super) struct Look {
     /// The receiver of the group's route.
     pub(super) receiver: Arc<str>,
     /// The notifications that were sent.
-    pub(super) told: Vec<Told>,
+    pub(super) sent: Vec<Told>,
     /// Why nothing was sent; empty if something was.
     pub(super) why: String,
     /// Whether the group was removed.
@@ -50,18 +50,18 @@ pub(super) struct Look {
 }
 
 /// The result of a simulation.
-pub(super) struct Looks {
+pub(super) struct Simulation {
     /// The flushes, in chronological order.
-    pub(super) looks: Vec<Look>,
+    pub(super) flushes: Vec<Flush>,
     /// Whether the simulation stopped at the limit on flushes.
-    pub(super) cut: bool,
+    pub(super) is_truncated: bool,
 }
 
 /// The node's uptime when the alert fires. It is not zero, so that mistakes show.
 const BOOT: Duration = Duration::from_secs(1);
 
 /// Simulates the alert on a new node.
-pub(super) fn run(config: Config, plan: &Plan, looks_max: usize) -> Looks {
+pub(super) fn run(config: Config, plan: &Plan, flushes_max: usize) -> Simulation {
     let config = Arc::new(printing(config));
     let start = Start {
         options: Arc::new(undisturbed(&Options::default())),
@@ -74,16 +74,17 @@ pub(super) fn run(config: Config, plan: &Plan, looks_max: usize) -> Looks {
     };
     let boot = Now { instant: Instant::from_nanos(0), wall: plan.start - BOOT };
     let begin = boot.instant + BOOT;
-    let watcher = Watcher { config, looks: Vec::new(), due: Vec::new(), ears: Ears::default() };
-    let mut run = Run::begin(boot, start, watcher);
+    let observer =
+        Observer { config, flushes: Vec::new(), due: Vec::new(), receivers: Ears::default() };
+    let mut run = Run::begin(boot, start, observer);
     let mut post = Some(begin);
-    while run.world.looks.len() < looks_max {
+    while run.world.flushes.len() < flushes_max {
         let Some(next) = run.next().into_iter().chain(post).min() else { break };
-        if next.since(begin) > plan.span {
-            return Looks { looks: run.world.looks, cut: false };
+        if next.since(begin) > plan.duration {
+            return Simulation { flushes: run.world.flushes, is_truncated: false };
         }
         run.set(next);
-        let before = run.world.looks.len();
+        let before = run.world.flushes.len();
         if post == Some(next) {
             let (batch, is_last) = posted(plan, run.now.wall);
             run.input(Input::Call(CallId(next.as_nanos()), Call::PostAlerts(batch)));
@@ -96,7 +97,7 @@ pub(super) fn run(config: Config, plan: &Plan, looks_max: usize) -> Looks {
         }
         explain(&mut run, before);
     }
-    Looks { cut: run.world.looks.len() >= looks_max, looks: run.world.looks }
+    Simulation { is_truncated: run.world.flushes.len() >= flushes_max, flushes: run.world.flushes }
 }
 
 /// Builds a post as Prometheus does: a firing alert ends four resend intervals ahead. Also returns
@@ -105,47 +106,49 @@ fn posted(plan: &Plan, now: Timestamp) -> (AlertBatch, bool) {
     let over = plan.resolve_after.map(|after| plan.start + after).filter(|over| *over <= now);
     let end = over.unwrap_or(now + 4 * plan.resend);
     let mut batch = AlertBatch::new();
-    let span = (Some(Stamp::utc(plan.start)), Some(Stamp::utc(end)));
-    batch.push_labels(&plan.labels, &Labels::empty(), "", span);
+    let times = (Some(Stamp::utc(plan.start)), Some(Stamp::utc(end)));
+    batch.push_labels(&plan.labels, &Labels::empty(), "", times);
     (batch, over.is_some())
 }
 
 /// Records the node's flushes and notifications.
-struct Watcher {
+struct Observer {
     config: Arc<Config>,
-    looks: Vec<Look>,
+    flushes: Vec<Flush>,
     /// The groups that flush now: key and route.
     due: Vec<(Arc<str>, RouteId)>,
-    ears: Ears,
+    receivers: Ears,
 }
 
-impl World for Watcher {
+impl World for Observer {
     fn carry_out(&mut self, now: Now, output: Output) -> Option<Input> {
         match &output {
             Output::Log(Event::GroupFlushing { group_key, .. }) => {
                 let due = self.due.iter().position(|(key, _)| key == group_key);
                 let (group, route) = self.due.remove(due?);
                 let receiver = self.config.tree.route(route).receiver.clone();
-                let told = Vec::new();
+                let sent = Vec::new();
                 let why = String::new();
                 let gone = false;
-                self.looks.push(Look { at: now.wall, route, group, receiver, told, why, gone });
+                self.flushes.push(Flush { at: now.wall, route, group, receiver, sent, why, gone });
             }
             Output::Log(Event::GroupRemoved { group_key }) => {
-                let is = |look: &&mut Look| look.group == *group_key && !look.gone;
-                if let Some(look) = self.looks.iter_mut().rev().find(is) {
-                    look.gone = true;
+                let is = |flush: &&mut Flush| flush.group == *group_key && !flush.gone;
+                if let Some(flush) = self.flushes.iter_mut().rev().find(is) {
+                    flush.gone = true;
                 }
             }
             _ => {}
         }
-        let input = self.ears.carry_out(now, output);
-        for told in self.ears.told.drain(..) {
-            let is = |look: &&mut Look| {
-                look.at == told.at && look.group == told.group_key && look.receiver == told.receiver
+        let input = self.receivers.carry_out(now, output);
+        for sent in self.receivers.told.drain(..) {
+            let is = |flush: &&mut Flush| {
+                flush.at == sent.at
+                    && flush.group == sent.group_key
+                    && flush.receiver == sent.receiver
             };
-            if let Some(look) = self.looks.iter_mut().rev().find(is) {
-                look.told.push(told);
+            if let Some(flush) = self.flushes.iter_mut().rev().find(is) {
+                flush.sent.push(sent);
             }
         }
         input
@@ -153,35 +156,37 @@ impl World for Watcher {
 }
 
 /// Records which groups flush next.
-fn find_due(run: &mut Run<Watcher>) {
+fn find_due(run: &mut Run<Observer>) {
     let view = run.node.view();
     let due = view.groups.iter().filter(|(_, group)| group.next_flush <= run.now.instant);
     run.world.due = due.map(|(_, group)| (group.key.clone(), group.route)).collect();
 }
 
 /// Adds the reason to each flush from index `from` on that sent nothing.
-fn explain(run: &mut Run<Watcher>, from: usize) {
-    for at in from..run.world.looks.len() {
-        if run.world.looks[at].told.is_empty() {
-            run.world.looks[at].why = why(run, &run.world.looks[at]);
+fn explain(run: &mut Run<Observer>, from: usize) {
+    for at in from..run.world.flushes.len() {
+        if run.world.flushes[at].sent.is_empty() {
+            run.world.flushes[at].why = why(run, &run.world.flushes[at]);
         }
     }
 }
 
 /// Returns why a flush sent nothing.
-fn why(run: &Run<Watcher>, look: &Look) -> String {
+fn why(run: &Run<Observer>, flush: &Flush) -> String {
     let view = run.node.view();
-    let group =
-        view.groups.iter().find(|(_, group)| group.key == look.group && group.route == look.route);
+    let group = view
+        .groups
+        .iter()
+        .find(|(_, group)| group.key == flush.group && group.route == flush.route);
     let muted: BTreeSet<&str> =
         group.iter().flat_map(|(_, group)| group.muted_by.iter().map(|name| &**name)).collect();
     if !muted.is_empty() {
         let names: Vec<&str> = muted.into_iter().collect();
         return format!("muted by time interval {}", names.join(", "));
     }
-    let receiver = run.world.config.receivers.iter().find(|r| r.name == look.receiver);
+    let receiver = run.world.config.receivers.iter().find(|r| r.name == flush.receiver);
     if receiver.is_some_and(|receiver| receiver.integrations.is_empty()) {
-        return format!("receiver {} has no integrations", look.receiver);
+        return format!("receiver {} has no integrations", flush.receiver);
     }
     let resolved = view.alerts.iter().all(|(_, entry)| entry.alert.is_resolved(run.now.wall));
     if resolved {

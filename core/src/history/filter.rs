@@ -20,7 +20,7 @@ struct Pair {
 
 /// Filters the alerts of one file after another.
 #[derive(Debug)]
-pub(super) struct Choice<'a> {
+pub(super) struct AlertFilter<'a> {
     /// The first 64 matchers. The query applies the rest, since it checks the results again.
     matchers: &'a [Matcher],
     fingerprint: Option<u64>,
@@ -33,19 +33,19 @@ pub(super) struct Choice<'a> {
     last: Vec<(u32, u64)>,
 }
 
-impl<'a> Choice<'a> {
+impl<'a> AlertFilter<'a> {
     /// Returns the filter for a query; `None` if the query does not restrict alerts by their
     /// labels.
-    pub(super) fn new(asked: &'a Asked) -> Option<Self> {
-        if !asked.is_about_some() {
+    pub(super) fn new(query: &'a Asked) -> Option<Self> {
+        if !query.is_about_some() {
             return None;
         }
-        let matchers = &asked.matchers[..asked.matchers.len().min(64)];
+        let matchers = &query.matchers[..query.matchers.len().min(64)];
         let bits = matchers.iter().enumerate();
         let absent =
-            bits.fold(0, |bits, (place, it)| bits | u64::from(it.matches_empty()) << place);
+            bits.fold(0, |bits, (index, it)| bits | u64::from(it.matches_empty()) << index);
         let (pairs, last) = (Vec::new(), Vec::new());
-        Some(Self { matchers, fingerprint: asked.fingerprint, absent, pairs, last })
+        Some(Self { matchers, fingerprint: query.fingerprint, absent, pairs, last })
     }
 
     /// Starts a new file, which has its own pair numbers.
@@ -57,10 +57,10 @@ impl<'a> Choice<'a> {
     /// Adds the next pair of the file.
     pub(super) fn pair(&mut self, name: &[u8], value: &[u8]) {
         let mut pair = Pair::default();
-        for (place, matcher) in self.matchers.iter().enumerate() {
+        for (index, matcher) in self.matchers.iter().enumerate() {
             if matcher.name().as_bytes() == name {
-                pair.named |= 1 << place;
-                pair.satisfied |= u64::from(matcher.matches_value(value)) << place;
+                pair.named |= 1 << index;
+                pair.satisfied |= u64::from(matcher.matches_value(value)) << index;
             }
         }
         self.pairs.push(pair);
@@ -68,15 +68,15 @@ impl<'a> Choice<'a> {
 
     /// Returns whether the query selects an alert, given the numbers of its pairs (from 1) and a
     /// lookup of their strings.
-    pub(super) fn takes<'b>(
+    pub(super) fn selects<'b>(
         &mut self,
         pairs: &[u32],
         text: impl Fn(u32) -> Option<[&'b [u8]; 2]>,
     ) -> bool {
         let (mut named, mut satisfied) = (0, 0);
         for number in pairs {
-            let place = (*number as usize).checked_sub(1);
-            let pair = place.and_then(|place| self.pairs.get(place)).copied().unwrap_or_default();
+            let index = (*number as usize).checked_sub(1);
+            let pair = index.and_then(|index| self.pairs.get(index)).copied().unwrap_or_default();
             named |= pair.named;
             satisfied |= pair.satisfied;
         }
@@ -85,10 +85,10 @@ impl<'a> Choice<'a> {
             return false;
         }
         let Some(fingerprint) = self.fingerprint else { return true };
-        let alike = self.last.iter().zip(pairs).take_while(|((last, _), it)| last == *it).count();
-        self.last.truncate(alike);
+        let shared = self.last.iter().zip(pairs).take_while(|((last, _), it)| last == *it).count();
+        self.last.truncate(shared);
         let mut hash = self.last.last().map_or(FNV_OFFSET, |(_, hash)| *hash);
-        for number in &pairs[alike..] {
+        for number in &pairs[shared..] {
             for text in text(*number).into_iter().flatten() {
                 hash = fnv1a_on(fnv1a_on(hash, text), &[0xFF]);
             }

@@ -6,7 +6,7 @@ use campana_core::{
 };
 
 use crate::{
-    model::{Pairs, When},
+    model::{ApiTime, Pairs},
     session::{Failure, Session, now},
 };
 
@@ -30,7 +30,7 @@ pub(crate) fn filters(session: &Session) -> Result<Vec<String>, Failure> {
 }
 
 fn first_texts(session: &Session, first: &str) -> Result<Vec<String>, Failure> {
-    session.check_look(first)?;
+    session.check_lookalikes(first)?;
     let Err(error) = parse::matcher(session.mode, first) else {
         return Ok(vec![first.to_owned()]);
     };
@@ -135,21 +135,21 @@ pub(crate) fn annotations(session: &Session) -> Result<Pairs, Failure> {
 }
 
 /// Reads a flag that is a time.
-pub(crate) fn time(session: &Session, name: &str) -> Result<Option<When>, Failure> {
+pub(crate) fn time(session: &Session, name: &str) -> Result<Option<ApiTime>, Failure> {
     let Some(text) = session.optional(name) else { return Ok(None) };
-    parse_rfc3339(text).map(|stamp| Some(When(stamp))).map_err(|e| format!("--{name}: {e}"))
+    parse_rfc3339(text).map(|stamp| Some(ApiTime(stamp))).map_err(|e| format!("--{name}: {e}"))
 }
 
 /// Reads `--duration`, counted from `start`.
-pub(crate) fn end_after(start: Timestamp, text: &str) -> Result<When, Failure> {
+pub(crate) fn end_after(start: Timestamp, text: &str) -> Result<ApiTime, Failure> {
     let span = duration::parse_prometheus(text).map_err(|e| e.to_string())?;
     if span.is_zero() {
         return Err("silence duration must be greater than 0".to_owned());
     }
-    Ok(When(Stamp::utc(start + span)))
+    Ok(ApiTime(Stamp::utc(start + span)))
 }
 
 /// Returns the current time as an API timestamp.
-pub(crate) fn present() -> When {
-    When(Stamp::utc(now()))
+pub(crate) fn current_time() -> ApiTime {
+    ApiTime(Stamp::utc(now()))
 }
