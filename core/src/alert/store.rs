@@ -5,7 +5,7 @@ use core::{num::NonZeroU32, ops::Range, time::Duration};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Alert, AlertBatch, PostedRef, batch::ABREAST, limit::NameLimit};
+use super::{Alert, AlertBatch, PostedRef, batch::HASH_LANES, limit::NameLimit};
 use crate::{
     cow,
     hash::{Fingerprint, fnv1a_each, xxh64},
@@ -15,7 +15,7 @@ use crate::{
     time::{Stamp, Timestamp},
 };
 
-/// One stored alert with what is derived from its labels.
+/// One stored alert, with the data derived from its labels.
 #[derive(Clone, Debug)]
 pub struct Entry {
     /// The alert.
@@ -26,13 +26,13 @@ pub struct Entry {
     pub nflog_hash: u64,
     /// The routes its labels match, shared between alerts that match the same ones.
     pub routes: Arc<[RouteId]>,
-    /// What the last flush of one of its groups found.
+    /// Its status at the last flush of one of its groups.
     pub mark: Mark,
-    /// In how many groups the alert is; it cannot be collected before this is zero.
+    /// The number of groups that contain the alert; it is not garbage collected until this is zero.
     pub groups: u32,
-    /// Whether it left a group while it was muted, so that a receiver has not heard of its end.
+    /// Whether it left a group while muted, so that a receiver was not notified of its resolution.
     pub is_unheard: bool,
-    /// What is known about an alert that has not been posted since a restart or a process pause.
+    /// The state of an alert that has not been posted since a restart or a process pause.
     pub(crate) restored: Restored,
     next_same: Option<AlertId>,
 }
@@ -45,7 +45,7 @@ pub(crate) struct Restored {
     pub(crate) is_unconfirmed: bool,
     /// Whether it expired while the process did not run.
     pub(crate) has_expired: bool,
-    /// If its end was extended: from when on it fires only because of that, in Unix seconds.
+    /// If its end was extended: the time from which it fires only because of that, in Unix seconds.
     pub(crate) stale_at: Option<NonZeroU32>,
 }
 
@@ -61,63 +61,64 @@ impl Entry {
     }
 }
 
-/// What the last flush found out about an alert.
+/// The status of an alert at the last flush.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Mark {
     /// No flush has seen it yet.
     #[default]
     Unprocessed,
-    /// It was free to notify.
+    /// It was neither silenced nor inhibited.
     Active,
     /// It was silenced or inhibited.
     Suppressed,
 }
 
-/// How an upsert went.
+/// The result of an upsert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Upserted {
     /// The alert was not known.
     New(AlertId),
-    /// The alert was known; its times and texts are up to date now.
+    /// The alert was known; its times, annotations and generator URL are now up to date.
     Known(AlertId, Change),
 }
 
-/// How much a post changed an alert. The order is that of the changes' weight.
+/// How much a post changed an alert, from the least to the most significant change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Change {
-    /// Nothing but when it was last posted.
+    /// Only the time of the last post changed.
     Nothing,
-    /// It goes on, and ends later.
+    /// The alert keeps firing, and its end moved later.
     End,
-    /// It began, ended, or says something else.
+    /// The alert started or resolved, or its other times, annotations or generator URL changed.
     Life,
 }
 
-/// Why an alert was refused. The store did not change.
+/// Why an alert was rejected. The store is unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rejected {
     /// The bucket of its alert name is full of alerts that still fire.
     NameLimit {
-        /// The limit in force.
+        /// The configured limit.
         max: usize,
     },
 }
 
-/// All alerts, each once.
+/// The store of all alerts, with one entry per label set.
 #[derive(Clone, Debug)]
 pub struct Store {
     entries: cow::Slab<Entry>,
     by_fingerprint: Map<Fingerprint, AlertId>,
     limit: NameLimit,
     no_routes: Arc<[RouteId]>,
-    /// The link that came last. The alerts of a rule have the same one and come in a row.
+    /// The most recent generator URL. The alerts of one rule share it and arrive consecutively.
     last_url: Arc<str>,
-    /// The annotations that came last, which are the same, too, unless they name the alert.
+    /// The most recent annotations. The alerts of one rule share them too, unless they mention the
+    /// individual alert.
     last_annotations: Labels,
 }
 
 impl Store {
-    /// Makes an empty store; `name_limit` alerts per alert name, zero for no limit.
+    /// Creates an empty store that allows `name_limit` alerts per alert name; zero means no limit.
     pub fn new(name_limit: usize) -> Self {
         Self {
             entries: cow::Slab::new(),
@@ -129,11 +130,10 @@ impl Store {
         }
     }
 
-    /// Makes a store that goes on from what a snapshot holds, under the same ids and without a
-    /// limit.
+    /// Creates a store with the alerts of a snapshot, under the same ids and without a limit.
     pub fn from_snapshot(alerts: &cow::Snapshot<Entry>) -> Self {
         let mut store = Self { entries: cow::Slab::from(alerts), ..Self::new(0) };
-        // Where several have one fingerprint, the first of their chain is the one that none names.
+        // The head of a collision chain is the entry that no other entry links to.
         let named: BTreeSet<AlertId> =
             alerts.iter().filter_map(|(_, entry)| entry.next_same).collect();
         store.by_fingerprint.reserve(alerts.len());
@@ -147,7 +147,7 @@ impl Store {
 
     /// Stores a posted alert, or merges it with the one of the same labels.
     ///
-    /// `starts_at`, `ends_at` and `timeout` are what [`times`] made of the client's times.
+    /// `starts_at`, `ends_at` and `timeout` are the result of [`times`] for the client's times.
     ///
     /// # Errors
     /// The alert name's bucket is full. The store is unchanged.
@@ -160,8 +160,8 @@ impl Store {
         self.upsert_found(None, posted, times, now)
     }
 
-    /// As [`upsert`](Self::upsert), where [`find_all`](Self::find_all) has looked already. `None`
-    /// is looked up again: the alert may have come earlier in the batch.
+    /// As [`upsert`](Self::upsert), with the result of [`find_all`](Self::find_all) as `known`.
+    /// `None` is looked up again, because the alert may have occurred earlier in the batch.
     ///
     /// # Errors
     /// The alert name's bucket is full. The store is unchanged.
@@ -191,19 +191,19 @@ impl Store {
         Ok(Upserted::New(self.insert(alert, posted.fingerprint)))
     }
 
-    /// Puts back the alerts of a checkpoint, and returns their ids. Of two with the same labels the
-    /// first stays.
+    /// Restores the alerts of a checkpoint and returns their ids. Of two alerts with the same
+    /// labels, the first is kept.
     pub fn restore(&mut self, alerts: Vec<Alert>, now: Timestamp) -> Vec<AlertId> {
         let mut ids = Vec::with_capacity(alerts.len());
         let fingerprints = fingerprints(&alerts);
         self.by_fingerprint.reserve(alerts.len());
         for (alert, fingerprint) in alerts.into_iter().zip(fingerprints) {
-            ids.extend(self.put_back(alert, fingerprint, now));
+            ids.extend(self.restore_one(alert, fingerprint, now));
         }
         ids
     }
 
-    fn put_back(
+    fn restore_one(
         &mut self,
         mut alert: Alert,
         fingerprint: Fingerprint,
@@ -212,14 +212,14 @@ impl Store {
         if self.find(fingerprint, alert.labels.as_bytes()).is_some() {
             return None;
         }
-        // The limit was asked when the alert came in; it must not drop what was accepted then.
+        // The limit was checked when the alert arrived; it must not drop an accepted alert now.
         self.limit.admit(&alert.labels, fingerprint, None, alert.ends_at.at, now);
         share(&mut alert.generator_url, &mut self.last_url);
         share(&mut alert.annotations, &mut self.last_annotations);
         Some(self.insert(alert, fingerprint))
     }
 
-    /// Removes the alerts that have ended and are in no group, and hands them to `gone`.
+    /// Removes the resolved alerts that are in no group, and passes each to `gone`.
     pub fn sweep(&mut self, now: Timestamp, gone: impl FnMut(AlertId, &Entry)) -> usize {
         self.sweep_some(now, 0..self.end(), gone)
     }
@@ -244,10 +244,10 @@ impl Store {
     ) -> usize {
         let mut count = 0;
         for index in indexes {
-            let ripe = |entry: &Entry| {
+            let is_collectable = |entry: &Entry| {
                 entry.groups == 0 && entry.alert.is_resolved(now) && !is_used(entry)
             };
-            if self.entries.get(index).is_some_and(ripe) {
+            if self.entries.get(index).is_some_and(is_collectable) {
                 let entry = self.take(AlertId(index));
                 gone(AlertId(index), &entry);
                 count += 1;
@@ -263,7 +263,7 @@ impl Store {
         alert.ends_at.at = end;
     }
 
-    /// Returns an alert for change.
+    /// Returns a mutable reference to an alert.
     pub fn get_mut(&mut self, id: AlertId) -> Option<&mut Entry> {
         self.entries.get_mut(id.0)
     }
@@ -280,8 +280,8 @@ impl Store {
 
     /// Finds the alerts of a batch. Empties `out` first.
     ///
-    /// Among many alerts each one is a wait for memory. Two short loops let the processor wait for
-    /// several at once, where one long loop waits for each in turn.
+    /// In a large store each lookup is a cache miss. Two short loops let the CPU overlap several
+    /// misses, whereas one long loop would wait for each in turn.
     pub fn find_all(&self, batch: &AlertBatch, out: &mut Vec<Option<AlertId>>) {
         out.clear();
         let heads = batch.keys().map(|(fingerprint, _)| self.by_fingerprint.get(&fingerprint));
@@ -291,7 +291,7 @@ impl Store {
         }
     }
 
-    /// Returns the alert with these labels in a chain of one fingerprint.
+    /// Returns the alert with these labels from the collision chain of one fingerprint.
     fn find_from(&self, mut at: Option<AlertId>, labels: &[u8]) -> Option<AlertId> {
         while let Some(id) = at {
             let entry = self.entries.get(id.0)?;
@@ -318,19 +318,19 @@ impl Store {
         self.entries.len()
     }
 
-    /// Tells whether there is no alert.
+    /// Returns whether the store is empty.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
     }
 
-    /// Returns the present state for readers.
+    /// Returns a snapshot of the store for readers.
     pub fn snapshot(&self) -> cow::Snapshot<Entry> {
         self.entries.snapshot()
     }
 
     fn insert(&mut self, alert: Alert, fingerprint: Fingerprint) -> AlertId {
-        // FNV-1a collides when a client wants it to: alerts of one fingerprint form a chain, so
-        // that no client can overwrite another's alert.
+        // A client can construct FNV-1a collisions. Alerts with the same fingerprint form a chain,
+        // so that no client can overwrite another's alert.
         let next_same = self.by_fingerprint.get(&fingerprint).copied();
         let id = AlertId(self.entries.insert(Entry {
             fingerprint,
@@ -405,10 +405,10 @@ impl Store {
     }
 }
 
-/// Computes the fingerprints of alerts, some side by side.
+/// Computes the fingerprints of alerts, several at a time.
 fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
     let mut out = Vec::with_capacity(alerts.len());
-    let (blocks, rest) = alerts.as_chunks::<ABREAST>();
+    let (blocks, rest) = alerts.as_chunks::<HASH_LANES>();
     for block in blocks {
         out.extend(fnv1a_each(block.each_ref().map(|it| it.labels.as_bytes())).map(Fingerprint));
     }
@@ -416,8 +416,8 @@ fn fingerprints(alerts: &[Alert]) -> Vec<Fingerprint> {
     out
 }
 
-/// Shares a text with whoever had the last one, where they are equal. The empty one takes no
-/// memory.
+/// Returns `text`, sharing the allocation of `last` if they are equal. The empty string does not
+/// allocate.
 fn shared(text: &str, last: &mut Arc<str>) -> Arc<str> {
     if text.is_empty() {
         return Arc::default();
@@ -436,26 +436,26 @@ fn shared_set(packed: &[u8], last: &mut Labels) -> Labels {
     last.clone()
 }
 
-/// Judges what new times do to an alert.
+/// Classifies the change that new times make to an alert.
 fn change_of(old: &Alert, (start, end, timeout): (Stamp, Stamp, bool), now: Timestamp) -> Change {
-    let was_over = old.is_resolved(now);
-    let is_over = end.at <= now;
-    if old.starts_at != start || old.timeout != timeout || was_over != is_over {
+    let was_resolved = old.is_resolved(now);
+    let is_resolved = end.at <= now;
+    if old.starts_at != start || old.timeout != timeout || was_resolved != is_resolved {
         Change::Life
     } else if old.ends_at == end {
         Change::Nothing
-    } else if is_over || end.at < old.ends_at.at {
+    } else if is_resolved || end.at < old.ends_at.at {
         Change::Life
     } else {
         Change::End
     }
 }
 
-/// Fills in the times a client left out: a missing start is the end, or now; a missing end is
-/// `resolve_timeout` from now, and remembered as such.
+/// Fills in the times that a client omitted. A missing start defaults to the end, or to now. A
+/// missing end is `resolve_timeout` from now, in which case the returned flag is true.
 ///
 /// # Errors
-/// The end lies before the start.
+/// The end is before the start.
 pub fn times(
     starts_at: Option<Stamp>,
     ends_at: Option<Stamp>,
@@ -476,10 +476,10 @@ pub fn times(
     Ok((start, end, timeout))
 }
 
-/// Decides start and end of a known alert that is posted again.
+/// Returns the start and end of a known alert that is posted again.
 ///
-/// Lives that overlap are one life: the earlier start stays, and the end of whichever of the two
-/// the rules prefer. Lives that do not overlap are two, and the new one replaces the old.
+/// Overlapping firing periods are merged: the earlier start is kept, and the merge rules choose one
+/// of the two ends. If the periods do not overlap, the new one replaces the old.
 fn merged_times(old: &Alert, start: Stamp, end: Stamp, now: Timestamp) -> (Stamp, Stamp) {
     let within = |at: Timestamp| at > old.starts_at.at && at < old.ends_at.at;
     if !within(end.at) && !within(start.at) {
@@ -495,7 +495,7 @@ fn merged_times(old: &Alert, start: Stamp, end: Stamp, now: Timestamp) -> (Stamp
     (earlier, if keep_old_end { old.ends_at } else { end })
 }
 
-/// Collects the routes of alerts so that equal lists are stored once.
+/// Interns the route lists of alerts, so that equal lists are stored once.
 #[derive(Clone, Debug, Default)]
 pub struct RouteLists(Vec<Arc<[RouteId]>>);
 
@@ -503,10 +503,10 @@ impl RouteLists {
     /// Returns the shared copy of a list.
     pub fn share(&mut self, routes: &[RouteId]) -> Arc<[RouteId]> {
         match self.0.binary_search_by(|known| (**known).cmp(routes)) {
-            Ok(place) => self.0[place].clone(),
-            Err(place) => {
+            Ok(index) => self.0[index].clone(),
+            Err(index) => {
                 let list: Arc<[RouteId]> = Arc::from(routes);
-                self.0.insert(place, list.clone());
+                self.0.insert(index, list.clone());
                 list
             }
         }
@@ -538,13 +538,13 @@ mod tests {
         store.upsert(&posted, times, now).expect("no limit")
     }
 
-    fn life(store: &Store, id: AlertId) -> (i64, i64) {
+    fn period(store: &Store, id: AlertId) -> (i64, i64) {
         let alert = &store.get(id).expect("stored").alert;
         (alert.starts_at.at.parts().0, alert.ends_at.at.parts().0)
     }
 
     #[test]
-    fn alerts_in_a_row_share_equal_annotations_also_after_a_start() {
+    fn consecutive_alerts_share_equal_annotations_also_after_a_restore() {
         let now = secs(1).at;
         let mut batch = AlertBatch::new();
         for (instance, text) in [("a", "same"), ("b", "same"), ("c", "other")] {
@@ -573,7 +573,7 @@ mod tests {
         let mut store = Store::new(0);
         let Upserted::New(id) = post(&mut store, "a", None, None, 1000) else { panic!("new") };
         assert_eq!(post(&mut store, "a", None, None, 1060), Upserted::Known(id, Change::End));
-        assert_eq!(life(&store, id), (1000, 1360));
+        assert_eq!(period(&store, id), (1000, 1360));
         assert_eq!(post(&mut store, "a", None, None, 1060), Upserted::Known(id, Change::Nothing));
         let ended = post(&mut store, "a", None, Some(1070), 1070);
         assert_eq!(ended, Upserted::Known(id, Change::Life));
@@ -586,21 +586,21 @@ mod tests {
             panic!()
         };
         post(&mut store, "a", None, None, 1060);
-        assert_eq!(life(&store, id), (1000, 9000));
+        assert_eq!(period(&store, id), (1000, 9000));
     }
 
     #[test]
-    fn a_refire_after_the_end_is_a_new_life() {
+    fn firing_again_after_resolution_starts_a_new_period() {
         let mut store = Store::new(0);
         let Upserted::New(id) = post(&mut store, "a", Some(1000), None, 1000) else { panic!() };
         post(&mut store, "a", Some(1000), Some(1100), 1100);
-        assert_eq!(life(&store, id), (1000, 1100));
+        assert_eq!(period(&store, id), (1000, 1100));
         post(&mut store, "a", Some(1200), None, 1200);
-        assert_eq!(life(&store, id), (1200, 1500));
+        assert_eq!(period(&store, id), (1200, 1500));
     }
 
     #[test]
-    fn sweeping_takes_ended_alerts_out_of_groups_only() {
+    fn sweep_removes_only_resolved_alerts_without_a_group() {
         let mut store = Store::new(0);
         let Upserted::New(a) = post(&mut store, "a", Some(1000), Some(1010), 1005) else {
             panic!()
@@ -632,7 +632,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_bucket_refuses_a_newcomer_until_a_member_ends() {
+    fn a_full_bucket_rejects_a_new_alert_until_one_resolves() {
         let mut store = Store::new(1);
         let mut batch = AlertBatch::new();
         for instance in ["1", "2"] {
@@ -648,6 +648,6 @@ mod tests {
         assert!(try_post(&mut store, 0, 1000).is_ok());
         assert_eq!(try_post(&mut store, 1, 1000), Err(Rejected::NameLimit { max: 1 }));
         assert!(try_post(&mut store, 0, 1010).is_ok(), "a known alert is always refreshed");
-        assert!(try_post(&mut store, 1, 1310).is_ok(), "the first has ended by now");
+        assert!(try_post(&mut store, 1, 1310).is_ok(), "the first has resolved by now");
     }
 }

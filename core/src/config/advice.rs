@@ -1,5 +1,5 @@
-//! Advice on a configuration that is legal and still likely not what was meant: parts that can
-//! never act, and timings that come out differently than they read.
+//! Lint warnings for a configuration that is valid but probably not as intended: parts that can
+//! never take effect, and timings that behave differently than they read.
 
 mod comment;
 mod logic;
@@ -9,7 +9,7 @@ mod tests;
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{Config, decode, place::find};
+use super::{Config, decode, location::find};
 use crate::{
     client::url,
     id::RouteId,
@@ -23,13 +23,13 @@ use crate::{
     yaml::{self, Node, Problem},
 };
 
-/// Returns what is worth a second look, in the order of the file's sections.
+/// Returns the lint warnings, in the order of the file's sections.
 ///
-/// `text` is what the configuration was read from; the advice points to places in it.
+/// `text` is the source of the configuration; the warnings refer to locations in it.
 pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
     let text = decode(text).unwrap_or_default();
     let root = yaml::load(&text).ok().flatten();
-    let mut found = look_at(config, root.as_ref()).found;
+    let mut found = lint(config, root.as_ref()).found;
     found.extend(comment::find(&text).into_iter().map(|it| {
         let line = it.line;
         let column = it.column;
@@ -43,51 +43,51 @@ pub fn advise(config: &Config, text: &[u8]) -> Vec<Warning> {
     found
 }
 
-/// Returns what of the advice means that somebody will not be told.
-pub(super) fn untold(config: &Config, document: &Node) -> Vec<Warning> {
-    look_at(config, Some(document)).untold
+/// Returns the lint warnings which mean that a notification will not be sent.
+pub(super) fn undelivered(config: &Config, document: &Node) -> Vec<Warning> {
+    lint(config, Some(document)).undelivered
 }
 
-fn look_at<'a>(config: &Config, document: Option<&'a Node>) -> Advisor<'a> {
+fn lint<'a>(config: &Config, document: Option<&'a Node>) -> Linter<'a> {
     let found = Vec::new();
-    let untold = Vec::new();
-    let mut advisor = Advisor { document, found, untold, pairs_left: ADVICE_PAIRS_MAX };
+    let undelivered = Vec::new();
+    let mut linter = Linter { document, found, undelivered, pairs_left: ADVICE_PAIRS_MAX };
     let root = config.tree.root();
-    advisor.route(&config.tree, root, "route", &mut Vec::new());
+    linter.route(&config.tree, root, "route", &mut Vec::new());
     for (i, rule) in config.inhibit_rules.iter().enumerate() {
-        advisor.rule(rule, &format!("inhibit_rules[{i}]"));
+        linter.rule(rule, &format!("inhibit_rules[{i}]"));
     }
     for (i, receiver) in config.receivers.iter().enumerate().filter(|(_, r)| !r.used) {
         let text = format!("receiver {:?} is not used by any route", receiver.name);
-        advisor.advise_untold(&format!("receivers[{i}]"), text);
+        linter.warn_undelivered(&format!("receivers[{i}]"), text);
     }
-    advisor.services(config);
-    advisor
+    linter.services(config);
+    linter
 }
 
-/// Why the services of some integrations will not tell anybody, or not where it is expected.
+/// Warnings about services that will not deliver notifications, or not to the expected place.
 const CONNECTORS: &str = "Microsoft has retired Teams connectors, so no message is delivered; \
              create a workflow in Teams and use its URL in msteamsv2_configs";
 const OPSGENIE: &str = "Opsgenie shuts down on 5 April 2027; Jira Service Management accepts the \
              same requests, so set api_url to the URL of its API integration";
 
-struct Advisor<'d> {
+struct Linter<'d> {
     document: Option<&'d Node>,
     found: Vec<Warning>,
-    /// What of that means that somebody will not be told.
-    untold: Vec<Warning>,
-    /// How many more pairs of routes are compared.
+    /// The subset of `found` which means that a notification will not be sent.
+    undelivered: Vec<Warning>,
+    /// How many more pairs of routes may be compared.
     pairs_left: usize,
 }
 
-impl Advisor<'_> {
-    fn note(&mut self, path: &str, text: String) {
+impl Linter<'_> {
+    fn warn(&mut self, path: &str, text: String) {
         let node = self.document.and_then(|root| find(root, path));
         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
         self.found.push(Warning(Problem { line, column, path: path.to_owned(), text }));
     }
 
-    /// Looks at services that are gone, or go by less than they are told.
+    /// Checks for services that are retired or that ignore some of their settings.
     fn services(&mut self, config: &Config) {
         let mut channels: Vec<(&str, &str)> = Vec::new();
         for (i, receiver) in config.receivers.iter().enumerate() {
@@ -96,16 +96,16 @@ impl Advisor<'_> {
                 let path = format!("receivers[{i}].{list}[{index}]");
                 match &integration.kind {
                     Kind::MsTeams(it) if is_at(it.webhook_url.0.expose(), "office.com") => {
-                        self.advise_untold(&path, CONNECTORS.into());
+                        self.warn_undelivered(&path, CONNECTORS.into());
                     }
                     Kind::Opsgenie(it) if is_at(&it.api_url.0, "opsgenie.com") => {
-                        self.note(&path, OPSGENIE.into());
+                        self.warn(&path, OPSGENIE.into());
                     }
                     Kind::Slack(it) if is_at(it.api_url.0.expose(), "hooks.slack.com") => {
                         let url = it.api_url.0.expose();
                         let known = channels.iter().find(|(known, _)| *known == url);
                         if known.is_some_and(|(_, channel)| *channel != it.channel) {
-                            self.note(
+                            self.warn(
                                 &path,
                                 "another receiver uses the same webhook with a different \
                                  channel; the webhook of a Slack app ignores `channel`, so \
@@ -122,28 +122,28 @@ impl Advisor<'_> {
         }
     }
 
-    fn advise_untold(&mut self, path: &str, text: String) {
-        self.note(path, text);
-        self.untold.extend(self.found.last().cloned());
+    fn warn_undelivered(&mut self, path: &str, text: String) {
+        self.warn(path, text);
+        self.undelivered.extend(self.found.last().cloned());
     }
 
-    /// Looks at a route and those below it. `above` are the conditions of those above.
+    /// Checks a route and its descendants. `inherited` holds the matchers of its ancestors.
     fn route<'a>(
         &mut self,
         tree: &'a Tree,
         route: &'a Route,
         path: &str,
-        above: &mut Vec<&'a Matcher>,
+        inherited: &mut Vec<&'a Matcher>,
     ) {
-        let before = above.len();
-        above.extend(route.matchers.iter());
-        if let Some(why) = logic::contradiction(above) {
-            self.advise_untold(path, format!("no alert can match this route: {why}"));
-            above.truncate(before);
+        let before = inherited.len();
+        inherited.extend(route.matchers.iter());
+        if let Some(why) = logic::contradiction(inherited) {
+            self.warn_undelivered(path, format!("no alert can match this route: {why}"));
+            inherited.truncate(before);
             return;
         }
         for matcher in route.matchers.iter().filter(|matcher| logic::is_always(matcher)) {
-            self.note(
+            self.warn(
                 path,
                 format!(
                     "{matcher} matches every alert, even without the label; use {}=~\".+\" to \
@@ -156,11 +156,11 @@ impl Advisor<'_> {
         for (i, id) in route.children.iter().enumerate() {
             let child = tree.route(*id);
             let child_path = format!("{path}.routes[{i}]");
-            let conditions: Vec<&Matcher> =
-                above.iter().copied().chain(child.matchers.iter()).collect();
-            let taken = self.taken(tree, &route.children[..i], &conditions);
-            match taken {
-                Some(other) => self.advise_untold(
+            let matchers: Vec<&Matcher> =
+                inherited.iter().copied().chain(child.matchers.iter()).collect();
+            let shadowed_by = self.shadowed_by(tree, &route.children[..i], &matchers);
+            match shadowed_by {
+                Some(other) => self.warn_undelivered(
                     &child_path,
                     format!(
                         "this route is never reached: {path}.routes[{other}] matches all of its \
@@ -168,31 +168,31 @@ impl Advisor<'_> {
                          there"
                     ),
                 ),
-                None => self.route(tree, child, &child_path, above),
+                None => self.route(tree, child, &child_path, inherited),
             }
         }
-        above.truncate(before);
+        inherited.truncate(before);
     }
 
-    /// Finds the first of some routes that leaves nothing for one with these conditions.
-    fn taken(
+    /// Returns the first of the `earlier` routes that shadows a route with these matchers.
+    fn shadowed_by(
         &mut self,
         tree: &Tree,
         earlier: &[RouteId],
-        conditions: &[&Matcher],
+        matchers: &[&Matcher],
     ) -> Option<usize> {
-        // What cannot match at all is told as that.
-        if earlier.is_empty() || logic::contradiction(conditions).is_some() {
+        // A route that can never match gets its own warning.
+        if earlier.is_empty() || logic::contradiction(matchers).is_some() {
             return None;
         }
         self.pairs_left = self.pairs_left.checked_sub(earlier.len())?;
         earlier.iter().position(|id| {
             let other = tree.route(*id);
-            !other.continues && other.matchers.iter().all(|weak| logic::implies(conditions, weak))
+            !other.continues && other.matchers.iter().all(|weak| logic::implies(matchers, weak))
         })
     }
 
-    /// Tells of repetitions that come later than they read, where a route sets its own times.
+    /// Warns if a route sets timers that make notifications repeat later than `repeat_interval`.
     fn timing(&mut self, tree: &Tree, route: &Route, path: &str) {
         let times = |route: &Route| (route.group_interval, route.repeat_interval);
         if route.parent.is_some_and(|parent| times(tree.route(parent)) == times(route)) {
@@ -200,7 +200,7 @@ impl Advisor<'_> {
         }
         let (interval, repeat) = times(route);
         let real = real_repeat_interval(interval, repeat);
-        // Shorter ones are told of when the file is read.
+        // A `repeat_interval` below `group_interval` gets its warning when the file is loaded.
         let is_multiple = repeat.as_nanos().checked_rem(interval.as_nanos()).is_none_or(|r| r == 0);
         if repeat > interval && !is_multiple {
             let text = format!(
@@ -210,7 +210,7 @@ impl Advisor<'_> {
                 format_prometheus(interval),
                 format_prometheus(real),
             );
-            self.note(path, text);
+            self.warn(path, text);
         }
     }
 
@@ -219,7 +219,7 @@ impl Advisor<'_> {
         let target: Vec<&Matcher> = rule.target.iter().collect();
         for (side, matchers) in [("source", &source), ("target", &target)] {
             if let Some(why) = logic::contradiction(matchers) {
-                self.note(path, format!("no alert can match the {side}: {why}"));
+                self.warn(path, format!("no alert can match the {side}: {why}"));
                 return;
             }
         }
@@ -228,14 +228,14 @@ impl Advisor<'_> {
                 "this rule never inhibits: equal lists {name}, but source and target can never \
                  have the same value for it"
             );
-            self.note(path, text);
+            self.warn(path, text);
         }
     }
 }
 
-/// Returns the time between two notifications that say the same, for an alert that stays: groups
-/// are looked at every `group_interval`, and a look repeats when more than `repeat_interval` has
-/// passed.
+/// Returns the actual time between repeated notifications for an alert that keeps firing. Groups
+/// are flushed every `group_interval`, and a flush repeats the notification once more than
+/// `repeat_interval` has passed.
 pub fn real_repeat_interval(group_interval: Duration, repeat_interval: Duration) -> Duration {
     let interval = group_interval.as_nanos();
     let repeat = repeat_interval.as_nanos();
@@ -244,12 +244,12 @@ pub fn real_repeat_interval(group_interval: Duration, repeat_interval: Duration)
     Duration::from_nanos(u64::try_from(real).unwrap_or(u64::MAX))
 }
 
-/// Joins two matchers for a message.
+/// Formats the message for two matchers that exclude each other.
 fn both(a: &Matcher, b: &Matcher) -> String {
     format!("{a} and {b} exclude each other")
 }
 
-/// Tells whether a URL leads to a domain or below it.
+/// Returns whether the host of a URL is `domain` or one of its subdomains.
 fn is_at(url: &str, domain: &str) -> bool {
     let before = url::host(url).strip_suffix(domain);
     before.is_some_and(|before| before.is_empty() || before.ends_with('.'))

@@ -1,5 +1,5 @@
-//! From the file as typed to what the node runs on: names looked up across sections, options
-//! handed down, integrations made.
+//! Turns the parsed file into the configuration that the node runs on: resolves names across
+//! sections, applies inherited options and builds the integrations.
 
 use alloc::{
     borrow::ToOwned as _,
@@ -12,14 +12,13 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    Config, OnFailure, Receiver, Rules, Warning, dump,
+    Config, OnFailure, Receiver, Rules, Warning, dump, file_problem,
     raw::{
         File,
         inhibit::{InhibitRule, Side},
         receiver,
         route::Route,
     },
-    whole,
 };
 use crate::{
     inhibit,
@@ -31,10 +30,10 @@ use crate::{
     yaml::{Problem, decode::Spot},
 };
 
-/// Resolves a file; the hash is left to the caller, who has the text.
+/// Resolves a file. The caller, which has the source text, sets the hash.
 ///
 /// # Errors
-/// All rules that are broken across sections.
+/// All validation errors that involve several sections.
 pub(super) fn resolve(
     file: &mut File,
     rules: &Rules,
@@ -50,12 +49,12 @@ pub(super) fn resolve(
     let intervals = checks.intervals(file);
     let Some(root) = &file.route else {
         let text = "no routes provided; add at least `route: {receiver: NAME}`";
-        checks.problems.push(whole(text.to_owned()));
+        checks.problems.push(file_problem(text.to_owned()));
         return Err(checks.problems);
     };
     checks.root(root);
     checks.route(root, &names, &intervals);
-    checks.stand_ins(file, &names);
+    checks.fallbacks(file, &names);
     if !checks.problems.is_empty() {
         checks.problems.sort_by_key(|problem| (problem.line, problem.column));
         return Err(checks.problems);
@@ -64,7 +63,7 @@ pub(super) fn resolve(
     let tree = Tree::new(draft(root));
     let mut used: BTreeSet<&str> = tree.iter().map(|route| &*route.receiver).collect();
     for name in used.clone() {
-        used.extend(stand_ins(file, name).map(|it| &*it.receiver));
+        used.extend(fallback_chain(file, name).map(|it| &*it.receiver));
     }
     let receivers =
         file.receivers.iter().map(|raw| build_receiver(raw, used.contains(&*raw.name))).collect();
@@ -94,7 +93,7 @@ struct Checks {
 }
 
 impl Checks {
-    /// Fills in what integrations take over from `global`.
+    /// Fills in the settings that integrations inherit from `global`.
     fn inherit(&mut self, file: &mut File) {
         let mut slashed = Vec::new();
         for entry in file.receivers.iter_mut().flat_map(|receiver| &mut receiver.entries) {
@@ -108,7 +107,7 @@ impl Checks {
                 self.problems.push(entry.spot.problem("", text));
             }
         }
-        // As in Alertmanager, a URL that is taken over prints as it is used.
+        // As in Alertmanager, an inherited URL is printed as it is used, with a trailing slash.
         let global = &mut file.global;
         for (name, url) in [
             ("opsgenie", &mut global.opsgenie_api_url),
@@ -150,7 +149,7 @@ impl Checks {
         intervals
     }
 
-    /// Checks what only the root must or must not have.
+    /// Checks the rules that apply only to the root route.
     fn root(&mut self, root: &Route) {
         let mut refuse = |is_wrong: bool, field: &str, text: &str| {
             if is_wrong {
@@ -182,7 +181,7 @@ impl Checks {
         );
     }
 
-    /// Checks the names that a route and those below it refer to.
+    /// Checks the names that a route and its descendants refer to.
     fn route(&mut self, route: &Route, receivers: &BTreeSet<&str>, intervals: &Intervals) {
         if !route.receiver.is_empty() && !receivers.contains(&*route.receiver) {
             let advice = match receivers.len() {
@@ -208,14 +207,14 @@ impl Checks {
         route.routes.iter().for_each(|child| self.route(child, receivers, intervals));
     }
 
-    /// Checks who is told what a receiver cannot be told.
-    fn stand_ins(&mut self, file: &File, names: &BTreeSet<&str>) {
+    /// Checks that fallback receivers are defined and do not form a cycle.
+    fn fallbacks(&mut self, file: &File, names: &BTreeSet<&str>) {
         for receiver in &file.receivers {
             let Some(on_failure) = &receiver.on_failure else { continue };
             let other = &on_failure.receiver;
             let text = if !names.contains(&**other) {
                 format!("undefined receiver {other:?}; define it under receivers")
-            } else if stand_ins(file, &receiver.name).any(|it| it.receiver == receiver.name) {
+            } else if fallback_chain(file, &receiver.name).any(|it| it.receiver == receiver.name) {
                 let name = &receiver.name;
                 format!(
                     "the fallback receivers form a cycle back to {name:?}; use a different \
@@ -228,7 +227,7 @@ impl Checks {
         }
     }
 
-    /// Warns of timings that do not do what they seem to.
+    /// Warns about timers that do not behave as they read.
     fn timing(&mut self, route: &Route, parent: (Duration, Duration), retention: Duration) {
         let interval = route.group_interval.unwrap_or(parent.0);
         let repeat = route.repeat_interval.unwrap_or(parent.1);
@@ -265,15 +264,15 @@ impl Checks {
     }
 }
 
-/// Returns who is told in place of a receiver, and who in place of that one, and so on.
-fn stand_ins<'a>(
+/// Returns the fallback chain of a receiver: its fallback, the fallback of that one, and so on.
+fn fallback_chain<'a>(
     file: &'a File,
     name: &str,
 ) -> impl Iterator<Item = &'a receiver::OnFailure> + use<'a> {
     let of = |name: &str| {
         file.receivers.iter().find(|it| it.name == name).and_then(|it| it.on_failure.as_ref())
     };
-    // In a circle it would go on for ever.
+    // The length is bounded because a cycle would never end.
     core::iter::successors(of(name), move |it| of(&it.receiver)).take(file.receivers.len())
 }
 
@@ -287,7 +286,7 @@ fn draft(raw: &Route) -> Draft {
     }
     Draft {
         receiver: (!raw.receiver.is_empty()).then(|| Arc::from(&*raw.receiver)),
-        matchers: conditions(&raw.equal, &raw.regex, &raw.matchers),
+        matchers: all_matchers(&raw.equal, &raw.regex, &raw.matchers),
         continues: raw.continues,
         group_by: raw.group_by.as_ref().map(|names| {
             if names.iter().any(|name| name == "...") {
@@ -307,9 +306,9 @@ fn draft(raw: &Route) -> Draft {
     }
 }
 
-/// Joins the three ways to write conditions. Expressions of `match_re` carry their anchors in the
-/// value, since keys of routes and groups show them so.
-fn conditions(
+/// Combines the three forms of matchers. `match_re` expressions include their anchors in the value,
+/// because route and group keys show them that way.
+fn all_matchers(
     equal: &[(String, String)],
     regex: &[(String, String)],
     matchers: &[Matcher],
@@ -325,7 +324,8 @@ fn conditions(
 }
 
 pub(super) fn build_rule(raw: &InhibitRule) -> inhibit::Rule {
-    let side = |side: &Side| Matchers::sorted(conditions(&side.equal, &side.regex, &side.matchers));
+    let side =
+        |side: &Side| Matchers::sorted(all_matchers(&side.equal, &side.regex, &side.matchers));
     inhibit::Rule {
         name: (!raw.name.is_empty()).then(|| Arc::from(&*raw.name)),
         source: side(&raw.source),

@@ -1,4 +1,4 @@
-//! The second phase of loading: the files with templates, and a trial of every text.
+//! The second phase of loading: parsing the template files, and a sample render of every template.
 
 use alloc::{
     collections::BTreeSet,
@@ -8,9 +8,8 @@ use alloc::{
 };
 
 use super::{
-    Config, ConfigError, Warning, glob,
-    place::{find, find_texts},
-    whole,
+    Config, ConfigError, Warning, file_problem, glob,
+    location::{find, find_texts},
 };
 use crate::{
     client::http::{Auth, TlsConfig},
@@ -26,42 +25,42 @@ use crate::{
 /// A file that one of [`Config::template_globs`] matched.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TemplateFile {
-    /// Its path, for messages; the part behind the last slash names the template of its text.
+    /// Its path, for messages. The file name is also the name of the file's top-level template.
     pub path: String,
     /// Its content.
     pub text: Vec<u8>,
 }
 
-/// What a configuration needs from the disk before it can be used. One that needs what is not
-/// there is refused by whoever can read files, as Alertmanager does when it builds its receivers.
+/// The files that a configuration needs before it can be used. The caller that has file access
+/// rejects the configuration if one is missing, as Alertmanager does when it builds its receivers.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Needs {
-    /// The patterns of the files with templates.
+    /// The glob patterns of the template files.
     pub globs: Vec<String>,
     /// TLS settings that have to be usable.
     pub tls: Vec<TlsConfig>,
     /// Files that have to be readable. They are read again for every attempt.
     pub files: Vec<String>,
-    /// Files with secrets and addresses of receivers. Without one nobody is told there, which is
-    /// worth a word and no reason to refuse the rest.
+    /// Files with secrets and addresses of receivers. If one is missing, its integration cannot
+    /// notify; that deserves a warning but is no reason to reject the rest.
     pub secrets: Vec<String>,
 }
 
 impl Needs {
-    /// Tells whether nothing is needed; secrets may be missing.
+    /// Returns whether no file is required; `secrets` do not count, since they may be missing.
     pub fn is_empty(&self) -> bool {
         self.globs.is_empty() && self.tls.is_empty() && self.files.is_empty()
     }
 }
 
 impl Config {
-    /// Takes in the files with templates, in the order of the patterns and by name within each, and
-    /// tries every text of every receiver in use. What fails then is a warning: it may work with
-    /// other alerts, and a notification leaves without most texts. A configuration that is complete
-    /// stays as it is.
+    /// Parses the template files, in the order of the patterns and by name within each, and renders
+    /// every template of every receiver in use with sample data. A failure is only a warning: the
+    /// template may work with other alerts, and most fields are optional in a notification. A
+    /// configuration that is already complete is returned unchanged.
     ///
     /// # Errors
-    /// A file that is no template.
+    /// A file is not a valid template.
     pub fn complete(mut self, files: &[TemplateFile]) -> Result<Self, ConfigError> {
         if self.templates.is_some() {
             return Ok(self);
@@ -75,23 +74,23 @@ impl Config {
             };
             if !is_text {
                 let text = "the file is not valid UTF-8; invalid bytes are replaced with U+FFFD";
-                self.warnings.push(Warning(whole(format!("{}: {text}", file.path))));
+                self.warnings.push(Warning(file_problem(format!("{}: {text}", file.path))));
             }
             set.parse(name, &text).map_err(|error| {
                 let line = error.line(name).unwrap_or(1);
-                let problem = Problem { line, ..whole(error.to_string()) };
+                let problem = Problem { line, ..file_problem(error.to_string()) };
                 ConfigError { file: file.path.clone(), problems: Vec::from([problem]) }
             })?;
         }
-        self.try_receivers(&set, files);
+        self.check_templates(&set, files);
         self.templates = Some(set);
         Ok(self)
     }
 
-    /// Warns of the templates of receivers in use that fail.
-    fn try_receivers(&mut self, set: &Set, files: &[TemplateFile]) {
+    /// Warns about failing templates of the receivers in use.
+    fn check_templates(&mut self, set: &Set, files: &[TemplateFile]) {
         let document = self.document.take();
-        let elsewhere = self.elsewhere(files);
+        let unmatched_hint = self.unmatched_hint(files);
         let mut trials = Trials::new(set);
         let others = self.untold.len();
         for (i, receiver) in self.receivers.iter().enumerate().filter(|(_, it)| it.used) {
@@ -99,8 +98,9 @@ impl Config {
                 let path =
                     format!("receivers[{i}].{}[{}]", integration.kind.list(), integration.index);
                 for flaw in trials.flaws(&receiver.name, integration) {
-                    let text = flaw_text(&receiver.name, integration, &flaw, &elsewhere);
-                    for (path, node) in places(document.as_deref(), &path, &flaw) {
+                    let text =
+                        describe_failure(&receiver.name, integration, &flaw, &unmatched_hint);
+                    for (path, node) in locations(document.as_deref(), &path, &flaw) {
                         let (line, column) = node.map_or((1, 1), |node| (node.line, node.column));
                         let warning = Warning(Problem { line, column, path, text: text.clone() });
                         if flaw.is_certain {
@@ -111,7 +111,7 @@ impl Config {
                 }
             }
         }
-        // A text may have several flaws.
+        // One template may have several errors.
         let broken = self.untold[others..].iter().map(|Warning(problem)| &*problem.path);
         let broken: BTreeSet<&str> = broken.collect();
         self.broken_templates = broken.len();
@@ -124,8 +124,9 @@ impl Config {
         self.template_globs.iter().filter(has_none).cloned().collect()
     }
 
-    /// Says which patterns matched no file, for whoever misses what these define.
-    fn elsewhere(&self, files: &[TemplateFile]) -> String {
+    /// Returns a message suffix that lists the patterns without a matching file, which may explain
+    /// an undefined template.
+    fn unmatched_hint(&self, files: &[TemplateFile]) -> String {
         match &*self.unmatched_globs(files) {
             [] => String::new(),
             patterns => {
@@ -134,7 +135,7 @@ impl Config {
         }
     }
 
-    /// Returns what the configuration needs from the disk before it can be used.
+    /// Returns the files that the configuration needs before it can be used.
     pub fn needs(&self) -> Needs {
         let used = self.receivers.iter().filter(|receiver| receiver.used);
         let kinds = || used.clone().flat_map(|it| &it.integrations).map(|it| &it.kind);
@@ -178,7 +179,7 @@ impl Config {
         found
     }
 
-    /// Returns the templates; none before [`complete`](Self::complete).
+    /// Returns the template set, which is empty before [`complete`](Self::complete).
     pub fn template_set(&self) -> Set {
         self.templates.clone().unwrap_or_default()
     }
@@ -190,16 +191,21 @@ pub fn is_undefined_template(error: &str) -> bool {
     error.contains("\" not defined") || error.contains("no such template")
 }
 
-/// Says what is wrong with a text, and what comes of it.
-fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: &str) -> String {
+/// Describes a template error and its effect on notifications.
+fn describe_failure(
+    receiver: &str,
+    integration: &Integration,
+    flaw: &Flaw,
+    unmatched_hint: &str,
+) -> String {
     let Broken { field, error } = &flaw.broken;
     if !flaw.is_certain {
         let kind = integration.name;
         let index = integration.index;
-        let place = if field.is_empty() { String::new() } else { format!(" in {field}") };
+        let location = if field.is_empty() { String::new() } else { format!(" in {field}") };
         return format!(
             "receiver {receiver:?}: rendering a sample notification for {kind}[{index}] \
-             fails{place}: {error}"
+             fails{location}: {error}"
         );
     }
     let end = match flaw.role {
@@ -207,13 +213,13 @@ fn flaw_text(receiver: &str, integration: &Integration, flaw: &Flaw, elsewhere: 
         Role::Beside => "so the notification is sent without it",
         Role::Needed => "so no notification can be sent",
     };
-    let elsewhere = if is_undefined_template(error) { elsewhere } else { "" };
-    format!("receiver {receiver:?}: this template always fails, {end}: {error}{elsewhere}")
+    let unmatched_hint = if is_undefined_template(error) { unmatched_hint } else { "" };
+    format!("receiver {receiver:?}: this template always fails, {end}: {error}{unmatched_hint}")
 }
 
-/// Returns the paths and nodes of what a flaw of the integration at `path` is about: the texts that
-/// hold the template, or the whole integration where none does.
-fn places<'a>(
+/// Returns the paths and nodes of the strings that contain the failing template in the integration
+/// at `path`. If no string contains it, returns the node of the whole integration.
+fn locations<'a>(
     document: Option<&'a Node>,
     path: &str,
     flaw: &Flaw,

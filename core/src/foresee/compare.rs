@@ -1,4 +1,4 @@
-//! What two runs of the same past differ in: who was told what, and when.
+//! Compares two runs of the same history: which receivers got which alerts, and when.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -22,12 +22,12 @@ use crate::{
 
 pub use crate::view::compared::{Changed, Comparison, Counts, Difference};
 
-/// Tells whether a notification was taken by the receiver.
-fn is_taken(told: &Told) -> bool {
-    told.error.is_empty()
+/// Returns whether a notification was delivered.
+fn is_delivered(notification: &Told) -> bool {
+    notification.error.is_empty()
 }
 
-/// Says so where other members of a cluster told some of it: their places are not known.
+/// Adds a note if other cluster members sent some notifications; their positions are not known.
 pub fn note_peers(comparison: &mut Comparison, course: &Course) {
     if course.had_peers {
         let text =
@@ -36,7 +36,7 @@ pub fn note_peers(comparison: &mut Comparison, course: &Course) {
     }
 }
 
-/// Compares what was told from a time on with what would have been.
+/// Compares the notifications of two runs from `since` on.
 pub fn compare(before: &Past, after: &Past, new: &Config, since: Timestamp) -> Comparison {
     let [before, after] = [before, after].map(|past| {
         let mut tally = Tally::new(since, Timestamp::MAX);
@@ -75,7 +75,7 @@ pub(super) fn compare_tallies(
         comparison.changed.push(Changed {
             labels: labels.clone(),
             starts_at: Timestamp::from_micros(starts_at),
-            why: why(new, labels, Timestamp::from_micros(starts_at), &is, unsendable),
+            why: explain(new, labels, Timestamp::from_micros(starts_at), &is, unsendable),
             difference,
             before: names(&was, &is),
             after: names(&is, &was),
@@ -93,8 +93,8 @@ pub(super) fn compare_tallies(
     comparison
 }
 
-/// Names the receivers of one side. One that has other integrations on the other side is named
-/// with each of them.
+/// Returns the receiver names of one side. A receiver whose integrations differ from those on the
+/// other side is listed once per integration.
 fn names(side: &Received<'_>, other: &Received<'_>) -> Vec<String> {
     let name = |(receiver, integration): &Slot| {
         let is_its = |slot: &&&Slot| slot.0 == *receiver;
@@ -129,8 +129,8 @@ fn differ(was: &Received<'_>, is: &Received<'_>) -> Option<Difference> {
     longest(1).map(Difference::Later).or(gain).or_else(|| longest(-1).map(Difference::Earlier))
 }
 
-/// Says why an alert goes where it goes.
-fn why(
+/// Explains where `config` routes an alert, or why the alert is not delivered.
+fn explain(
     config: &Config,
     labels: &Labels,
     at: Timestamp,
@@ -163,37 +163,41 @@ fn why(
     reasons.join("; ")
 }
 
-/// Whether a replay told what was told then.
+/// The result of comparing a replay with the recorded notifications.
 #[derive(Clone, Debug, Default)]
 pub struct Verdict {
-    /// How many notifications there were.
+    /// The number of recorded notifications.
     pub told: usize,
-    /// How many of them the replay has.
+    /// How many of them the replay reproduced.
     pub same: usize,
-    /// What it has besides or lacks, in the order of time.
+    /// The notifications that only one side has, in chronological order.
     pub differences: Vec<String>,
 }
 
-/// A notification by what it said.
-struct Notice {
+/// A delivered notification, identified by its time, integration and alerts.
+struct Notification {
     at: i64,
     who: String,
     alerts: BTreeSet<String>,
     is_found: bool,
 }
 
-fn notices(past: &Past, since: i64, until: i64) -> Vec<Notice> {
+fn notifications(past: &Past, since: i64, until: i64) -> Vec<Notification> {
     let events = past.events.iter().filter(|event| (since..=until).contains(&event.at));
-    let told = events.filter_map(|event| match event.what {
-        What::Told(place) => Some((event.at, &past.told[place as usize])),
+    let sent = events.filter_map(|event| match event.what {
+        What::Told(index) => Some((event.at, &past.told[index as usize])),
         _ => None,
     });
-    told.filter(|(_, told)| is_taken(told))
-        .map(|(at, told)| Notice {
+    sent.filter(|(_, notification)| is_delivered(notification))
+        .map(|(at, notification)| Notification {
             at,
-            who: format!("{}/{}", past.text(told.receiver), past.text(told.integration)),
+            who: format!(
+                "{}/{}",
+                past.text(notification.receiver),
+                past.text(notification.integration)
+            ),
             alerts: past
-                .told_alerts(told)
+                .told_alerts(notification)
                 .iter()
                 .map(|(alert, resolved)| {
                     let state = if *resolved { "resolved " } else { "" };
@@ -205,8 +209,8 @@ fn notices(past: &Past, since: i64, until: i64) -> Vec<Notice> {
         .collect()
 }
 
-/// Holds a replay against what was told then. At the edges of the span a notification may lie on
-/// either side, so `slack` counts as the same time.
+/// Compares a replay with the recorded notifications. Times within `slack` count as equal, because
+/// a notification at the edge of the period may fall on either side of it.
 pub fn verify(
     then: &Past,
     replayed: &Past,
@@ -219,28 +223,36 @@ pub fn verify(
         gaps.map(|gap| (gap.from - slack).as_micros()..=gap.from.as_micros()).collect();
     let slack = i64::try_from(slack.as_micros()).unwrap_or(i64::MAX);
     let (since, until) = (since.as_micros(), until.as_micros());
-    let mut then = notices(then, since + slack, until - slack);
-    let mut now = notices(replayed, since, until);
+    let mut then = notifications(then, since + slack, until - slack);
+    let mut now = notifications(replayed, since, until);
     let mut verdict = Verdict { told: then.len(), ..Verdict::default() };
-    // Those that say the same, in the order of time.
-    let mut alike: BTreeMap<(String, BTreeSet<String>), Vec<usize>> = BTreeMap::new();
-    for (place, notice) in now.iter().enumerate() {
-        alike.entry((notice.who.clone(), notice.alerts.clone())).or_default().push(place);
+    // The replayed notifications with the same integration and alerts, in chronological order.
+    let mut identical: BTreeMap<(String, BTreeSet<String>), Vec<usize>> = BTreeMap::new();
+    for (index, notification) in now.iter().enumerate() {
+        identical
+            .entry((notification.who.clone(), notification.alerts.clone()))
+            .or_default()
+            .push(index);
     }
-    for notice in &mut then {
-        let Some(places) = alike.get(&(notice.who.clone(), notice.alerts.clone())) else {
+    for notification in &mut then {
+        let Some(indexes) = identical.get(&(notification.who.clone(), notification.alerts.clone()))
+        else {
             continue;
         };
-        let first = places.partition_point(|place| now[*place].at < notice.at - slack);
-        let near = places[first..].iter().take_while(|place| now[**place].at <= notice.at + slack);
-        let free = near.filter(|place| !now[**place].is_found);
-        if let Some(place) = free.min_by_key(|place| (now[**place].at - notice.at).abs()).copied() {
-            (now[place].is_found, notice.is_found) = (true, true);
+        let first = indexes.partition_point(|index| now[*index].at < notification.at - slack);
+        let near =
+            indexes[first..].iter().take_while(|index| now[**index].at <= notification.at + slack);
+        let free = near.filter(|index| !now[**index].is_found);
+        if let Some(index) =
+            free.min_by_key(|index| (now[**index].at - notification.at).abs()).copied()
+        {
+            (now[index].is_found, notification.is_found) = (true, true);
             verdict.same += 1;
         }
     }
-    now.retain(|notice| !unknown.iter().any(|span| span.contains(&notice.at)));
-    let inner = |it: &&Notice| (since + slack..=until - slack).contains(&it.at) && !it.is_found;
+    now.retain(|notification| !unknown.iter().any(|span| span.contains(&notification.at)));
+    let inner =
+        |it: &&Notification| (since + slack..=until - slack).contains(&it.at) && !it.is_found;
     let mut differences: Vec<(i64, String)> = Vec::new();
     for (list, what) in [(&then, "only in history"), (&now, "only in the replay")] {
         differences.extend(list.iter().filter(inner).map(|it| {

@@ -13,7 +13,7 @@ use crate::{
     view::compared::Counts,
 };
 
-/// Which integration received which alert first when, and how many notifications each one got.
+/// When each integration first received each alert, and how many notifications it got.
 #[derive(Debug)]
 pub(super) struct Tally {
     /// The period that counts, in microseconds. After it, only repeats do not count.
@@ -62,8 +62,8 @@ impl Tally {
         }
     }
 
-    /// Adds the alerts that were delivered before a course began, if `config` routes them to the
-    /// same integration. A replay does not send them until they repeat.
+    /// Adds the alerts that were delivered before the replay's start, if `config` routes them to
+    /// the same integration. A replay does not send them until they repeat.
     pub(super) fn add_earlier(&mut self, course: &Course, config: &Config) {
         let alerts = course.saved.alerts.iter();
         let alerts: BTreeMap<u64, _> = alerts.map(|it| (it.labels.nflog_hash(), it)).collect();
@@ -115,12 +115,15 @@ impl Tally {
         all.filter(|(_, it)| it.ended_at.is_none_or(|at| at >= self.since))
     }
 
-    fn add_notification(&mut self, past: &Past, told: &Told, at: i64) {
-        let is_repeat = past.text(told.reason) == Reason::RepeatIntervalElapsed.as_str();
-        if !told.error.is_empty() || at > self.until && is_repeat {
+    fn add_notification(&mut self, past: &Past, notification: &Told, at: i64) {
+        let is_repeat = past.text(notification.reason) == Reason::RepeatIntervalElapsed.as_str();
+        if !notification.error.is_empty() || at > self.until && is_repeat {
             return;
         }
-        let slot = self.slot((past.text(told.receiver).into(), past.text(told.integration).into()));
+        let slot = self.slot((
+            past.text(notification.receiver).into(),
+            past.text(notification.integration).into(),
+        ));
         if at >= self.since {
             let counts = &mut self.slots[slot].1;
             if (6..22).contains(&at.div_euclid(3_600_000_000).rem_euclid(24)) {
@@ -130,7 +133,9 @@ impl Tally {
             }
         }
         // An alert that was due is delivered as firing even after it has resolved.
-        for (alert, _) in past.told_alerts(told).iter().filter(|(_, is_resolved)| !is_resolved) {
+        for (alert, _) in
+            past.told_alerts(notification).iter().filter(|(_, is_resolved)| !is_resolved)
+        {
             if let Some(episode) = self.latest(&past.alerts[*alert as usize].0) {
                 episode.receive(slot, at);
             }

@@ -1,4 +1,4 @@
-//! What another configuration would have made of the past, worked out in parts.
+//! What-if: replays history with another configuration, in incremental steps.
 
 mod budget;
 mod recorded;
@@ -75,7 +75,7 @@ impl Job {
         Self::prepare(past, candidate, period, |_, _| Ok(()))
     }
 
-    /// As [`new`](Self::new); `check` can refuse the candidate before a replay begins.
+    /// As [`new`](Self::new); `check` can reject the candidate before a replay begins.
     fn prepare(
         past: &Past,
         candidate: Candidate,
@@ -89,7 +89,7 @@ impl Job {
             course.lasts += period.until.since(course.ends);
             course.ends = period.until;
         }
-        // Nothing is known after the last record; receivers work then.
+        // Nothing is known after the last record, so receivers are assumed to work from then on.
         script.failures.iter_mut().for_each(|it| it.until = it.until.min(course.ends));
         let (recorded, mut notes) = recorded::measure(past, course, period);
         notes.extend(past.problems.iter().cloned());
@@ -109,7 +109,7 @@ impl Job {
         Ok(Self { script, config, sides, tail: None, recorded, notes })
     }
 
-    /// Does a part of the work, and returns the report if that was the last one.
+    /// Performs one step of the work, and returns the report if it was the last.
     ///
     /// # Errors
     /// A recorded configuration is invalid.
@@ -118,7 +118,7 @@ impl Job {
             return Ok(Some(self.report(Comparison::default())));
         }
         for (replay, tally) in &mut self.sides {
-            let is_done = play_part(replay, self.tail.unwrap_or_default()).map_err(unreadable)?;
+            let is_done = run_step(replay, self.tail.unwrap_or_default()).map_err(unreadable)?;
             if is_done && self.tail.is_some() {
                 replay.stop();
             }
@@ -138,7 +138,7 @@ impl Job {
         Ok(Some(self.report(compare_tallies([before, after], &self.config, unsendable))))
     }
 
-    /// Returns how much is done, from 0 to 1.
+    /// Returns the progress, from 0 to 1.
     pub fn progress(&self) -> f64 {
         self.sides.iter().map(|(replay, _)| replay.done() / 2.0).sum()
     }
@@ -166,8 +166,8 @@ impl Job {
     }
 }
 
-/// Plays a part of a replay that takes some tenths of a second. Returns whether it has ended.
-fn play_part(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
+/// Runs a replay for a few tenths of a second of CPU time. Returns whether it has ended.
+fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
     let mut work = 0;
     while work < REPLAY_STOPS {
         // A stop can flush every alert, and each stop can add alerts.
@@ -193,27 +193,27 @@ fn time_to_send(replay: &Replay) -> Duration {
 
 /// A job on a server.
 #[derive(Debug)]
-struct Limited {
+struct ServerJob {
     job: Job,
     budget: Budget,
 }
 
-/// Begins a job on a server: reads the past and both configurations.
-pub fn begin(asked: WhatIf) -> Parted {
-    match Limited::new(asked) {
-        Ok(limited) => Parted::GoesOn(0.0, Box::new(limited)),
+/// Starts a job on a server: reads the history and both configurations.
+pub fn begin(request: WhatIf) -> Parted {
+    match ServerJob::new(request) {
+        Ok(job) => Parted::GoesOn(0.0, Box::new(job)),
         Err(error) => Parted::Ended(Err(error)),
     }
 }
 
-impl Limited {
-    fn new(asked: WhatIf) -> Result<Self, String> {
-        let config = read_config(asked.config.as_bytes(), &asked.options)?;
+impl ServerJob {
+    fn new(request: WhatIf) -> Result<Self, String> {
+        let config = read_config(request.config.as_bytes(), &request.options)?;
         // A request must not make the server read files.
         let candidate = Candidate { lacks_templates: !config.template_globs.is_empty(), config };
-        let budget = Budget::new(asked.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
-        let period = Period { since: asked.since, until: asked.until };
-        let past = Past::read(asked.files);
+        let budget = Budget::new(request.files.iter().map(|(_, bytes)| bytes.len() as u64).sum());
+        let period = Period { since: request.since, until: request.until };
+        let past = Past::read(request.files);
         let job = Job::prepare(&past, candidate, period, Budget::check_state)?;
         Ok(Self { job, budget })
     }
@@ -224,7 +224,7 @@ impl Limited {
     }
 }
 
-impl Part for Limited {
+impl Part for ServerJob {
     fn go_on(mut self: Box<Self>) -> Parted {
         match self.step() {
             Ok(None) => Parted::GoesOn(self.job.progress(), self),

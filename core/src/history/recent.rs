@@ -1,49 +1,49 @@
-//! The numbers of texts and sets that were written of late.
+//! A cache of the numbers of recently written strings and sets.
 //!
-//! What is not found here is written once more under another number, which costs some room in the
-//! file. In return this takes the same little room however many there are, and stays in the
-//! processor's cache.
+//! On a miss the value is written again under a new number, which costs some space in the file. In
+//! return the cache has a small fixed size, however many values there are, and stays in the CPU
+//! cache.
 
 use alloc::vec::Vec;
 
-/// What is kept together: the one that was used last comes first, and pushes the last one out.
+/// One bucket, most recently used entry first. An insertion evicts the last entry.
 type Bucket = [(u64, u32); 4];
 
-/// Numbers by hashes.
+/// A set-associative cache from hashes to numbers.
 #[derive(Debug)]
 pub(super) struct Recent {
-    /// A power of two of them; none before the first number.
+    /// Their count is a power of two; they are allocated on the first insertion.
     buckets: Vec<Bucket>,
     count: usize,
 }
 
 impl Recent {
-    /// Makes room for some four times as many numbers; `buckets` is a power of two.
+    /// Creates a cache for up to four numbers per bucket; `buckets` must be a power of two.
     pub(super) const fn new(buckets: usize) -> Self {
         Self { buckets: Vec::new(), count: buckets }
     }
 
     /// Returns the number of a hash.
     pub(super) fn get(&mut self, hash: u64) -> Option<u32> {
-        let place = self.place(hash);
-        let bucket = self.buckets.get_mut(place)?;
+        let bucket_index = self.bucket_index(hash);
+        let bucket = self.buckets.get_mut(bucket_index)?;
         let found = bucket.iter().position(|(known, number)| *known == hash && *number > 0)?;
         bucket[..=found].rotate_right(1);
         Some(bucket[0].1)
     }
 
-    /// Keeps the number of a hash, which is not 0.
+    /// Stores the number of a hash. The number must not be 0.
     pub(super) fn insert(&mut self, hash: u64, number: u32) {
         if self.buckets.is_empty() {
             self.buckets.resize(self.count, Bucket::default());
         }
-        let place = self.place(hash);
-        let bucket = &mut self.buckets[place];
+        let bucket_index = self.bucket_index(hash);
+        let bucket = &mut self.buckets[bucket_index];
         bucket.rotate_right(1);
         bucket[0] = (hash, number);
     }
 
-    const fn place(&self, hash: u64) -> usize {
+    const fn bucket_index(&self, hash: u64) -> usize {
         hash as usize & (self.count - 1)
     }
 }
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_used_stays() {
+    fn recently_used_entries_are_kept() {
         let mut recent = Recent::new(2);
         assert_eq!(recent.get(0), None);
         for n in 1..=100u32 {

@@ -33,37 +33,37 @@ use crate::{
     source,
 };
 
-/// The largest answer that is read: far more than any server's alerts.
-const ANSWER_BYTES_MAX: u64 = 1 << 30;
+/// The maximum size of a response: far more than the alerts of any server.
+const RESPONSE_BYTES_MAX: u64 = 1 << 30;
 
-/// How far the clocks may be apart before it is worth a word.
+/// The clock skew above which a warning is printed.
 const SKEW_MAX: Duration = Duration::from_secs(60);
 
-/// Redirects that are followed for one request.
+/// The maximum number of redirects per request.
 const REDIRECTS_MAX: u32 = 10;
 
-/// A server to ask.
+/// A client for the API of one server.
 pub(crate) struct Client {
     agent: Agent,
     address: Address,
     headers: Vec<(String, String)>,
-    due: Instant,
-    /// How far this host's clock is ahead of the server's, in seconds, as of the last answer.
+    deadline: Instant,
+    /// How far this host's clock is ahead of the server's, in seconds, as of the last response.
     ahead: Mutex<Option<i64>>,
 }
 
-/// What a server answered.
-pub(crate) struct Answer {
+/// A response from the server.
+pub(crate) struct Response {
     /// The status.
     pub(crate) status: u16,
     /// The body.
     pub(crate) body: String,
-    /// Where it came from, for messages.
-    shown: String,
+    /// The request URL, for messages.
+    url: String,
 }
 
 impl Client {
-    /// Makes a client of the session's flags.
+    /// Creates a client from the session's flags.
     pub(crate) fn new(session: &Session) -> Result<Self, Failure> {
         let address = Address::parse(session.text("alertmanager.url"))?;
         let http = match session.optional("http.config.file") {
@@ -75,7 +75,7 @@ impl Client {
             Some(path) => Some(read_http_config(path)?),
             None => None,
         };
-        // A file says all there is to say, and none leaves it to the environment.
+        // An HTTP config file is authoritative; without one, the environment sets the proxy.
         let http = http.unwrap_or_else(|| {
             let proxy = ProxyConfig { from_environment: true, ..ProxyConfig::default() };
             HttpConfig { proxy, ..HttpConfig::default() }
@@ -100,43 +100,43 @@ impl Client {
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
         let style = Style { proxy: way.proxy, tls, server_name };
         let agent = client::agent(config, style);
-        let within = session.span("timeout").unwrap_or_default();
-        let due = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
-        Ok(Self { agent, address, headers, due, ahead: Mutex::new(None) })
+        let within = session.duration("timeout").unwrap_or_default();
+        let deadline = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
+        Ok(Self { agent, address, headers, deadline, ahead: Mutex::new(None) })
     }
 
-    /// Asks for a path below the API, such as `/alerts?active=true`.
-    pub(crate) fn get(&self, path: &str) -> Result<Answer, Failure> {
+    /// Sends a GET request for an API path, such as `/alerts?active=true`.
+    pub(crate) fn get(&self, path: &str) -> Result<Response, Failure> {
         self.send("GET", path, None)
     }
 
     /// Posts JSON.
-    pub(crate) fn post(&self, path: &str, body: &str) -> Result<Answer, Failure> {
+    pub(crate) fn post(&self, path: &str, body: &str) -> Result<Response, Failure> {
         self.send("POST", path, Some(body))
     }
 
-    /// Deletes what a path names.
-    pub(crate) fn delete(&self, path: &str) -> Result<Answer, Failure> {
+    /// Sends a DELETE request for an API path.
+    pub(crate) fn delete(&self, path: &str) -> Result<Response, Failure> {
         self.send("DELETE", path, None)
     }
 
-    /// Asks for a file below the API.
+    /// Downloads a file from an API path.
     pub(crate) fn download(&self, path: &str) -> Result<Vec<u8>, Failure> {
-        let (status, bytes, shown) = self.exchange("GET", path, "*/*", None)?;
+        let (status, bytes, url) = self.exchange("GET", path, "*/*", None)?;
         if status == 200 {
             return Ok(bytes);
         }
         let body = String::from_utf8_lossy(&bytes).into_owned();
         let path = path.split('?').next().unwrap_or(path);
-        Answer { status, body, shown }.check(&format!("GET {path}"))?;
+        Response { status, body, url }.check(&format!("GET {path}"))?;
         Ok(Vec::new())
     }
 
-    fn send(&self, method: &str, path: &str, body: Option<&str>) -> Result<Answer, Failure> {
-        let (status, body, shown) = self.exchange(method, path, "application/json", body)?;
+    fn send(&self, method: &str, path: &str, body: Option<&str>) -> Result<Response, Failure> {
+        let (status, body, url) = self.exchange(method, path, "application/json", body)?;
         let body = String::from_utf8(body)
-            .map_err(|_| format!("{method} {}: the response is not valid UTF-8", quote(&shown)))?;
-        Ok(Answer { status, body, shown })
+            .map_err(|_| format!("{method} {}: the response is not valid UTF-8", quote(&url)))?;
+        Ok(Response { status, body, url })
     }
 
     /// Makes a request; returns the status, the body and the URL.
@@ -150,7 +150,7 @@ impl Client {
         let url = format!("{}/api/v2{path}", self.address.url);
         let verb = format!("{}{}", &method[..1], method[1..].to_ascii_lowercase());
         let failed = |why: &str| format!("{verb} {}: {why}", quote(&url));
-        let rest = self.due.saturating_duration_since(Instant::now());
+        let rest = self.deadline.saturating_duration_since(Instant::now());
         if rest.is_zero() {
             return Err(failed("context deadline exceeded"));
         }
@@ -180,18 +180,18 @@ impl Client {
             *self.ahead.lock().unwrap_or_else(PoisonError::into_inner) = Some(ahead);
         }
         let status = response.status().as_u16();
-        let read = response.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec();
+        let read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
         let body = read.map_err(|e| failed(&client::words(e).message))?;
         Ok((status, body, url))
     }
 
-    /// Tells how far this host's clock is ahead of the server's, if that is far: the seconds.
+    /// Returns how many seconds this host's clock is ahead of the server's, if the skew is large.
     pub(crate) fn skew(&self) -> Option<i64> {
         let ahead = *self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
         ahead.filter(|seconds| seconds.unsigned_abs() > SKEW_MAX.as_secs())
     }
 
-    /// Warns when times that this host's clock gave mean something else to the server.
+    /// Warns if clock skew makes times from this host's clock wrong for the server.
     pub(crate) fn warn_of_skew(&self, session: &Session) {
         if let Some(ahead) = self.skew() {
             let span = Duration::from_secs(ahead.unsigned_abs());
@@ -205,9 +205,9 @@ impl Client {
     }
 }
 
-impl Answer {
-    /// Reads the body as JSON, if the request went well. `operation` is its name in messages, such
-    /// as `GET /alerts`.
+impl Response {
+    /// Parses the body as JSON if the request succeeded. `operation` names the request in messages,
+    /// such as `GET /alerts`.
     pub(crate) fn json<T: for<'de> Deserialize<'de>>(&self, operation: &str) -> Result<T, Failure> {
         self.check(operation)?;
         serde_json::from_str(&self.body).map_err(|e| {
@@ -219,12 +219,12 @@ impl Answer {
             };
             format!(
                 "the response from {} is not a valid Alertmanager API response: {e}{advice}",
-                self.shown
+                self.url
             )
         })
     }
 
-    /// Checks that the request went well.
+    /// Checks that the request succeeded.
     pub(crate) fn check(&self, operation: &str) -> Result<(), Failure> {
         if self.status == 200 {
             return Ok(());
@@ -232,17 +232,17 @@ impl Answer {
         Err(format!("[{operation}][{}] {}", self.status, self.reason()))
     }
 
-    /// What the server says about its refusal.
+    /// Returns the reason that the server gives for an error status.
     fn reason(&self) -> String {
         let body = self.body.trim();
         if let Ok(text) = serde_json::from_str::<String>(body) {
             return quote(&text);
         }
         #[derive(Deserialize)]
-        struct Refusal {
+        struct ErrorBody {
             message: String,
         }
-        if let Ok(Refusal { message }) = serde_json::from_str(body) {
+        if let Ok(ErrorBody { message }) = serde_json::from_str(body) {
             return message;
         }
         match self.status {
@@ -262,7 +262,7 @@ impl Answer {
     }
 }
 
-/// The first line of an answer, at most so much of it that it fits a message.
+/// Returns the first line of a response body, truncated to fit into a message.
 fn first_line(body: &str) -> &str {
     let line = body.lines().next().unwrap_or_default();
     match line.char_indices().nth(300) {
@@ -274,12 +274,12 @@ fn first_line(body: &str) -> &str {
 fn read_http_config(path: &str) -> Result<HttpConfig, Failure> {
     source::check(path)?;
     let text = source::read(path)?;
-    let directory = path.rsplit_once('/').map_or("", |(folder, _)| folder);
+    let directory = path.rsplit_once('/').map_or("", |(directory, _)| directory);
     config::http_client(&text, &Origin { file: path, directory })
         .map_err(|e| format!("failed to load HTTP config file: {e}"))
 }
 
-/// The way to the server, through the proxy that the settings name for it.
+/// Returns the connection target for the server, with the proxy that the settings select for it.
 fn way(address: &Address, http: &HttpConfig) -> Result<Way, Failure> {
     let known = ENVIRONMENT.iter().filter_map(|name| Some((*name, env::var(name).ok()?)));
     let known = known.filter(|(_, value)| !value.is_empty());

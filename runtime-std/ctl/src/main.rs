@@ -1,9 +1,10 @@
-//! campanactl: asks and changes a running alert manager, and checks configurations offline with the
-//! server's own code. It has the commands, flags, files, output and exit status of Alertmanager's
-//! amtool, and speaks with that name when it is called by it.
+//! campanactl queries and manages a running alert manager, and checks configurations offline with
+//! the server's own code. It has the commands, flags, files, output and exit status of
+//! Alertmanager's amtool, and uses that name in its messages when invoked as `amtool`.
 
 mod address;
 mod alert;
+mod args;
 mod check;
 mod client;
 mod complete;
@@ -29,7 +30,6 @@ mod tabs;
 mod test;
 mod timeline;
 mod what_if;
-mod words;
 
 use std::{
     env,
@@ -57,7 +57,7 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(text) => {
             let text = invisible::annotate(text);
-            // Nobody is left to tell when this fails.
+            // A failure to write to standard error cannot be reported.
             writeln!(io::stderr(), "{program}: error: {text}").ok();
             ExitCode::FAILURE
         }
@@ -72,7 +72,7 @@ fn run(program: &str, words: &[String]) -> Result<(), Failure> {
     }
     let mut line = Scanned::default();
     let scanned = scan(&PROGRAM, words, &mut files::read_text, &mut line);
-    // Help is given for a line that goes on wrong, too.
+    // Help is shown even if the rest of the command line is invalid.
     if line.help || words.is_empty() {
         return print(&help::help(program, &line));
     }
@@ -117,7 +117,7 @@ fn dispatch(session: &Session) -> Result<(), Failure> {
         ["history", "export"] => history::export(session),
         ["bundle"] => history::bundle(session),
         ["report"] => report::report(session),
-        ["replay"] => history::play(session),
+        ["replay"] => history::replay(session),
         ["what-if"] => what_if::what_if(session),
         ["receiver", "show"] => receiver::show(session),
         ["receiver", "test"] => receiver::test(session),

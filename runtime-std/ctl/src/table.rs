@@ -1,5 +1,5 @@
-//! The table of commands and flags: words are read by it, and help, manual and completions are made
-//! of it.
+//! The table of commands and flags, which drives argument parsing, help, the manual page and
+//! completions.
 
 use campana_core::cli::{
     Command, Flag,
@@ -7,7 +7,7 @@ use campana_core::cli::{
     Values,
 };
 
-/// The layout dates are shown in, as Go writes layouts.
+/// The default date format, as a Go time layout.
 const DATE_FORMAT: &str = "2006-01-02 15:04:05 MST";
 
 const GLOBAL: &[Flag] = &[
@@ -435,9 +435,10 @@ const SINCE: Flag = Flag::new(
 const UNTIL: Flag =
     Flag::new("until", Text, "", "End of the period: a duration ago or an RFC 3339 timestamp.")
         .of("TIME");
-const TOLD: Flag = Flag::new("receiver", Text, "", "Show only notifications to these receivers.")
-    .of("REGEX")
-    .short('r');
+const RECEIVER_FILTER: Flag =
+    Flag::new("receiver", Text, "", "Show only notifications to these receivers.")
+        .of("REGEX")
+        .short('r');
 
 const HISTORY: Command = Command {
     commands: &[
@@ -452,13 +453,13 @@ const HISTORY: Command = Command {
                     "the notifications to one receiver, as JSON",
                 ),
             ],
-            flags: &[SINCE, UNTIL, TOLD, HISTORY_FILE],
+            flags: &[SINCE, UNTIL, RECEIVER_FILTER, HISTORY_FILE],
             values: values("matchers", "Matchers that select alerts."),
             ..Command::new("show", "Show the history of alerts and notifications.")
         },
         Command {
             examples: &[("history export --since=7d > week.jsonl", "a week for other tools")],
-            flags: &[SINCE, UNTIL, TOLD, HISTORY_FILE],
+            flags: &[SINCE, UNTIL, RECEIVER_FILTER, HISTORY_FILE],
             values: values("matchers", "Matchers that select alerts."),
             ..Command::new("export", "Export the history as JSON Lines.")
         },
@@ -679,7 +680,7 @@ const RECEIVER: Command = Command {
     ..Command::new("receiver", "Show and test receivers.")
 };
 
-/// The whole program.
+/// The top-level command.
 pub(crate) const PROGRAM: Command = Command {
     more: "Defaults for flags can be set in a configuration file, one `NAME: VALUE` per line, \
            for example `alertmanager.url: http://alerts.example:9093` or `require-comment: \
@@ -801,7 +802,7 @@ mod tests {
     }
 
     #[test]
-    fn examples_are_what_they_explain() {
+    fn examples_parse_as_their_own_command() {
         each(&PROGRAM, &mut Vec::new(), &mut |path, command| {
             for (line, _) in command.examples {
                 let line = read(&split(line)).unwrap_or_else(|e| panic!("{line}: {e}"));
@@ -817,7 +818,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_unique_along_every_way() {
+    fn flag_names_are_unique_along_every_command_path() {
         fn check(command: &Command, names: &[&str], letters: &[char]) {
             let mut names = names.to_vec();
             let mut letters = letters.to_vec();
@@ -837,7 +838,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_words_are_read_or_refused(
+        fn arbitrary_arguments_do_not_panic(
             words in proptest::collection::vec(
                 "\\PC{0,6}|-{0,2}[a-z.=-]{0,8}|alert|silence|query|add|config|routes|-[a-z]{1,3}|@x",
                 0..6,

@@ -1,4 +1,4 @@
-//! The command `test`: plays tests of configurations on virtual time.
+//! The command `test`: runs configuration tests in virtual time.
 
 mod report;
 
@@ -18,27 +18,27 @@ use campana_sim::scenario::{
 
 use crate::session::{Failure, Session, print};
 
-/// How often `--watch` looks whether a file has changed.
-const LOOK: Duration = Duration::from_millis(300);
+/// How often `--watch` polls the files for changes.
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// The files that the tests came from, and when each was written last.
+/// The files that the tests were loaded from, with their modification times.
 type Files = BTreeMap<String, Option<SystemTime>>;
 
-/// What came of a test.
+/// The result of one test.
 struct Outcome {
     name: String,
     took: Duration,
-    /// The timeline of what went wrong.
+    /// The timeline of the failure.
     failure: Option<String>,
 }
 
-/// What came of a file.
+/// The results of one test file.
 struct Suite {
     file: String,
     outcomes: Vec<Outcome>,
 }
 
-/// Plays the tests of files and reports what came of them.
+/// Runs the tests of the given files and reports the results.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.values().is_empty() {
         return Err("no test files specified".to_owned());
@@ -51,7 +51,7 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         let mut suites: Vec<Suite> = session
             .values()
             .iter()
-            .map(|file| play(session, file, &mut files, &mut coverage))
+            .map(|file| run_file(session, file, &mut files, &mut coverage))
             .collect();
         if suites.iter().all(|suite| suite.outcomes.is_empty()) {
             let failure = Some(format!("no test has {:?} in its name", session.text("run")));
@@ -98,23 +98,23 @@ fn coverage_minimum(session: &Session) -> Result<Option<f64>, Failure> {
     }
 }
 
-/// Waits until one of the files is another one than it was.
+/// Waits until one of the files changes.
 fn wait(files: &Files) {
-    while files.iter().all(|(path, at)| written(path) == *at) {
-        thread::sleep(LOOK);
+    while files.iter().all(|(path, at)| modified_time(path) == *at) {
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
-fn written(path: &str) -> Option<SystemTime> {
+fn modified_time(path: &str) -> Option<SystemTime> {
     fs::metadata(path).and_then(|data| data.modified()).ok()
 }
 
 fn read(path: &str, files: &mut Files) -> Result<String, String> {
-    files.insert(path.to_owned(), written(path));
+    files.insert(path.to_owned(), modified_time(path));
     fs::read_to_string(path).map_err(|error| format!("{path}: {error}"))
 }
 
-fn play(
+fn run_file(
     session: &Session,
     file: &str,
     files: &mut Files,
@@ -163,7 +163,8 @@ fn load(
         read_file: &mut |path| read(path, files),
         glob: &mut |patterns| {
             let found = glob(patterns)?;
-            templates.extend(found.iter().map(|file| (file.path.clone(), written(&file.path))));
+            templates
+                .extend(found.iter().map(|file| (file.path.clone(), modified_time(&file.path))));
             Ok(found)
         },
     };

@@ -1,4 +1,5 @@
-//! The command `what-if`: compares another configuration with the recorded ones, and is a gate.
+//! The command `what-if`: compares another configuration with the recorded ones, and can fail a CI
+//! check.
 
 use campana_core::{
     cli::Options,
@@ -12,13 +13,13 @@ use campana_core::{
 use campana_host::files;
 
 use crate::{
-    history::{SHOWN_MAX, moment, past, show_progress},
-    session::{Failure, Form, Session, now, print},
+    history::{SHOWN_MAX, read_history, show_progress, time_flag},
+    session::{Failure, OutputFormat, Session, now, print},
     source,
     tabs::align,
 };
 
-/// Says what another configuration would have made of the past.
+/// Reports how another configuration would have changed past notifications.
 pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
     let [path] = session.values() else {
         return Err("no configuration file specified".to_owned());
@@ -28,8 +29,8 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
         return Err("--fail-if has no condition; use dropped, lost or more>20%".to_owned());
     }
     let candidate = candidate(path)?;
-    let since = moment(session, "since")?.unwrap_or_default();
-    let past = past(session, since)?;
+    let since = time_flag(session, "since")?.unwrap_or_default();
+    let past = read_history(session, since)?;
     let period = Period { since, until: now() };
     let mut job = Job::new(&past, candidate, period)?;
     let report = loop {
@@ -39,10 +40,10 @@ pub(crate) fn what_if(session: &Session) -> Result<(), Failure> {
         }
     };
     let comparison = &report.comparison;
-    print(&match session.form() {
-        Form::Json => comparison.json(usize::MAX) + "\n",
-        Form::Simple => align(&comparison.text(SHOWN_MAX)),
-        Form::Extended => align(&comparison.text(usize::MAX)),
+    print(&match session.output_format() {
+        OutputFormat::Json => comparison.json(usize::MAX) + "\n",
+        OutputFormat::Simple => align(&comparison.text(SHOWN_MAX)),
+        OutputFormat::Extended => align(&comparison.text(usize::MAX)),
     })?;
     let mut failures: Vec<String> = conditions.iter().filter_map(|it| it.met(comparison)).collect();
     if !conditions.is_empty() {
@@ -83,9 +84,9 @@ fn obstacle(session: &Session, report: &Report, past: &Past, period: Period) -> 
 enum Condition {
     /// A receiver or integration loses an alert.
     Dropped,
-    /// An alert reaches nobody.
+    /// An alert reaches no receiver.
     Lost,
-    /// There are so many percent more notifications.
+    /// The number of notifications grows by more than this percentage.
     More(u64),
 }
 
