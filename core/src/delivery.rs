@@ -1,9 +1,9 @@
 //! Deliveries: the attempts to get one notification to one integration.
 //!
-//! A delivery asks its owner for a decision, takes one of its integration's concurrency slots and
+//! A delivery asks the caller for a decision, takes one of its integration's concurrency slots and
 //! makes attempts, with backoff, until it is delivered, refused permanently or out of time. It asks
 //! again before each retry and after a long wait for a slot. Whether and when to send is up to the
-//! owner; the content of an attempt is up to [`crate::notify`].
+//! caller; the content of an attempt is up to [`crate::notify`].
 
 mod accounts;
 mod backoff;
@@ -26,7 +26,7 @@ use core::time::Duration;
 pub use self::plan::{Basis, Errand, Hashes, Plan};
 use self::{
     accounts::Accounts,
-    queue::{Lane, Queues, lane_of},
+    queue::{IntegrationKey, Queues, integration_key},
     state::{Decided, Delivery, State},
 };
 pub(crate) use self::{
@@ -66,24 +66,24 @@ pub struct Ids {
     pub work: Counter,
 }
 
-/// What the deliveries want done.
+/// An action or event that the deliveries pass to their caller.
 #[derive(Debug)]
 pub enum Effect {
     /// An attempt ended; for metrics.
     Attempted(Attempted),
-    /// Give up an exchange.
+    /// Cancel a request.
     Cancel(SendId),
-    /// Ask the notification log, and answer with [`Deliveries::decided`].
+    /// Consult the notification log, and respond with [`Deliveries::decided`].
     Decide(DeliveryId),
-    /// The delivery is over and forgotten.
+    /// The delivery has ended and was removed.
     Finished(Box<Finished>),
-    /// Hand in a mail, at the latest by the instant.
+    /// Send an email, with the instant as its deadline.
     Mail(SendId, Box<Session>, Instant),
-    /// Print an event to the log: the whole of the `log` integration's delivery.
+    /// Write an event to the log. This is how the `log` integration delivers.
     Print(crate::event::Event),
     /// Read a file.
     Read(ReadId, Arc<str>),
-    /// Deliver a request, at the latest by the instant.
+    /// Send an HTTP request, with the instant as its deadline.
     Send(SendId, Box<Exchange>, Instant),
     /// Run a step.
     Work(WorkId, Box<StepWork>),
@@ -97,7 +97,7 @@ pub(crate) enum Progress {
     Retrying(DeliveryId, Box<Failure>),
 }
 
-/// What a failed attempt says about the service.
+/// Details of a failed attempt, for rate limits and circuit breakers.
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) scope: FailureScope,
@@ -118,19 +118,19 @@ pub(crate) enum FailureScope {
     Notification,
 }
 
-/// A step to run off the owner's thread.
+/// One step of an attempt, which may run on a worker.
 #[derive(Clone, Debug)]
 pub struct StepWork {
     /// The attempt.
     pub attempt: Box<Attempt>,
-    /// What it is about.
+    /// The notification and the integration's settings.
     pub job: Arc<Job>,
-    /// What it is fed.
+    /// The input of the step.
     pub fed: Fed,
 }
 
 impl StepWork {
-    /// Tells whether the step takes some microseconds only.
+    /// Returns whether the step takes only microseconds.
     pub fn is_light(&self) -> bool {
         self.fed.is_light() && self.job.is_light()
     }
@@ -147,58 +147,58 @@ impl StepWork {
 pub struct StepDone {
     /// The attempt, ready for its next step.
     pub attempt: Box<Attempt>,
-    /// What it asks for.
+    /// The action that the attempt needs next.
     pub step: Step,
 }
 
 /// One attempt that ended.
 #[derive(Clone, Debug)]
 pub struct Attempted {
-    /// The integration it used.
+    /// The integration.
     pub integration: Arc<Integration>,
-    /// The receiver it was for.
+    /// The receiver's name.
     pub receiver: Arc<str>,
-    /// The key of the group it spoke for.
+    /// The key of the notified group.
     pub group_key: Arc<str>,
-    /// When it began.
+    /// When the attempt began.
     pub began: Instant,
-    /// How long it took.
+    /// The duration of the attempt.
     pub took: Duration,
-    /// How long the integration has been waiting for the news.
+    /// How long the notification has been pending.
     pub waited: Duration,
     /// The attempt's number, from 1.
     pub attempt: u32,
-    /// What went wrong, if it will be tried again and this error is a new one.
+    /// The error, if the attempt will be retried and the error differs from the previous one.
     pub retried: Option<String>,
-    /// What went wrong, if anything did.
+    /// The error, if there was one.
     pub error: Option<Arc<str>>,
-    /// How long the other side asked to be left alone.
+    /// The wait that the service requested, for example with `Retry-After`.
     pub pause: Option<Duration>,
-    /// Whether it failed.
+    /// Whether the attempt failed.
     pub failed: bool,
 }
 
-/// How a delivery ended.
+/// The result of a delivery.
 #[derive(Clone, Debug)]
 pub struct Finished {
-    /// Which one.
+    /// The delivery's id.
     pub id: DeliveryId,
-    /// What it was given.
+    /// The delivery's plan.
     pub plan: Plan,
-    /// How it went.
+    /// The outcome.
     pub end: End,
-    /// How many attempts were begun.
+    /// The number of attempts started.
     pub attempts: u32,
-    /// Whether a request was broken off without an answer: the other side may have taken it.
+    /// Whether a request was aborted without a response, so that the service may have accepted it.
     pub is_unsure: bool,
-    /// What the integration keeps for the group's next notification; `None` leaves what is there.
+    /// The integration's data for the group's next notification; `None` keeps the stored data.
     pub store: Option<BTreeMap<String, nflog::Value>>,
-    /// From the first attempt to the end.
+    /// The time from the first attempt to the end.
     pub took: Duration,
 }
 
 impl Finished {
-    /// Says why it was given up, if it was, in Alertmanager's words.
+    /// Returns the error message of a failed delivery, in Alertmanager's wording.
     pub fn failure(&self) -> Option<String> {
         let End::Failed { error, is_final, .. } = &self.end else { return None };
         let canceled = if *is_final { "canceled due to unrecoverable error" } else { "canceled" };
@@ -212,28 +212,28 @@ impl Finished {
     }
 }
 
-/// The ways a delivery ends.
+/// The outcome of a delivery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum End {
-    /// Taken by the other side, or nothing to tell it.
+    /// The service accepted the notification, or there was nothing to send to it.
     Delivered(nflog::Reason),
     /// Not delivered.
     Failed {
-        /// The last error, or the deadline's.
+        /// The last error, or the deadline error.
         error: String,
         /// The class for metrics.
         cause: Cause,
-        /// Whether trying again was pointless.
+        /// Whether the error is permanent.
         is_final: bool,
     },
-    /// Not wanted: the log says there is nothing new.
+    /// Not needed: nothing has changed since the last notification.
     Skipped(nflog::SkipReason),
 }
 
 /// All deliveries of a node.
 #[derive(Debug)]
 pub struct Deliveries {
-    /// Boxed, since a tree moves what it holds.
+    /// Boxed, because a B-tree moves its values.
     table: BTreeMap<DeliveryId, Box<Delivery>>,
     timers: Timers<DeliveryId>,
     by_work: Map<WorkId, DeliveryId>,
@@ -247,20 +247,20 @@ pub struct Deliveries {
     effects: VecDeque<Progress>,
     next_id: Counter,
     rng: Rng,
-    /// What attempts tell apart from all others.
+    /// Generates a unique nonce for each attempt.
     nonces: Rng,
     user_agent: Arc<str>,
     environment: Arc<Environment>,
     hostname: Arc<str>,
     templates: template::Set,
-    /// What integrations remember between attempts.
-    memories: BTreeMap<Lane, Arc<Memory>>,
+    /// The state that integrations cache between attempts.
+    memories: BTreeMap<IntegrationKey, Arc<Memory>>,
     accounts: Accounts,
 }
 
 impl Deliveries {
-    /// Makes an empty table; `user_agent` goes out with every HTTP request, `hostname` in the ids
-    /// of mails.
+    /// Creates an empty table. `user_agent` is sent with every HTTP request, and `hostname` is used
+    /// in the `Message-ID` of emails.
     pub fn new(rng: Rng, nonces: Rng, user_agent: Arc<str>, hostname: Arc<str>) -> Self {
         Self {
             table: BTreeMap::new(),
@@ -284,13 +284,13 @@ impl Deliveries {
         }
     }
 
-    /// Takes what the process's environment says.
+    /// Sets the environment variables that integrations read.
     pub fn set_environment(&mut self, environment: Environment) {
         self.environment = Arc::new(environment);
     }
 
-    /// Takes a configuration's templates. What integrations remember is forgotten unless they are
-    /// the same as before. The tokens and login results of accounts are always kept.
+    /// Sets the templates of a configuration. The cached state of integrations is cleared unless
+    /// they are unchanged. The tokens and login results of accounts are always kept.
     pub fn configure(&mut self, templates: template::Set, same_integrations: bool) {
         self.templates = templates;
         if !same_integrations {
@@ -327,7 +327,7 @@ impl Deliveries {
         self.by_work.get(&id).copied()
     }
 
-    /// Notes the write that a delivery's next attempt waits for.
+    /// Records the write that a delivery's next attempt waits for.
     pub(crate) fn set_intent_write(&mut self, id: DeliveryId, write: IntentWrite) {
         if let Some(delivery) = self.table.get_mut(&id) {
             delivery.intent_write = Some(write);
@@ -339,8 +339,8 @@ impl Deliveries {
         self.table.get_mut(self.by_work.get(&step)?)?.intent_write.take()
     }
 
-    /// Gives a delivery that waits for its decision other things to say, which are true as of a
-    /// time.
+    /// Replaces the content of a delivery that waits for its decision. The new content is current
+    /// at `as_of`.
     pub fn renew(
         &mut self,
         id: DeliveryId,
@@ -355,7 +355,7 @@ impl Deliveries {
         }
     }
 
-    /// Gives a delivery the key that its group has since a reload.
+    /// Gives a delivery its group's new key after a reload.
     pub fn rekey(&mut self, id: DeliveryId, group_key: Arc<str>) {
         if let Some(delivery) = self.table.get_mut(&id) {
             delivery.plan.log_key.group_key = group_key.clone();
@@ -369,7 +369,7 @@ impl Deliveries {
         self.wait(id, Some(at));
     }
 
-    /// As [`postpone`](Self::postpone); without `at`, until [`decide_now`](Self::decide_now).
+    /// Like [`postpone`](Self::postpone); without `at`, until [`decide_now`](Self::decide_now).
     pub(crate) fn wait(&mut self, id: DeliveryId, at: Option<Instant>) {
         self.leave_queue(id);
         let Some(delivery) = self.table.get(&id) else { return };
@@ -423,7 +423,7 @@ impl Deliveries {
         self.table.get(&id).is_some_and(|it| it.slot.is_some())
     }
 
-    /// Returns `false`: deliveries wait only where their owner postpones them.
+    /// Returns `false`: deliveries wait only if the caller postpones them.
     #[deprecated(note = "use `postpone` to hold a delivery back")]
     pub fn take_held(&mut self, _id: DeliveryId) -> bool {
         false
@@ -445,7 +445,8 @@ impl Deliveries {
         self.table.get(&id).map_or(0, |delivery| delivery.attempts)
     }
 
-    /// Takes the log's answer to [`Effect::Decide`]. `basis` is what it rests on. Poll afterwards.
+    /// Handles the response to [`Effect::Decide`]. `basis` is the state that the decision is based
+    /// on. Poll afterwards.
     pub fn decided(
         &mut self,
         now: Instant,
@@ -471,7 +472,7 @@ impl Deliveries {
                 delivery.generation = self.generation;
                 delivery.state = State::Queued;
                 match delivery.deadline() {
-                    Some(deadline) if now >= deadline => return self.run_out(now, id),
+                    Some(deadline) if now >= deadline => return self.expire(now, id),
                     Some(deadline) => self.timers.set(id, deadline),
                     None => drop(self.timers.clear(id)),
                 }
@@ -481,7 +482,11 @@ impl Deliveries {
                 // Retries take turns; first attempts are served by age.
                 let since = if delivery.is_retry { now } else { delivery.plan.since };
                 delivery.slot = Some(since);
-                self.queues.line_up((lane_of(&delivery.plan), delivery.is_retry), since, id);
+                self.queues.enqueue(
+                    (integration_key(&delivery.plan), delivery.is_retry),
+                    since,
+                    id,
+                );
             }
         }
     }
@@ -513,14 +518,14 @@ impl Deliveries {
         match done.step {
             Step::Mail(_) | Step::Read(_) | Step::Send(_) if now >= delivery.plan.deadline => {
                 self.accounts.release(id);
-                self.run_out(now, id);
+                self.expire(now, id);
             }
             Step::Done(outcome) => {
                 let Keep { store, memory } = done.attempt.kept().clone();
                 delivery.store = store.or(delivery.store.take());
                 if let Some(memory) = memory {
                     self.memories
-                        .insert(lane_of(&delivery.plan), Arc::new(memory.without_shared()));
+                        .insert(integration_key(&delivery.plan), Arc::new(memory.without_shared()));
                 }
                 self.on_outcome(now, id, outcome);
             }
@@ -554,10 +559,10 @@ impl Deliveries {
         }
     }
 
-    /// Takes the news that a step has no result, since it panicked. Poll afterwards.
+    /// Handles a step that panicked. Poll afterwards.
     ///
-    /// The same step would end the same way, so the delivery fails for good. Returns whether the id
-    /// was known.
+    /// A retry would panic again, so the delivery fails permanently. Returns whether the id was
+    /// known.
     pub fn on_work_lost(&mut self, now: Instant, work: WorkId) -> bool {
         let Some(id) = self.by_work.remove(&work) else { return false };
         self.accounts.release(id);
@@ -599,10 +604,10 @@ impl Deliveries {
     ) -> bool {
         let Some(id) = self.by_send.remove(&send) else { return false };
         let Some(delivery) = self.table.get_mut(&id) else { return false };
-        let has_no_answer = |error: &SendError| {
+        let has_no_response = |error: &SendError| {
             matches!(error.kind, SendErrorKind::Timeout | SendErrorKind::Canceled)
         };
-        delivery.is_unsure |= result.as_ref().is_err_and(has_no_answer);
+        delivery.is_unconfirmed |= result.as_ref().is_err_and(has_no_response);
         delivery.is_unreachable = match &result {
             Ok(response) => matches!(response.status, 502..=504),
             Err(error) => error.kind == SendErrorKind::Connection,
@@ -615,12 +620,13 @@ impl Deliveries {
         true
     }
 
-    /// Handles what is due. Poll afterwards.
+    /// Handles the timers that are due. Poll afterwards.
     pub fn on_timeout(&mut self, now: Instant) {
         self.time_out_some(now, usize::MAX);
     }
 
-    /// As [`on_timeout`](Self::on_timeout), for so many deliveries. Tells whether more are due.
+    /// Like [`on_timeout`](Self::on_timeout), for at most `count` deliveries. Returns whether more
+    /// are due.
     pub(crate) fn time_out_some(&mut self, now: Instant, count: usize) -> bool {
         for _ in 0..count {
             let Some((_, id)) = self.timers.pop_due(now) else { break };
@@ -630,7 +636,7 @@ impl Deliveries {
                 // The step may be reading a successful response. It ends soon, and to discard its
                 // result would send the notification twice.
                 State::Working if is_late => {}
-                _ if is_late => self.run_out(now, id),
+                _ if is_late => self.expire(now, id),
                 State::Waiting | State::Backoff => self.decide_now(id),
                 State::Parked(_) => self.accounts.wake(id),
                 State::Queued | State::Working | State::Reading(..) | State::Sending(..) => {
@@ -645,7 +651,7 @@ impl Deliveries {
 
     /// Ends every delivery without a result, such as at a shutdown. Poll afterwards.
     pub fn cancel_all(&mut self, now: Instant) {
-        // Nobody inherits a place.
+        // No queued delivery may take over a freed slot.
         self.queues = Queues::default();
         let open: Vec<DeliveryId> = self.table.keys().copied().collect();
         for id in open {
@@ -660,13 +666,13 @@ impl Deliveries {
         }
     }
 
-    /// Begins a delivery anew with its integration as it is now, or ends it where there is none any
-    /// more. Poll afterwards.
+    /// Restarts a delivery with its reconfigured integration, or ends it if the integration was
+    /// removed. Poll afterwards.
     pub fn change(&mut self, now: Instant, id: DeliveryId, integration: Option<Arc<Integration>>) {
         self.restart(now, id, integration);
     }
 
-    /// As [`change`](Self::change); returns the new id if the delivery continues.
+    /// Like [`change`](Self::change); returns the new id if the delivery continues.
     pub(crate) fn restart(
         &mut self,
         now: Instant,
@@ -678,10 +684,10 @@ impl Deliveries {
             return None;
         };
         let delivery = self.withdraw(now, id)?;
-        let deadline = now + delivery.lasts;
+        let deadline = now + delivery.time_limit;
         let id = self.open(now, Plan { integration, due: now, deadline, ..delivery.plan });
         // The canceled request may have been received.
-        self.table.get_mut(&id).expect("just opened").is_unsure = delivery.is_unsure;
+        self.table.get_mut(&id).expect("just opened").is_unconfirmed = delivery.is_unconfirmed;
         Some(id)
     }
 
@@ -690,7 +696,7 @@ impl Deliveries {
     /// whether there is more to poll.
     pub fn seat(&mut self, now: Instant, ids: &mut Ids) -> bool {
         self.unpark(now, ids);
-        for id in core::mem::take(&mut self.ready).into_iter().chain(self.queues.seat()) {
+        for id in core::mem::take(&mut self.ready).into_iter().chain(self.queues.assign_slots()) {
             self.start_attempt(now, ids, id);
         }
         !self.effects.is_empty()
@@ -707,18 +713,18 @@ impl Deliveries {
         }
     }
 
-    /// As [`poll`](Self::poll), with the reports for the node.
+    /// Like [`poll`](Self::poll), with the reports for the node.
     pub(crate) fn poll_progress(&mut self) -> Option<Progress> {
         self.effects.pop_front()
     }
 
-    /// Returns when [`on_timeout`](Self::on_timeout) wants to be called.
+    /// Returns when [`on_timeout`](Self::on_timeout) must be called next.
     pub fn deadline(&self) -> Option<Deadline> {
         let at = self.timers.next_at()?;
         Some(Deadline { at, reason: Reason::Delivery })
     }
 
-    /// Returns what a delivery was given.
+    /// Returns a delivery's plan.
     pub fn plan(&self, id: DeliveryId) -> Option<&Plan> {
         self.table.get(&id).map(|delivery| &delivery.plan)
     }
@@ -729,7 +735,8 @@ impl Deliveries {
         self.table.iter().filter(|(_, it)| is_waiting(it)).map(|(id, _)| *id).collect()
     }
 
-    /// Returns all deliveries, those of one flush side by side unless a reload added to them.
+    /// Returns the ids of all deliveries. Those of one flush are adjacent unless a reload added
+    /// some.
     pub fn ids(&self) -> impl Iterator<Item = DeliveryId> {
         self.table.keys().copied()
     }
@@ -739,7 +746,7 @@ impl Deliveries {
         self.table.len()
     }
 
-    /// Tells whether nothing is on its way.
+    /// Returns whether no delivery is open.
     pub fn is_empty(&self) -> bool {
         self.table.is_empty()
     }
@@ -779,7 +786,7 @@ impl Deliveries {
         }
         if delivery.attempts == 0 {
             // The time spent waiting does not count against the first attempt.
-            delivery.plan.deadline = now + delivery.lasts;
+            delivery.plan.deadline = now + delivery.time_limit;
             self.timers.set(id, delivery.plan.deadline);
         }
         let decision = delivery.decision.take().expect("queued deliveries are decided");
@@ -826,7 +833,7 @@ impl Deliveries {
                 let retry_after = retry_after.filter(|it| !it.is_zero()).map(|it| it.min(wait_max));
                 attempted.error = Some(Arc::from(&*error));
                 attempted.pause = retry_after;
-                // An error from after the deadline is the deadline's.
+                // After the deadline, an error is attributed to the deadline.
                 if now < delivery.plan.deadline {
                     attempted.retried = delivery.keep_error(error, cause);
                 }
@@ -847,8 +854,8 @@ impl Deliveries {
     }
 
     /// Ends a delivery whose deadline has passed.
-    fn run_out(&mut self, now: Instant, id: DeliveryId) {
-        let end = self.table[&id].out_of_time();
+    fn expire(&mut self, now: Instant, id: DeliveryId) {
+        let end = self.table[&id].timed_out();
         self.finish(now, id, end);
     }
 
@@ -857,13 +864,13 @@ impl Deliveries {
         self.emit(Effect::Finished(Box::new(delivery.finished(id, end, now))));
     }
 
-    /// Takes a delivery out, and breaks off what it is at.
+    /// Removes a delivery and aborts its current operation.
     fn withdraw(&mut self, now: Instant, id: DeliveryId) -> Option<Box<Delivery>> {
         self.timers.clear(id);
         self.leave_queue(id);
         let mut delivery = self.table.remove(&id)?;
         if let Some(attempted) = delivery.end_attempt(now) {
-            // It was broken off, which counts as a failure.
+            // An aborted attempt counts as a failure.
             self.emit(Effect::Attempted(attempted));
         }
         // A step that is running may still bring a token, and releases the account when it ends.
@@ -874,7 +881,7 @@ impl Deliveries {
             State::Sending(_, send) => {
                 self.by_send.remove(send);
                 self.emit(Effect::Cancel(*send));
-                delivery.is_unsure = true;
+                delivery.is_unconfirmed = true;
             }
             State::Reading(_, read) => {
                 self.by_read.remove(read);
@@ -890,7 +897,7 @@ impl Deliveries {
         if let Some(delivery) = self.table.get_mut(&id)
             && let Some(since) = delivery.slot.take()
         {
-            self.queues.leave(&(lane_of(&delivery.plan), delivery.is_retry), since, id);
+            self.queues.leave(&(integration_key(&delivery.plan), delivery.is_retry), since, id);
         }
     }
 }

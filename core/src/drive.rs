@@ -1,4 +1,4 @@
-//! The loop policy: how many inputs one turn takes, and in which order things happen.
+//! The event loop policy: how many inputs one turn handles, and in which order.
 //!
 //! Both runtimes and the simulator call [`turn`] and nothing else, so that batching, order and
 //! fairness are decided, and tested, once.
@@ -9,28 +9,28 @@ use crate::{
     time::{Deadline, Now},
 };
 
-/// Carries out outputs: starts what they ask for and returns at once.
+/// Executes outputs asynchronously: starts each one and returns at once.
 pub trait Execute {
     /// Starts one output. Results come back as inputs of a later turn.
     fn execute(&mut self, output: Output);
 
-    /// Runs work that is light on the thread that called, and catches its panic.
+    /// Runs a light job on the calling thread, and catches its panic.
     fn run(&mut self, work: Work) -> Done;
 }
 
-/// Takes the inputs at hand, lets the node react, carries out what it asks for, and returns when to
-/// come back at the latest.
+/// Runs one iteration of the event loop: handles the available inputs, executes the node's outputs,
+/// and returns the next deadline.
 ///
-/// Inputs are taken until there are none or [`INPUTS_PER_TURN_MAX`] were; then a passed deadline is
-/// handled, in every turn, so that a flood of inputs cannot starve timers. In this order, because
-/// what is due decides on all that is known: a tick must not tell an alert whose silence or whose
-/// inhibiting alert is already there, and no wait is over for an answer that has come. Call it once
-/// more at the returned deadline or when there is an input, whichever is first; `None` means that
-/// only an input can make the node act.
+/// At most [`INPUTS_PER_TURN_MAX`] inputs are handled. A passed deadline is then handled in every
+/// turn, so that a flood of inputs cannot starve timers. Inputs come first so that timers see all
+/// available information: a flush must not send an alert whose silence or inhibiting alert has
+/// already arrived, and a request must not time out if its response has arrived. Call the function
+/// again at the returned deadline or on the next input, whichever is first; `None` means that only
+/// an input can make the node act.
 ///
-/// Work that is [light](Work::is_light) is run at once: to hand it to another thread and take back
-/// its result costs more than the work. What exceeds [`LIGHT_WORK_PER_TURN_MAX`] in one turn is
-/// handed over all the same, so that a burst cannot keep inputs waiting.
+/// [Light](Work::is_light) jobs run inline, because a round trip to another thread costs more than
+/// the job. Beyond [`LIGHT_WORK_PER_TURN_MAX`] per turn they go to a worker anyway, so that a burst
+/// cannot delay inputs.
 pub fn turn(
     node: &mut Node,
     now: Now,

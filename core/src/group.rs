@@ -1,4 +1,4 @@
-//! Aggregation groups: which alerts are told together, and when.
+//! Aggregation groups: which alerts are notified together, and when.
 
 mod reroute;
 mod table;
@@ -20,9 +20,9 @@ use crate::{
 pub struct Group {
     /// The route.
     pub route: RouteId,
-    /// What its alerts agree on.
+    /// The group labels.
     pub labels: Labels,
-    /// The key under which the notification log knows it; not unique when routes are alike.
+    /// The key in the notification log; not unique if routes have equal matchers.
     pub key: Arc<str>,
     /// The alerts, ascending.
     pub members: Arc<Vec<AlertId>>,
@@ -30,11 +30,11 @@ pub struct Group {
     pub muted_by: Arc<[Arc<str>]>,
     /// The route's labels as its last flush rendered them; empty before the first one.
     pub route_labels: Labels,
-    /// When it flushes next.
+    /// When the group flushes next.
     pub next_flush: Instant,
-    /// How many flushes it has begun.
+    /// The number of flushes started.
     pub flushes: u64,
-    /// The flush under way.
+    /// The flush in progress.
     pub flight: Option<FlightId>,
     /// How its ticks relate to those of an Alertmanager that restarted with this process.
     phase: Phase,
@@ -71,29 +71,29 @@ impl Group {
 pub struct Flight {
     /// The group.
     pub group: GroupId,
-    /// Deliveries that have not ended.
+    /// The number of unfinished deliveries.
     pub pending: u32,
-    /// What went wrong so far, one text per failed integration.
+    /// The errors so far, one per failed integration.
     pub errors: Vec<String>,
-    /// How many alerts it set out to tell.
+    /// The number of alerts in the notification.
     pub alerts: usize,
     /// The alerts that had resolved, ascending, and when each was last posted: those that are
     /// unchanged at the end leave the group.
     pub resolved: Vec<(AlertId, Timestamp)>,
-    /// Whether a delivery was left to a peer, so that nobody knows yet that it was made: no alert
-    /// leaves the group for this flush.
+    /// Whether resolved alerts must stay in the group after this flush, for example because a
+    /// delivery was left to a peer and is not confirmed yet.
     pub held: bool,
-    /// Whether the group's next tick fell due while this flush was still under way.
+    /// Whether the group's next tick fell due while this flush was still in progress.
     pub overdue: bool,
 }
 
-/// What a flush left behind.
+/// The result of a finished flush.
 #[derive(Clone, Debug)]
 pub struct Landed {
     /// The flush.
     pub flight: Flight,
     /// Alerts that left the group, ascending.
     pub left: Vec<AlertId>,
-    /// The group, if it is gone now.
+    /// The group, if it was removed.
     pub gone: Option<Group>,
 }

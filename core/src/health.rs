@@ -1,5 +1,5 @@
-//! How the receivers are: whether each integration can be told, what waits for it, and what it was
-//! told of late.
+//! Receiver health: whether each integration works, its pending notifications, and its recent
+//! deliveries.
 
 use alloc::{
     collections::{BTreeMap, btree_map::Entry},
@@ -22,25 +22,25 @@ pub struct Slot {
     pub integration: Who,
 }
 
-/// Whether an integration can be told.
+/// Whether an integration accepts notifications.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum State {
-    /// Nobody has tried.
+    /// No attempt has been made.
     #[default]
     Untried,
-    /// The last word was a success.
+    /// The integration is healthy: a notification was delivered, and it has not been failing since.
     Works,
-    /// It cannot be told.
+    /// Notifications are failing.
     Fails {
-        /// Since when.
+        /// The time of the first failure.
         since: Timestamp,
-        /// What went wrong last, without secrets.
+        /// The last error, without secrets.
         error: String,
     },
 }
 
 impl State {
-    /// Returns one word for it.
+    /// Returns the name of the state.
     pub const fn word(&self) -> &'static str {
         match self {
             Self::Untried => "untried",
@@ -50,29 +50,30 @@ impl State {
     }
 }
 
-/// The bounds of the time from when something was to be told until it was, in seconds.
+/// The histogram buckets for the time from when a notification is due until its delivery, in
+/// seconds.
 const DELAYS: [f64; 7] = [1.0, 5.0, 15.0, 60.0, 300.0, 900.0, 3600.0];
 
 const HOUR: i64 = 3600;
 
-/// How an integration is.
+/// The health of one integration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Health {
-    /// Whether it can be told.
+    /// Whether the integration accepts notifications.
     pub state: State,
-    /// When it was told last.
+    /// The time of the last delivery.
     pub delivered_at: Option<Timestamp>,
-    /// Until when the service wants to be left alone.
+    /// Until when the service has asked for a pause, for example with `Retry-After`.
     pub paused_until: Option<Timestamp>,
-    /// How many groups it is to be told of and has not been.
+    /// The number of groups with a pending notification.
     pub waiting: usize,
-    /// Since when the oldest of them waits.
+    /// Since when the oldest of them has been pending.
     pub oldest: Option<Timestamp>,
-    /// How long it took from when something was to be told until it was.
+    /// The times from when a notification was due until its delivery.
     pub delays: Histogram<7>,
-    /// Notifications by the hour, the latest first.
+    /// Delivered notifications per hour, newest first.
     hours: [u32; 25],
-    /// The hour that the first of them counts.
+    /// The hour of the first bucket, counted from the Unix epoch.
     hour: i64,
     /// Attempts that failed since the last success.
     failures: u32,
@@ -104,7 +105,7 @@ impl Health {
         self.hours[..25 - past].iter().map(|count| u64::from(*count)).sum()
     }
 
-    /// Returns until when the service wants to be left alone, if that is still to come.
+    /// Returns the end of the pause that the service has asked for, if it is in the future.
     pub fn paused(&self, now: Timestamp) -> Option<Timestamp> {
         self.paused_until.filter(|until| *until > now)
     }
@@ -119,20 +120,20 @@ impl Health {
     }
 }
 
-/// What changed about an integration.
+/// A change in the health of an integration.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// It cannot be told any more, for this reason.
+    /// The integration started failing, with this error.
     Fails(Arc<str>),
-    /// It can be told again, after so long.
+    /// The integration recovered after failing for this long.
     Works(Duration),
 }
 
-/// The groups that an integration is to be told of, and since when, in seconds.
+/// The groups with a pending notification to an integration, each with its start in Unix seconds.
 #[derive(Clone, Debug, Default)]
 struct Waits {
     groups: BTreeMap<Arc<str>, i64>,
-    /// How many wait since each second.
+    /// The number of groups per start time.
     ages: BTreeMap<i64, usize>,
 }
 
@@ -160,7 +161,7 @@ impl Waits {
     }
 }
 
-/// What is kept of an integration over a restart.
+/// The part of an integration's health that is stored across restarts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Kept {
     receiver: String,
@@ -171,7 +172,7 @@ pub struct Kept {
     hours: Vec<u32>,
 }
 
-/// The integrations by receiver. A clone takes no time: it shares them until one of both writes.
+/// The health of each integration. Clones are cheap: they share the map until one of them writes.
 pub type Table = Arc<BTreeMap<Slot, Health>>;
 
 /// The health of all receivers.
@@ -187,12 +188,12 @@ impl Healths {
         self.table.clone()
     }
 
-    /// Takes the integrations of a configuration. Those that stay go on; `is_there` says which
-    /// groups do.
+    /// Sets the integrations of a configuration. Those that remain keep their state; `exists`
+    /// returns whether a group remains.
     pub fn configure(
         &mut self,
         slots: impl IntoIterator<Item = Slot>,
-        is_there: impl Fn(&str) -> bool,
+        exists: impl Fn(&str) -> bool,
     ) {
         let mut old = core::mem::take(Arc::make_mut(&mut self.table));
         let mut waits = core::mem::take(&mut self.waits);
@@ -200,7 +201,7 @@ impl Healths {
         for slot in slots {
             let mut health = old.remove(&slot).unwrap_or_default();
             if let Some(mut waits) = waits.remove(&slot) {
-                let gone = waits.groups.keys().filter(|key| !is_there(key)).cloned();
+                let gone = waits.groups.keys().filter(|key| !exists(key)).cloned();
                 for key in gone.collect::<Vec<_>>() {
                     waits.remove(&key);
                 }
@@ -212,7 +213,7 @@ impl Healths {
         self.table = Arc::new(table);
     }
 
-    /// Takes what the last run kept, of integrations that are still there.
+    /// Restores the stored health of the integrations that still exist.
     pub fn restore(&mut self, kept: Vec<Kept>) {
         let table = Arc::make_mut(&mut self.table);
         for kept in kept {
@@ -226,13 +227,13 @@ impl Healths {
             health.state = kept.state;
             health.delivered_at = kept.delivered_at;
             health.hour = kept.hour;
-            for (place, count) in health.hours.iter_mut().zip(kept.hours) {
-                *place = count;
+            for (bucket, count) in health.hours.iter_mut().zip(kept.hours) {
+                *bucket = count;
             }
         }
     }
 
-    /// Notes that an integration is to be told of a group, since a time.
+    /// Records that a group has had a pending notification to an integration since the given time.
     pub fn wanted(&mut self, slot: &Slot, group_key: &Arc<str>, since: Timestamp) {
         let Some(health) = Arc::make_mut(&mut self.table).get_mut(slot) else { return };
         let waits = self.waits.entry(slot.clone()).or_default();
@@ -240,19 +241,19 @@ impl Healths {
         (health.waiting, health.oldest) = (waits.groups.len(), waits.oldest());
     }
 
-    /// Tells whether anything waits for anybody.
+    /// Returns whether any notification is pending.
     pub fn has_waits(&self) -> bool {
         !self.waits.is_empty()
     }
 
-    /// Notes that there is nothing to tell an integration of a group.
+    /// Records that a group no longer has a pending notification to an integration.
     pub fn settled(&mut self, slot: &Slot, group_key: &str) {
         if let Some(health) = Arc::make_mut(&mut self.table).get_mut(slot) {
             settle(&mut self.waits, health, slot, group_key);
         }
     }
 
-    /// Notes that an integration was told of a group, so long after it was to be.
+    /// Records that a group's notification was delivered, `delay` after it became due.
     pub fn delivered(
         &mut self,
         slot: &Slot,
@@ -273,7 +274,7 @@ impl Healths {
         }
     }
 
-    /// Notes that an integration could not be told: an attempt failed, or all of them did.
+    /// Records that an attempt has failed or, with `is_given_up`, a whole delivery.
     pub fn failed(
         &mut self,
         slot: &Slot,
@@ -301,21 +302,22 @@ impl Healths {
         Some(Change::Fails(error.clone()))
     }
 
-    /// Returns the groups of which none of a receiver's integrations has been told since a time.
+    /// Returns the groups that have been pending at all of a receiver's integrations since `since`
+    /// or earlier.
     pub fn untold(&self, receiver: &str, since: Timestamp) -> Vec<Arc<str>> {
         let since = since.parts().0;
-        let old = self.all_untold(receiver).filter(|(_, begun)| *begun <= since);
+        let old = self.all_undelivered(receiver).filter(|(_, begun)| *begun <= since);
         old.map(|(key, _)| key.clone()).collect()
     }
 
-    /// Returns since when the oldest of them waits.
+    /// Returns since when the oldest group has been pending at all of a receiver's integrations.
     pub fn oldest_untold(&self, receiver: &str) -> Option<Timestamp> {
-        let ages = self.all_untold(receiver).map(|(_, begun)| begun);
+        let ages = self.all_undelivered(receiver).map(|(_, begun)| begun);
         ages.min().map(|begun| Timestamp::from_parts(begun, 0))
     }
 
-    /// Returns the groups for which all integrations of a receiver wait, and since when all do.
-    fn all_untold(&self, receiver: &str) -> impl Iterator<Item = (&Arc<str>, i64)> {
+    /// Returns the groups that are pending at all integrations of a receiver, and since when.
+    fn all_undelivered(&self, receiver: &str) -> impl Iterator<Item = (&Arc<str>, i64)> {
         let slots = self.table.keys().filter(|slot| *slot.receiver == *receiver);
         let waits: Option<Vec<&Waits>> = slots.map(|slot| self.waits.get(slot)).collect();
         let waits = waits.unwrap_or_default();
@@ -327,13 +329,13 @@ impl Healths {
         })
     }
 
-    /// Tells whether none of a receiver's integrations can be told.
+    /// Returns whether all of a receiver's integrations are failing.
     pub fn is_failing(&self, receiver: &str) -> bool {
         let mut own = self.of(receiver).peekable();
         own.peek().is_some() && own.all(|health| matches!(health.state, State::Fails { .. }))
     }
 
-    /// Returns since when a receiver cannot be told, and what went wrong last.
+    /// Returns since when a receiver has been failing, and the last error.
     pub fn failure(&self, receiver: &str) -> Option<(Timestamp, &str)> {
         self.of(receiver).find_map(|health| match &health.state {
             State::Fails { since, error } => Some((*since, &**error)),
@@ -347,7 +349,7 @@ impl Healths {
     }
 }
 
-/// Forgets that a group waits.
+/// Removes a group's pending notification.
 fn settle(waits: &mut BTreeMap<Slot, Waits>, health: &mut Health, slot: &Slot, group_key: &str) {
     let Some(own) = waits.get_mut(slot) else { return };
     if own.remove(group_key).is_some() {
@@ -358,7 +360,7 @@ fn settle(waits: &mut BTreeMap<Slot, Waits>, health: &mut Health, slot: &Slot, g
     }
 }
 
-/// Returns what is to be kept over a restart.
+/// Returns the health records to store across a restart.
 pub fn kept(table: &Table) -> Vec<Kept> {
     let tried = table.iter().filter(|(_, health)| health.state != State::Untried);
     tried
@@ -394,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn it_fails_after_some_attempts_and_works_at_once() {
+    fn an_integration_fails_after_several_attempts_and_recovers_at_once() {
         let mut all = healths(1);
         let error: Arc<str> = "refused".into();
         assert_eq!(all.delivered(&slot(0), "g", at(0), Duration::ZERO), None);
@@ -402,7 +404,11 @@ mod tests {
         assert_eq!(all.failed(&slot(0), at(11), &error, None, false), None);
         let change = all.failed(&slot(0), at(13), &error, Some(Duration::from_secs(9)), false);
         assert_eq!(change, Some(Change::Fails(error.clone())));
-        assert_eq!(all.failed(&slot(0), at(15), &error, None, true), None, "it is said once");
+        assert_eq!(
+            all.failed(&slot(0), at(15), &error, None, true),
+            None,
+            "the change is reported once"
+        );
         let health = &all.table()[&slot(0)];
         assert_eq!(health.state, State::Fails { since: at(10), error: "refused".into() });
         assert_eq!((health.paused(at(14)), health.paused(at(22))), (Some(at(22)), None));
@@ -418,7 +424,7 @@ mod tests {
     }
 
     #[test]
-    fn who_waits_is_known_until_one_integration_was_told() {
+    fn a_group_is_pending_until_one_integration_is_notified() {
         let mut all = healths(2);
         let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
         for index in 0..2 {

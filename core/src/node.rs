@@ -1,40 +1,40 @@
-//! The switchboard: a node is a value; you tell it what happened and what time it is, and it tells
-//! you what to do and when to come back.
+//! The node: a deterministic state machine that takes inputs and the current time, and returns
+//! outputs and its next deadline.
 //!
-//! Parts never hold references to parts. The node owns them all, takes itself apart where an input
-//! concerns several, and hands each what it needs. One file per family of inputs.
+//! Components never hold references to each other. The node owns them all and lends each one its
+//! dependencies for the duration of a call. There is one file per family of inputs.
 
 mod alerts;
 mod boot;
-mod chores;
-mod disk;
 mod dispatcher;
 mod downtime;
-mod drills;
-mod ending;
 mod exchange;
 mod flush;
 mod fork;
 mod gossip;
-mod happened;
 mod history;
 mod io;
 mod maintain;
 mod notification_log;
 mod notifier;
+mod observation;
+mod observers;
 mod pipeline;
+mod receiver_tests;
 mod recorder;
 mod regroup;
 mod reload;
 mod replay;
 mod resume;
+mod shutdown;
 mod silences;
 mod state;
+mod storage;
+mod tasks;
 #[cfg(test)]
 mod tests;
 mod tokens;
 mod tracing;
-mod watch;
 mod what_if;
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
@@ -51,8 +51,8 @@ pub use self::{
     tracing::Served,
 };
 use self::{
-    chores::Chore, dispatcher::Dispatcher, downtime::Downtime, flush::Parts, happened::Happened,
-    notification_log::NotificationLog, notifier::Notifier, watch::Watchers,
+    dispatcher::Dispatcher, downtime::Downtime, flush::Parts, notification_log::NotificationLog,
+    notifier::Notifier, observation::Observation, observers::Observers, tasks::Task,
 };
 use crate::{
     alert::{RouteLists, Store},
@@ -73,7 +73,7 @@ use crate::{
     view::{self, ClusterView, View},
 };
 
-/// An alert manager of one host, as a deterministic state machine. See the crate's documentation
+/// The alert manager of one host, as a deterministic state machine. See the crate's documentation
 /// for the contract.
 #[derive(Debug)]
 pub struct Node {
@@ -90,24 +90,24 @@ pub struct Node {
     dispatcher: Dispatcher,
     notifier: Notifier,
     downtime: Downtime,
-    watchers: Watchers,
-    drills: drills::Drills,
+    observers: Observers,
+    receiver_tests: receiver_tests::ReceiverTests,
     what_ifs: what_if::WhatIfs,
-    disk: disk::Disk,
+    storage: storage::Storage,
     tokens: tokens::TokenFile,
     reloads: reload::Reloads,
-    /// Boxed: there is hardly ever one.
+    /// Boxed, because a regrouping is rarely in progress.
     regrouping: Option<Box<regroup::Regrouping>>,
-    chores: chores::Chores,
-    ending: ending::Ending,
+    tasks: tasks::Tasks,
+    shutdown: shutdown::Shutdown,
     ids: Ids,
     silence_ids: Rng,
     outputs: VecDeque<Output>,
     scratch: Scratch,
     started_at: Timestamp,
-    /// The latest `now` seen, to notice a monotonic clock that goes back.
+    /// The latest `now`, to detect a monotonic clock that goes backwards.
     now: Now,
-    /// Whether the last call left ripe groups or deliveries behind.
+    /// Whether the last call left due groups or deliveries unprocessed.
     has_backlog: bool,
 }
 
@@ -120,21 +120,21 @@ struct Scratch {
 }
 
 impl Node {
-    /// Takes one input.
+    /// Handles one input.
     ///
-    /// Never fails: what is wrong with an input is answered by outputs. Any number of calls may
-    /// come before [`poll`](Self::poll) drains the outputs.
+    /// Never fails: errors in an input are reported through outputs. Any number of calls may come
+    /// before [`poll`](Self::poll) drains the outputs.
     ///
     /// # Panics
-    /// When the monotonic clock goes back, which breaks the runtime's part of the contract.
+    /// If the monotonic clock goes backwards, which violates the runtime's part of the contract.
     pub fn handle(&mut self, now: Now, input: Input) {
         assert!(now.instant >= self.now.instant, "the monotonic clock went back");
-        self.remember_pause(now);
+        self.record_pause(now);
         let before = core::mem::replace(&mut self.now, now).wall;
-        match self.downtime.wake_up(now.wall).filter(|_| !self.ending.has_begun()) {
+        match self.downtime.wake_up(now.wall).filter(|_| !self.shutdown.has_begun()) {
             Some(true) => {
                 let has_changed = self.resume_alerts(now, before, before);
-                self.remember_extension(now, has_changed);
+                self.record_extension(now, has_changed);
             }
             Some(false) => self.note_running(now),
             None => {}
@@ -142,12 +142,12 @@ impl Node {
         if let Some(input) = self.postpone(input) {
             self.take(now, input);
         }
-        if !self.ending.has_begun() {
+        if !self.shutdown.has_begun() {
             self.unmute(now);
         }
-        self.hand_events_out(now);
-        self.write_history(now, self.ending.is_draining());
-        if self.watchers.tracer.has_spans() {
+        self.dispatch_events(now);
+        self.write_history(now, self.shutdown.is_draining());
+        if self.observers.tracer.has_spans() {
             self.export_spans(now);
         }
         self.try_stop();
@@ -176,7 +176,7 @@ impl Node {
                     Asker::Tracer => self.on_exported(now, id, &result),
                     Asker::Recorder => self.event_sent(now, id, &result),
                     Asker::Deliveries | Asker::Reload | Asker::WhatIf => {
-                        self.watchers.tracer.end_request(now, id, Some(&result));
+                        self.observers.tracer.end_request(now, id, Some(&result));
                         self.notifier.deliveries_mut().on_sent(&mut self.ids, id, result)
                     }
                 };
@@ -198,8 +198,8 @@ impl Node {
     /// Takes the next output; call until it returns `None`.
     #[must_use = "outputs must be carried out"]
     pub fn poll(&mut self) -> Option<Output> {
-        // What is about to be told is handed to the disk before it is handed to the receiver.
-        if self.disk.take_intents()
+        // A notification's intent goes to the journal before the notification goes to the receiver.
+        if self.storage.take_intents()
             && let Some(output) = self.poll_journal()
         {
             return Some(output);
@@ -207,25 +207,25 @@ impl Node {
         self.outputs.pop_front().or_else(|| self.poll_journal())
     }
 
-    /// Returns when the node wants an [`Input::Timeout`], and for what.
+    /// Returns when the node next needs an [`Input::Timeout`], and why.
     pub fn deadline(&self) -> Option<Deadline> {
         if let Some(regrouping) = &self.regrouping {
-            return self.deadline_beside(regrouping);
+            return self.deadline_while_regrouping(regrouping);
         }
-        if self.has_backlog || !self.chores.is_empty() && !self.ending.has_begun() {
+        if self.has_backlog || !self.tasks.is_empty() && !self.shutdown.has_begun() {
             return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
         }
         let always = earliest_of([
             self.cluster.as_ref().and_then(Cluster::deadline),
             self.notifier.deadline(),
-            self.disk.deadline(),
-            self.watchers.deadline(),
+            self.storage.deadline(),
+            self.observers.deadline(),
         ]);
-        if self.ending.is_over() {
+        if self.shutdown.is_stopped() {
             return None;
         }
-        if self.ending.has_begun() {
-            return earliest_of([self.ending.deadline(self.now.instant), always]);
+        if self.shutdown.has_begun() {
+            return earliest_of([self.shutdown.deadline(self.now.instant), always]);
         }
         let group = self.groups.next_at();
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
@@ -233,34 +233,35 @@ impl Node {
             group,
             self.dispatcher.deadline(self.now),
             self.downtime.deadline(self.now),
-            self.disk.next_round(),
+            self.storage.next_round(),
             always,
         ])
     }
 
-    /// Returns the deadline while groups and notifications stand still.
-    fn deadline_beside(&self, regrouping: &regroup::Regrouping) -> Option<Deadline> {
+    /// Returns the deadline while a regrouping pauses flushes and notifications.
+    fn deadline_while_regrouping(&self, regrouping: &regroup::Regrouping) -> Option<Deadline> {
         if !regrouping.is_awaited() {
             return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
         }
         earliest_of([
             self.cluster.as_ref().and_then(Cluster::deadline),
             self.notifier.lease_deadline(),
-            self.disk.deadline(),
-            self.disk.next_round(),
-            self.watchers.deadline(),
+            self.storage.deadline(),
+            self.storage.next_round(),
+            self.observers.deadline(),
             self.dispatcher.deadline(self.now),
             self.downtime.deadline(self.now),
         ])
     }
 
-    /// Returns the state for readers. Cheap, and cheapest when no earlier view is alive.
+    /// Returns a snapshot of the state for readers. It is cheap, and cheapest if no earlier view is
+    /// alive.
     pub fn view(&self) -> Arc<View> {
-        let mut trail = self.watchers.trail.clone();
+        let mut trail = self.observers.decisions.clone();
         trail.outlook.pending = self.nflog.share_pending();
         trail.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
         trail.outlook.is_recording =
-            self.watchers.history.as_ref().is_some_and(|it| it.is_recording());
+            self.observers.history.as_ref().is_some_and(|it| it.is_recording());
         Arc::new(View {
             config: self.config.clone(),
             alerts: self.alerts.snapshot(),
@@ -272,7 +273,7 @@ impl Node {
             cluster: self.cluster.as_ref().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
             trail,
-            health: self.watchers.health.table(),
+            health: self.observers.health.table(),
             what_if: self.what_ifs.last(),
             disk: self.disk_for_readers(),
             at: self.now,
@@ -282,43 +283,43 @@ impl Node {
 
     fn disk_for_readers(&self) -> view::disk::Disk {
         view::disk::Disk {
-            error: self.disk.error().cloned(),
-            saved_at: self.disk.saved_at(),
-            history: self.watchers.history.as_ref().map(|history| history.size()),
+            error: self.storage.error().cloned(),
+            saved_at: self.storage.saved_at(),
+            history: self.observers.history.as_ref().map(|history| history.size()),
         }
     }
 
     fn metrics_for_readers(&self) -> Metrics {
-        let mut metrics = self.watchers.metrics.clone();
-        metrics.recorder = self.watchers.recorder.as_ref().map(|recorder| recorder.counts());
+        let mut metrics = self.observers.metrics.clone();
+        metrics.recorder = self.observers.recorder.as_ref().map(|recorder| recorder.counts());
         metrics
     }
 
-    /// Returns the notification log, for whoever compares nodes.
+    /// Returns the notification log, for example to compare nodes.
     pub fn nflog(&self) -> &Log {
         self.nflog.entries()
     }
 
-    /// Returns what is under way, in words, for a simulation that does not come to rest.
+    /// Describes the work in progress, to diagnose a simulation that does not become idle.
     pub fn pending(&self) -> String {
         format!(
             "{} groups ({} flushing), {} deliveries, saving: {}, reload: {:?}, stopping: {}",
             self.groups.len(),
             self.groups.in_flight(),
             self.notifier.deliveries().len(),
-            self.disk.is_saving(),
+            self.storage.is_saving(),
             self.reloads,
-            self.ending.has_begun(),
+            self.shutdown.has_begun(),
         )
     }
 
     fn on_call(&mut self, now: Now, id: CallId, call: Call) {
-        if self.ending.has_begun() {
+        if self.shutdown.has_begun() {
             self.outputs.push_back(Output::Reply(id, Reply::Stopping));
             return;
         }
         match call {
-            Call::Drill(drill) => self.begin_drill(now, id, &drill),
+            Call::Drill(request) => self.begin_receiver_test(now, id, &request),
             Call::ExpireSilence(silence) => self.expire_silence(now, id, &silence),
             Call::PostAlerts(batch) => self.post_alerts(now, id, &batch),
             Call::PutSilence(draft) => self.put_silence(now, id, *draft),
@@ -333,15 +334,15 @@ impl Node {
         self.with_cluster(now, Cluster::on_timeout);
         let mut are_deliveries_due = false;
         if self.regrouping.is_none() {
-            are_deliveries_due = self.notifier.on_timeout(now.instant, self.chores.timers());
+            are_deliveries_due = self.notifier.on_timeout(now.instant, self.tasks.timers());
             self.pump(now);
         }
         self.announce_leases(now);
         self.export_spans(now);
-        if self.disk.has_just_failed(now.instant) {
+        if self.storage.has_just_failed(now.instant) {
             self.on_journal_failed(now);
         }
-        if self.ending.has_begun() {
+        if self.shutdown.has_begun() {
             self.on_grace(now);
             return;
         }
@@ -351,7 +352,7 @@ impl Node {
             self.regroup_some(now);
             return;
         }
-        self.do_chores(now);
+        self.run_tasks(now);
         self.maintain(now);
         // Deliveries at their deadline end before the next flush of their group.
         if are_deliveries_due {
@@ -359,7 +360,7 @@ impl Node {
         } else {
             self.flush_due(now);
         }
-        let count = self.chores.timers();
+        let count = self.tasks.timers();
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.flush_digests(&mut cx);
         notifier.admit(count);
@@ -385,15 +386,15 @@ impl Node {
         match done {
             Done::Step(mut step) => {
                 if let Some(replaced) = step.attempt.take_replaced() {
-                    self.report(now, &Happened::TextsReplaced(&replaced));
+                    self.report(now, &Observation::TemplatesFailed(&replaced));
                 }
                 if let Some(remarks) = step.attempt.take_remarks() {
-                    self.report(now, &Happened::Remarked(&remarks));
+                    self.report(now, &Observation::ServiceWarned(&remarks));
                 }
-                if !self.drills.is_empty()
+                if !self.receiver_tests.is_empty()
                     && let Some(delivery) = self.notifier.deliveries().delivery_at_work(id)
                 {
-                    self.drills.hear(delivery, step.attempt.last_answer());
+                    self.receiver_tests.record_response(delivery, step.attempt.last_answer());
                 }
                 if !self.notifier.deliveries_mut().on_worked(now.instant, &mut self.ids, id, *step)
                 {
@@ -405,7 +406,7 @@ impl Node {
             Done::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
             Done::Config(result) => self.on_config(now, id, *result),
             Done::Rehearsed(report) => {
-                if !self.reloads.answer(id, &Ok(report), &mut self.outputs) {
+                if !self.reloads.reply_to_dry_run(id, &Ok(report), &mut self.outputs) {
                     self.ignore("rehearsal", id.0);
                 }
             }
@@ -413,7 +414,7 @@ impl Node {
             Done::Freed => {}
             Done::HistoryPacked(packed) => self.on_history_packed(now, *packed),
             Done::Records(records, source) => {
-                self.begin_chore(now, Chore::Merge { records, source, work: id });
+                self.begin_task(now, Task::Merge { records, source, work: id });
             }
             Done::State(state) => {
                 self.with_cluster(now, |cluster, at| cluster.give_state(at, state.0));
@@ -426,11 +427,11 @@ impl Node {
         }
     }
 
-    /// A job that panicked fails like any other; the node goes on.
+    /// Treats a job that panicked as a failed job; the node keeps running.
     fn on_panicked(&mut self, now: Now, id: WorkId, err: String) {
         self.log(Event::WorkPanicked { err: err.clone() });
         let was_reading = self.cluster.as_mut().is_some_and(|cluster| cluster.on_read_lost(id));
-        // The state of a peer may have been in it.
+        // The job may have been decoding a peer's state.
         self.with_cluster(now, |cluster, at| cluster.end_merge(at, id));
         if was_reading {
             return;
@@ -440,13 +441,13 @@ impl Node {
         } else if self.reloads.is_parsing(id) {
             self.end_reload(Err(err));
         } else if self.regrouping.as_ref().is_some_and(|it| it.awaits(id)) {
-            self.cut_regrouping(now);
+            self.abort_regrouping(now);
             self.end_reload(Err(err));
         } else if self.on_history_lost(now, id) || self.on_part_lost(now, id, &err) {
-            // Who asked is told.
-        } else if self.reloads.answer(id, &Err(err), &mut self.outputs) {
-            // Nothing else waits for it.
-        } else if self.disk.is_saving() {
+            // The handler has already dealt with the failure.
+        } else if self.reloads.reply_to_dry_run(id, &Err(err), &mut self.outputs) {
+            // Only the callers of the dry run were waiting for the job.
+        } else if self.storage.is_saving() {
             self.on_encode_lost(now);
         }
     }

@@ -16,22 +16,22 @@ use crate::{
     map::Map,
 };
 
-/// The root's `group_wait` where none is configured.
+/// The default `group_wait` of the root route.
 pub const GROUP_WAIT: Duration = Duration::from_secs(30);
-/// The root's `group_interval` where none is configured.
+/// The default `group_interval` of the root route.
 pub const GROUP_INTERVAL: Duration = Duration::from_secs(5 * 60);
-/// The root's `repeat_interval` where none is configured.
+/// The default `repeat_interval` of the root route.
 pub const REPEAT_INTERVAL: Duration = Duration::from_secs(4 * 3600);
 
-/// Up to this many children are compared one by one, which is faster than asking an index.
+/// Up to this many children are matched one by one, which is faster than an index lookup.
 const SCAN_MAX: usize = 8;
 
-/// By which labels alerts are put into groups.
+/// The labels by which a route groups alerts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum GroupBy {
-    /// `['...']`: by all of them, so that only alerts with equal labels share a group.
+    /// `['...']`: all labels, so that only alerts with equal labels share a group.
     All,
-    /// By these, sorted. Without names there is one group for the route.
+    /// These labels, sorted. Without names there is one group for the route.
     Names(Vec<Arc<str>>),
 }
 
@@ -44,63 +44,63 @@ impl Default for GroupBy {
 /// One node of the tree as configured.
 #[derive(Clone, Debug, Default)]
 pub struct Draft {
-    /// The receiver's name, or the parent's. The configuration refuses a root without one.
+    /// The receiver's name; `None` inherits it. The configuration rejects a root without one.
     pub receiver: Option<Arc<str>>,
-    /// The conditions of `matchers`, `match` and `match_re` together, in any order.
+    /// The matchers of `matchers`, `match` and `match_re` together, in any order.
     pub matchers: Vec<Matcher>,
     /// Whether later siblings are tried although this route matched.
     pub continues: bool,
-    /// The grouping, or the parent's. An explicit empty list is `Some` without names.
+    /// The grouping; `None` inherits it. An explicit empty list is `Some` without names.
     pub group_by: Option<GroupBy>,
-    /// How long a new group waits, or the parent's.
+    /// How long a new group waits before its first flush; `None` inherits it.
     pub group_wait: Option<Duration>,
-    /// The pause between two flushes of a group, or the parent's.
+    /// The time between two flushes of a group; `None` inherits it.
     pub group_interval: Option<Duration>,
-    /// The pause before an unchanged notification is repeated, or the parent's.
+    /// The time before an unchanged notification is repeated; `None` inherits it.
     pub repeat_interval: Option<Duration>,
-    /// Names of the intervals that mute. Not inherited.
+    /// Names of the time intervals that mute the route. Not inherited.
     pub mute_time_intervals: Vec<Arc<str>>,
-    /// Names of the intervals outside of which the route is mute. Not inherited.
+    /// Names of the time intervals outside of which the route is muted. Not inherited.
     pub active_time_intervals: Vec<Arc<str>>,
     /// Templates of the route's labels by name, added to the parent's.
     pub labels: BTreeMap<Arc<str>, Arc<str>>,
-    /// The routes below.
+    /// The child routes.
     pub children: Vec<Self>,
 }
 
 /// One node of the tree with all of its options.
 #[derive(Clone, Debug)]
 pub struct Route {
-    /// Its place in the tree.
+    /// The route's index in the tree.
     pub id: RouteId,
-    /// The route above; the root has none.
+    /// The parent route; the root has none.
     pub parent: Option<RouteId>,
     /// The receiver's name.
     pub receiver: Arc<str>,
-    /// Its own conditions, in canonical order.
+    /// The route's own matchers, in canonical order.
     pub matchers: Matchers,
     /// Whether later siblings are tried although this route matched.
     pub continues: bool,
-    /// By which labels alerts are put into groups.
+    /// The labels by which alerts are grouped.
     pub group_by: GroupBy,
     /// How long a new group waits before its first flush.
     pub group_wait: Duration,
-    /// The pause between two flushes of a group.
+    /// The time between two flushes of a group.
     pub group_interval: Duration,
-    /// The pause before an unchanged notification is repeated.
+    /// The time before an unchanged notification is repeated.
     pub repeat_interval: Duration,
-    /// Names of the intervals that mute.
+    /// Names of the time intervals that mute the route.
     pub mute_time_intervals: Vec<Arc<str>>,
-    /// Names of the intervals outside of which the route is mute.
+    /// Names of the time intervals outside of which the route is muted.
     pub active_time_intervals: Vec<Arc<str>>,
     /// Templates of the route's labels by name.
     pub labels: BTreeMap<Arc<str>, Arc<str>>,
-    /// The conditions from the root down to here: `{}/{a="b"}`. Routes with equal conditions share
-    /// it, and with it their groups' keys.
+    /// The matchers from the root down to this route: `{}/{a="b"}`. Routes with equal matchers
+    /// share the key, and therefore their group keys.
     pub key: Arc<str>,
-    /// As the key, with the place among its siblings after each step: `{}/{a="b"}/0`. Unique.
+    /// Like the key, with the index among its siblings after each step: `{}/{a="b"}/0`. Unique.
     pub path: Arc<str>,
-    /// The routes below, in the order they are tried.
+    /// The child routes, in the order they are tried.
     pub children: Vec<RouteId>,
 }
 
@@ -115,7 +115,7 @@ impl Route {
         }
     }
 
-    /// As [`group_labels`](Self::group_labels), in packed form: the alert's own, or in `buffer`.
+    /// Like [`group_labels`](Self::group_labels), in packed form: the alert's own, or in `buffer`.
     pub(crate) fn pack_group_labels<'a>(
         &self,
         alert: &'a Labels,
@@ -132,11 +132,11 @@ impl Route {
 
     /// Returns the key of the group with these labels: `{}/{a="b"}:{c="d"}`.
     ///
-    /// It goes to receivers and names entries of the notification log, so its text is fixed. It is
-    /// not unique where siblings have equal conditions.
+    /// The key is sent to receivers and identifies notification log entries, so its format is
+    /// fixed. It is not unique if siblings have equal matchers.
     pub fn group_key(&self, group_labels: &Labels) -> String {
         let mut key = String::with_capacity(self.key.len() + 2 * group_labels.as_bytes().len() + 3);
-        write!(key, "{}:{group_labels}", self.key).expect("a String takes every write");
+        write!(key, "{}:{group_labels}", self.key).expect("writing to a String cannot fail");
         key
     }
 }
@@ -152,12 +152,12 @@ pub struct Tree {
 }
 
 impl Tree {
-    /// Resolves a draft of the root: hands options down and numbers the routes depth-first.
+    /// Resolves a draft of the root: applies inherited options and numbers the routes depth-first.
     ///
-    /// The draft is taken as valid; what a user may not configure is refused by the configuration.
+    /// The draft must be valid; loading the configuration rejects invalid routes.
     pub fn new(root: Draft) -> Self {
         let mut nodes: Vec<Route> = Vec::new();
-        // A list instead of recursion: the last entry is the next route in depth-first order.
+        // A stack instead of recursion: the last entry is the next route in depth-first order.
         let mut open: Vec<(Draft, Option<RouteId>, usize)> = Vec::from([(root, None, 0)]);
         while let Some((mut draft, parent, position)) = open.pop() {
             let id = RouteId(u32::try_from(nodes.len()).expect("a file holds fewer routes"));
@@ -192,8 +192,8 @@ impl Tree {
         &self.nodes[0]
     }
 
-    /// Tells whether another tree makes the same groups of all alerts, under the same ids and for
-    /// the same receivers. When they are told of, and in which words, may be another matter.
+    /// Returns whether another tree groups all alerts in the same way, under the same route ids and
+    /// for the same receivers. Timing options and route labels may differ.
     pub fn groups_as(&self, other: &Self) -> bool {
         let is_alike = |(a, b): (&Route, &Route)| {
             (&a.path, &a.receiver, a.continues) == (&b.path, &b.receiver, b.continues)
@@ -209,8 +209,8 @@ impl Tree {
 
     /// Appends the routes an alert with these labels goes to, in the order they are tried.
     ///
-    /// A route is tried only if its own conditions hold. Its children are tried in order, up to
-    /// the first that matched and does not continue; where none matched, it is the result itself.
+    /// A route is tried only if its own matchers match. Its children are tried in order, up to the
+    /// first that matches and does not continue; if none matches, the route itself is the result.
     pub fn matches(&self, labels: &Labels, out: &mut Vec<RouteId>) {
         if self.root().matchers.matches(labels) {
             self.descend(self.root(), labels, out);
@@ -238,7 +238,7 @@ impl Tree {
                 }
             }
         }
-        // Every child that matched has left at least itself.
+        // Every child that matched has added at least one route.
         if out.len() == before {
             out.push(route.id);
         }
@@ -254,7 +254,7 @@ impl<'a> IntoIterator for &'a Tree {
     }
 }
 
-/// Completes a draft by what it inherits. `position` is its place among its siblings.
+/// Completes a draft with its inherited options. `position` is its index among its siblings.
 fn resolve(draft: Draft, id: RouteId, above: Option<&Route>, position: usize) -> Route {
     let matchers = Matchers::sorted(draft.matchers);
     let (key, path) = match above {
@@ -268,7 +268,7 @@ fn resolve(draft: Draft, id: RouteId, above: Option<&Route>, position: usize) ->
     if let GroupBy::Names(names) = &mut group_by {
         names.sort();
     }
-    let span = |own: Option<Duration>, inherited: fn(&Route) -> Duration, default| {
+    let duration = |own: Option<Duration>, inherited: fn(&Route) -> Duration, default| {
         own.or(above.map(inherited)).unwrap_or(default)
     };
     let mut labels = above.map(|above| above.labels.clone()).unwrap_or_default();
@@ -283,9 +283,9 @@ fn resolve(draft: Draft, id: RouteId, above: Option<&Route>, position: usize) ->
         matchers,
         continues: draft.continues,
         group_by,
-        group_wait: span(draft.group_wait, |r| r.group_wait, GROUP_WAIT),
-        group_interval: span(draft.group_interval, |r| r.group_interval, GROUP_INTERVAL),
-        repeat_interval: span(draft.repeat_interval, |r| r.repeat_interval, REPEAT_INTERVAL),
+        group_wait: duration(draft.group_wait, |r| r.group_wait, GROUP_WAIT),
+        group_interval: duration(draft.group_interval, |r| r.group_interval, GROUP_INTERVAL),
+        repeat_interval: duration(draft.repeat_interval, |r| r.repeat_interval, REPEAT_INTERVAL),
         mute_time_intervals: draft.mute_time_intervals,
         active_time_intervals: draft.active_time_intervals,
         labels,

@@ -1,4 +1,4 @@
-//! What was decided of late, for whoever asks why: a bounded memory of flushes and deliveries.
+//! The decision log: a bounded record of recent flushes and deliveries, used for explanations.
 
 use alloc::{collections::VecDeque, string::String, sync::Arc, vec::Vec};
 use core::fmt;
@@ -13,22 +13,22 @@ use crate::{
 /// One decision about a group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Record {
-    /// When, by the wall clock.
+    /// The wall clock time of the decision.
     pub at: Timestamp,
     /// The group's key.
     pub group_key: Arc<str>,
     /// The receiver.
     pub receiver: Arc<str>,
-    /// What was decided.
+    /// The decision.
     pub what: What,
 }
 
-/// An integration of a receiver; shows as `webhook[0]`.
+/// Identifies an integration within its receiver; displayed as `webhook[0]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Who {
-    /// Its kind.
+    /// The kind of integration.
     pub name: &'static str,
-    /// Its place among the receiver's integrations of this kind.
+    /// The index among the receiver's integrations of this kind.
     pub index: u32,
 }
 
@@ -41,52 +41,52 @@ impl fmt::Display for Who {
 /// The kinds of decisions.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
-    /// The group flushed: how many alerts it has, and how many were left after muting.
+    /// The group flushed.
     Flushed {
         /// Alerts in the group.
         alerts: u32,
-        /// Those that nothing muted.
+        /// Alerts that were not muted.
         left: u32,
     },
     /// A notification is to be sent, and why. It has not been delivered yet.
     Told {
-        /// Which one.
+        /// The integration.
         integration: Who,
         /// The reason.
         reason: &'static str,
     },
-    /// An integration is not to be told, and why.
+    /// No notification is sent to an integration.
     Skipped {
-        /// Which one.
+        /// The integration.
         integration: Who,
         /// The reason.
         reason: SkipReason,
     },
-    /// An attempt failed and is repeated.
+    /// An attempt failed and will be retried.
     Retried {
-        /// Which one.
+        /// The integration.
         integration: Who,
-        /// What went wrong, without secrets.
+        /// The error, without secrets.
         error: String,
     },
     /// The notification was delivered.
     Delivered {
-        /// Which one.
+        /// The integration.
         integration: Who,
-        /// How many attempts it took.
+        /// The number of attempts.
         attempts: u32,
     },
-    /// The notification was given up.
+    /// The notification failed.
     Failed {
-        /// Which one.
+        /// The integration.
         integration: Who,
-        /// What went wrong, without secrets.
+        /// The error, without secrets.
         error: String,
     },
 }
 
 impl What {
-    /// Returns the integration it is about, if it is about one.
+    /// Returns the integration that the decision concerns, if any.
     pub const fn integration(&self) -> Option<Who> {
         match self {
             Self::Flushed { .. } => None,
@@ -98,7 +98,7 @@ impl What {
         }
     }
 
-    /// Returns one word for it.
+    /// Returns the name of the kind of decision.
     pub const fn word(&self) -> &'static str {
         match self {
             Self::Flushed { .. } => "flushed",
@@ -110,7 +110,7 @@ impl What {
         }
     }
 
-    /// Returns what there is to say beside the word.
+    /// Returns the details that are shown with the name.
     pub fn detail(&self) -> String {
         match self {
             Self::Flushed { alerts: 1, left: 1 } => "1 alert".into(),
@@ -128,12 +128,13 @@ impl What {
     }
 }
 
-/// The latest decisions, oldest first, each with whether it is a wait. A clone shares them until
-/// either side writes.
+/// The decision log: the latest decisions, oldest first, each with whether it is a wait. A clone
+/// shares them until either side writes.
 #[derive(Clone, Debug, Default)]
 pub struct Trail {
     records: Arc<VecDeque<(Record, bool)>>,
-    /// Set in views only. It is here because `View`, which programs build, can gain no field.
+    /// Set in views only. It is here because `View`, which library users construct, cannot gain a
+    /// field.
     pub(crate) outlook: Outlook,
 }
 
@@ -148,12 +149,12 @@ pub(crate) struct Outlook {
 }
 
 impl Trail {
-    /// Adds a decision; the oldest one gives way.
+    /// Adds a decision, and drops the oldest one if the log is full.
     pub fn note(&mut self, record: Record) {
         self.push(record, false);
     }
 
-    /// Adds a decision. [`What`] has no variant for a wait, so that of a wait only carries the
+    /// Adds a decision. [`What`] has no variant for a wait, so a wait's record only carries the
     /// integration and the reason.
     pub(crate) fn push(&mut self, record: Record, is_wait: bool) {
         let records = Arc::make_mut(&mut self.records);
@@ -169,7 +170,7 @@ impl Trail {
         all.filter(|(_, word)| *word != WAITING).map(|(record, _)| record).take(max).collect()
     }
 
-    /// Returns the decisions and waits of some groups, newest first, each with one word for it.
+    /// Returns the decisions and waits of the selected groups, newest first, each with its name.
     pub(crate) fn with_waits(
         &self,
         is_asked: impl Fn(&str) -> bool,
@@ -180,5 +181,5 @@ impl Trail {
     }
 }
 
-/// The word for a notification that is due and has to wait.
+/// The name of the record for a notification that is due and has to wait.
 pub(crate) const WAITING: &str = "waiting";

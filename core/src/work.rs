@@ -1,5 +1,5 @@
-//! What is done of a node's [`Work`], on any thread. It stands above the node, since some of it
-//! runs nodes of its own.
+//! Runs a node's [`Work`], on any thread. This module is in a layer above the node, because some
+//! jobs run nodes of their own.
 
 use alloc::{boxed::Box, sync::Arc};
 
@@ -9,7 +9,7 @@ use crate::{
 };
 
 impl Work {
-    /// Does the work.
+    /// Runs the job and returns its result.
     pub fn run(self) -> Done {
         match self {
             Self::DecodeRecords { key, data, source } => {

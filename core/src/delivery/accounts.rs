@@ -16,7 +16,7 @@ use alloc::{
 };
 
 pub(crate) use self::token_file::TokenFileError;
-use super::{Deliveries, Ids, StepDone, queue::lane_of, state::State};
+use super::{Deliveries, Ids, StepDone, queue::integration_key, state::State};
 use crate::{
     client::{
         Fed,
@@ -30,7 +30,7 @@ use crate::{
     time::{Instant, Timestamp},
 };
 
-/// See the module.
+/// The shared state of all accounts, and the deliveries that wait to use it.
 #[derive(Debug, Default)]
 pub(crate) struct Accounts {
     memory: Memory,
@@ -40,7 +40,7 @@ pub(crate) struct Accounts {
     holders: BTreeMap<Account, DeliveryId>,
     /// The deliveries that wait for a holder.
     waiting: BTreeMap<Account, BTreeSet<DeliveryId>>,
-    /// Waiting deliveries that are to be looked at again.
+    /// Waiting deliveries that must be checked again.
     woken: Vec<DeliveryId>,
 }
 
@@ -90,7 +90,7 @@ impl Accounts {
         }
     }
 
-    /// Has a waiting delivery looked at again.
+    /// Schedules another check of a waiting delivery.
     pub(super) fn wake(&mut self, id: DeliveryId) {
         self.woken.push(id);
     }
@@ -120,7 +120,7 @@ impl Deliveries {
     /// Returns the memory for an attempt: its integration's own, and that of the accounts.
     pub(super) fn memory_for(&self, id: DeliveryId) -> Arc<Memory> {
         let plan = &self.table[&id].plan;
-        let memory = self.memories.get(&lane_of(plan)).cloned().unwrap_or_default();
+        let memory = self.memories.get(&integration_key(plan)).cloned().unwrap_or_default();
         let integration = &plan.integration;
         if matches!(integration.kind, Kind::Email(_))
             || matches!(integration.http.auth, Auth::OAuth2(_))

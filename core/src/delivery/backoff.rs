@@ -6,7 +6,7 @@ use crate::rng::Rng;
 
 /// The first wait, before jitter. Alertmanager's value.
 const FIRST: Duration = Duration::from_millis(500);
-/// What each further wait is multiplied by. Alertmanager's value.
+/// The multiplier for each further wait. Alertmanager's value.
 const FACTOR: f64 = 1.5;
 /// The longest wait, also after `Retry-After` on a response that is not a rate limit: a receiver
 /// that is back gets every pending notification within ten seconds.

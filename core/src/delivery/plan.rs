@@ -1,4 +1,4 @@
-//! What a delivery needs to begin, and what its decision rests on.
+//! The plan of a delivery, and the basis of its decision.
 
 use alloc::sync::Arc;
 use core::time::Duration;
@@ -10,63 +10,63 @@ use crate::{
     time::{Instant, Timestamp},
 };
 
-/// What a delivery needs to begin.
+/// The parameters of a delivery.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The flush it belongs to.
+    /// The flush that the delivery belongs to.
     pub flight: FlightId,
-    /// What to say.
+    /// The notification to send.
     pub notification: Arc<Notification>,
-    /// To whom.
+    /// The integration to send it to.
     pub integration: Arc<Integration>,
-    /// What is said is true as of this time, by the wall clock.
+    /// The wall clock time at which the notification's content was current.
     pub as_of: Timestamp,
     /// Since when the notification is pending: since this flush, or an earlier one that failed.
     pub since: Instant,
-    /// When its turn comes: at once, or after the peers before it had their chance.
+    /// When the first decision is requested: at once, or after a wait for earlier cluster members.
     pub due: Instant,
-    /// Until when peers that claim the delivery may keep this node from its first attempt.
+    /// Until when the leases of peers may delay this node's first attempt.
     pub patience: Instant,
-    /// When it must end. A wait before the first attempt moves this by as much.
+    /// When the delivery must end. A wait before the first attempt extends it by the same amount.
     pub deadline: Instant,
-    /// What it is for.
+    /// The purpose of the delivery.
     pub errand: Errand,
     /// The route's repeat interval, for the decision and the log entry.
     pub repeat_interval: Duration,
-    /// What the decision that holds rests on.
+    /// The basis of the current decision.
     pub basis: Basis,
-    /// Under which key the notification log knows it.
+    /// The key in the notification log.
     pub log_key: nflog::Key,
-    /// What the log compares and keeps; shared by the deliveries of a flush.
+    /// The alert hashes that the log compares and stores; shared by the deliveries of a flush.
     pub hashes: Hashes,
 }
 
-/// What a delivery is for.
+/// The purpose of a delivery.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Errand {
-    /// To tell the news of a group.
+    /// The notification of a group.
     #[default]
     Group,
-    /// To tell somebody else what a receiver could not be told.
+    /// A notification to a fallback receiver, with alerts that another receiver did not get.
     StandIn,
-    /// To find out whether a receiver can be reached.
+    /// A receiver test.
     Test,
 }
 
-/// What a decision to send rests on.
+/// The state that a decision to send is based on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Basis {
-    /// When it was taken, by the wall clock.
+    /// The wall clock time of the decision.
     pub wall: Timestamp,
-    /// The time of the log's entry that it saw.
+    /// The timestamp of the log entry that the decision saw.
     pub entry: Option<Timestamp>,
 }
 
 /// The notification log's hashes of the alerts of a flush.
 #[derive(Clone, Debug, Default)]
 pub struct Hashes {
-    /// Those that fire, ascending.
+    /// The firing alerts, ascending.
     pub firing: Arc<[u64]>,
-    /// Those that have resolved, ascending.
+    /// The resolved alerts, ascending.
     pub resolved: Arc<[u64]>,
 }

@@ -17,86 +17,86 @@ use crate::{
     time::Instant,
 };
 
-/// Names an integration: its receiver, its kind, and its place among those of its kind.
-pub(super) type Lane = (Arc<str>, &'static str, u32);
+/// Identifies an integration: its receiver, its kind, and its index among those of its kind.
+pub(super) type IntegrationKey = (Arc<str>, &'static str, u32);
 
-/// Names a pool of slots: an integration, and whether the pool is for retries.
-type Pool = (Lane, bool);
+/// Identifies a pool of slots: an integration, and whether the pool is for retries.
+type Pool = (IntegrationKey, bool);
 
 /// Returns the integration that a delivery is for.
-pub(super) fn lane_of(plan: &Plan) -> Lane {
+pub(super) fn integration_key(plan: &Plan) -> IntegrationKey {
     let integration = &plan.integration;
     (plan.notification.receiver.clone(), integration.name, integration.index)
 }
 
-/// The places of all integrations.
+/// The slots and queues of all integrations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Queues {
-    lanes: BTreeMap<Pool, Queue>,
-    /// How many deliveries have a place, of all integrations together.
-    under_way: usize,
-    /// The integrations for which somebody waits.
-    hungry: BTreeSet<Pool>,
+    pools: BTreeMap<Pool, Queue>,
+    /// The number of occupied slots in all pools.
+    in_flight: usize,
+    /// The pools with waiting deliveries.
+    backlogged: BTreeSet<Pool>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Queue {
-    inside: BTreeSet<DeliveryId>,
-    /// By the time since when they wait: who waited in vain before comes first.
+    active: BTreeSet<DeliveryId>,
+    /// Ordered by the start of the wait, so a notification that was pending earlier comes first.
     waiting: BTreeSet<(Instant, DeliveryId)>,
 }
 
 impl Queue {
-    fn has_room(&self, under_way: usize) -> bool {
-        let share = SENDS_MAX.saturating_sub(under_way).min(INTEGRATION_SENDS_MAX);
-        self.inside.is_empty() || self.inside.len() < share
+    fn has_room(&self, in_flight: usize) -> bool {
+        let share = SENDS_MAX.saturating_sub(in_flight).min(INTEGRATION_SENDS_MAX);
+        self.active.is_empty() || self.active.len() < share
     }
 }
 
 impl Queues {
-    /// Lines up for a place; [`seat`](Self::seat) gives it.
-    pub(super) fn line_up(&mut self, lane: Pool, since: Instant, id: DeliveryId) {
-        if !self.lanes.contains_key(&lane) {
-            self.lanes.insert(lane.clone(), Queue::default());
+    /// Queues a delivery for a slot, which [`assign_slots`](Self::assign_slots) grants.
+    pub(super) fn enqueue(&mut self, pool: Pool, since: Instant, id: DeliveryId) {
+        if !self.pools.contains_key(&pool) {
+            self.pools.insert(pool.clone(), Queue::default());
         }
-        let queue = self.lanes.get_mut(&lane).expect("ensured above");
+        let queue = self.pools.get_mut(&pool).expect("ensured above");
         if queue.waiting.is_empty() {
-            self.hungry.insert(lane);
+            self.backlogged.insert(pool);
         }
         queue.waiting.insert((since, id));
     }
 
-    /// Gives the free places to those who wait longest, and returns who they are.
-    pub(super) fn seat(&mut self) -> Vec<DeliveryId> {
-        let mut seated = Vec::new();
-        let lanes = &mut self.lanes;
-        let under_way = &mut self.under_way;
-        self.hungry.retain(|lane| {
-            let queue = lanes.get_mut(lane).expect("somebody waits in it");
-            while queue.has_room(*under_way)
+    /// Gives the free slots to the deliveries that have waited longest, and returns them.
+    pub(super) fn assign_slots(&mut self) -> Vec<DeliveryId> {
+        let mut assigned = Vec::new();
+        let pools = &mut self.pools;
+        let in_flight = &mut self.in_flight;
+        self.backlogged.retain(|pool| {
+            let queue = pools.get_mut(pool).expect("a backlogged pool exists");
+            while queue.has_room(*in_flight)
                 && let Some((_, id)) = queue.waiting.pop_first()
             {
-                queue.inside.insert(id);
-                *under_way += 1;
-                seated.push(id);
+                queue.active.insert(id);
+                *in_flight += 1;
+                assigned.push(id);
             }
             !queue.waiting.is_empty()
         });
-        seated
+        assigned
     }
 
-    /// Gives up a place, or a turn in the line.
-    pub(super) fn leave(&mut self, lane: &Pool, since: Instant, id: DeliveryId) {
-        let Some(queue) = self.lanes.get_mut(lane) else { return };
-        if queue.inside.remove(&id) {
-            self.under_way -= 1;
+    /// Releases a delivery's slot, or its position in the queue.
+    pub(super) fn leave(&mut self, pool: &Pool, since: Instant, id: DeliveryId) {
+        let Some(queue) = self.pools.get_mut(pool) else { return };
+        if queue.active.remove(&id) {
+            self.in_flight -= 1;
         } else {
             queue.waiting.remove(&(since, id));
         }
         if queue.waiting.is_empty() {
-            self.hungry.remove(lane);
-            if queue.inside.is_empty() {
-                self.lanes.remove(lane);
+            self.backlogged.remove(pool);
+            if queue.active.is_empty() {
+                self.pools.remove(pool);
             }
         }
     }

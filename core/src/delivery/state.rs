@@ -1,4 +1,4 @@
-//! One delivery: where it stands and what it has been through.
+//! The state of one delivery.
 
 use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc};
 use core::time::Duration;
@@ -13,7 +13,7 @@ use crate::{
     time::Instant,
 };
 
-/// Where a delivery stands.
+/// The event that a delivery waits for.
 #[derive(Debug)]
 pub(super) enum State {
     /// For the next attempt.
@@ -37,16 +37,16 @@ pub(super) enum State {
 pub(super) struct Decided {
     /// Why the notification is sent.
     pub(super) reason: nflog::Reason,
-    /// What the last notification left behind.
+    /// The integration's data from its last notification.
     pub(super) stored: BTreeMap<String, nflog::Value>,
 }
 
-/// The write of what a delivery is about to say, for which its next attempt waits.
+/// The journal write of a delivery's intent, which its next attempt waits for.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct IntentWrite {
-    /// The number of the journal's append that holds it.
+    /// The number of the journal append that contains the intent.
     pub(crate) append: u64,
-    /// When the attempt begins without it.
+    /// When the attempt starts even if the write has not finished.
     pub(crate) until: Instant,
 }
 
@@ -59,12 +59,12 @@ pub(super) struct Delivery {
     pub(super) job: Option<Arc<Job>>,
     pub(super) state: State,
     pub(super) attempts: u32,
-    /// When the decision that holds was taken.
+    /// When the current decision was made.
     pub(super) decided: Instant,
     /// The generation of that decision.
     pub(super) generation: u64,
-    /// How long it lasts from its first attempt.
-    pub(super) lasts: Duration,
+    /// The time limit, counted from the first attempt.
+    pub(super) time_limit: Duration,
     /// Its position in the queue, while it waits for a slot or holds one.
     pub(super) slot: Option<Instant>,
     /// Whether it uses the slots for retries.
@@ -73,13 +73,13 @@ pub(super) struct Delivery {
     pub(super) is_new: bool,
     /// Whether the attempt's last request found no connection, or status 502, 503 or 504.
     pub(super) is_unreachable: bool,
-    /// Whether a request was broken off without an answer.
-    pub(super) is_unsure: bool,
-    /// What the integration keeps for the group's next notification.
+    /// Whether a request was aborted without a response.
+    pub(super) is_unconfirmed: bool,
+    /// The integration's data for the group's next notification.
     pub(super) store: Option<BTreeMap<String, nflog::Value>>,
     /// The account for which the attempt has waited, and when it stops waiting.
     pub(super) account_wait: Option<(Account, Instant)>,
-    /// When the attempt that is under way began.
+    /// When the attempt in flight began.
     attempt_began: Option<Instant>,
     first_began: Option<Instant>,
     last_error: Option<(String, Cause)>,
@@ -97,12 +97,12 @@ impl Delivery {
             attempts: 0,
             decided: plan.due,
             generation: 0,
-            lasts: plan.deadline.since(plan.due.max(now)).max(FLUSH_TIME_MIN),
+            time_limit: plan.deadline.since(plan.due.max(now)).max(FLUSH_TIME_MIN),
             slot: None,
             is_retry: false,
             is_new: true,
             is_unreachable: false,
-            is_unsure: false,
+            is_unconfirmed: false,
             store: None,
             first_began: None,
             last_error: None,
@@ -122,16 +122,16 @@ impl Delivery {
         self.job.as_ref().expect("an attempt begins with its job")
     }
 
-    /// Remembers an error; returns it when it differs from the one before, since only then is it
-    /// worth a line in the log.
+    /// Stores an error, and returns it if it differs from the previous one. Only then is it worth
+    /// logging.
     pub(super) fn keep_error(&mut self, error: String, cause: Cause) -> Option<String> {
         let is_new = self.last_error.as_ref().is_none_or(|(last, _)| *last != error);
-        let news = is_new.then(|| error.clone());
+        let changed = is_new.then(|| error.clone());
         self.last_error = Some((error, cause));
-        news
+        changed
     }
 
-    /// Ends the attempt that is under way, as one that failed.
+    /// Ends the attempt in flight, as a failure.
     pub(super) fn end_attempt(&mut self, now: Instant) -> Option<Attempted> {
         let began = self.attempt_began.take()?;
         Some(Attempted {
@@ -149,30 +149,31 @@ impl Delivery {
         })
     }
 
-    /// Returns when it is given up. A notification waits for its first attempt however long that
-    /// takes; a receiver test does not, since a caller waits for it.
+    /// Returns the delivery's deadline. A notification waits for its first attempt however long
+    /// that takes; a receiver test does not, since a caller waits for it.
     pub(super) fn deadline(&self) -> Option<Instant> {
         (self.attempts > 0 || self.plan.errand == Errand::Test).then_some(self.plan.deadline)
     }
 
-    pub(super) fn out_of_time(&self) -> End {
-        let why = match self.state {
+    pub(super) fn timed_out(&self) -> End {
+        let reason = match self.state {
             State::Queued if self.attempts == 0 => {
                 "all concurrency slots of the integration are busy"
             }
             _ => "context deadline exceeded",
         };
-        self.given_up(why, Cause::ContextDeadlineExceeded)
+        self.aborted(reason, Cause::ContextDeadlineExceeded)
     }
 
     pub(super) fn canceled(&self) -> End {
-        self.given_up("context canceled", Cause::ContextCanceled)
+        self.aborted("context canceled", Cause::ContextCanceled)
     }
 
-    /// The end of a delivery that was stopped from outside: its own last error says more than the
-    /// stop does, and is all that Alertmanager shows.
-    fn given_up(&self, why: &str, cause: Cause) -> End {
-        let (error, cause) = self.last_error.clone().unwrap_or_else(|| (String::from(why), cause));
+    /// Returns the outcome of an aborted delivery. Its last error is more informative than the
+    /// reason for the abort, and is all that Alertmanager shows.
+    fn aborted(&self, reason: &str, cause: Cause) -> End {
+        let (error, cause) =
+            self.last_error.clone().unwrap_or_else(|| (String::from(reason), cause));
         End::Failed { error, cause, is_final: false }
     }
 
@@ -182,7 +183,7 @@ impl Delivery {
             end,
             attempts: self.attempts,
             took: self.first_began.map_or(Duration::ZERO, |began| now.since(began)),
-            is_unsure: self.is_unsure,
+            is_unsure: self.is_unconfirmed,
             store: self.store,
             plan: self.plan,
         }

@@ -19,14 +19,14 @@ const FIRST: Decision = Decision::Notify(nflog::Reason::FirstNotification);
 
 const BASIS: Basis = Basis { wall: Timestamp::EPOCH, entry: None };
 
-/// Deliveries on virtual time: carries out their effects and keeps what matters.
+/// Deliveries on virtual time: executes their effects and records the results.
 struct Bench {
     now: Instant,
     all: Deliveries,
     ids: Ids,
     decision: Decision,
-    /// Until when decisions are put off.
-    put_off_to: Option<Instant>,
+    /// Until when decisions are postponed.
+    postponed_to: Option<Instant>,
     /// Whether steps are run as soon as they are asked for.
     runs: bool,
     work: Vec<(WorkId, StepWork)>,
@@ -52,7 +52,7 @@ impl Bench {
             all: Deliveries::new(rng.clone(), rng, "Alertmanager/test".into(), "am".into()),
             ids: Ids::default(),
             decision: FIRST,
-            put_off_to: None,
+            postponed_to: None,
             runs: true,
             work: Vec::new(),
             sends: Vec::new(),
@@ -84,8 +84,8 @@ impl Bench {
             match effect {
                 Effect::Attempted(attempted) => self.attempts.push(attempted),
                 Effect::Cancel(send) => self.canceled.push(send),
-                Effect::Decide(id) if self.put_off_to.is_some() => {
-                    self.all.postpone(id, self.put_off_to.expect("just seen"));
+                Effect::Decide(id) if self.postponed_to.is_some() => {
+                    self.all.postpone(id, self.postponed_to.expect("just seen"));
                 }
                 Effect::Decide(id) => {
                     self.all.decided(self.now, id, BASIS, self.decision, BTreeMap::new());
@@ -104,7 +104,7 @@ impl Bench {
         }
     }
 
-    /// Runs the steps that were held back; tells how many still mattered.
+    /// Runs the steps that were held back, and returns how many were still awaited.
     fn work(&mut self) -> usize {
         let mut known = 0;
         for (id, work) in core::mem::take(&mut self.work) {
@@ -122,7 +122,7 @@ impl Bench {
             self.all.on_timeout(self.now);
             self.drain();
             let later = self.all.deadline().is_none_or(|deadline| deadline.at > self.now);
-            assert!(later, "what was due is done");
+            assert!(later, "no timer is left due");
         }
         self.now = to;
     }
@@ -136,7 +136,7 @@ impl Bench {
         self.sends.remove(0).0
     }
 
-    fn answer(&mut self, send: SendId, result: Result<Answer, SendError>) -> bool {
+    fn respond(&mut self, send: SendId, result: Result<Answer, SendError>) -> bool {
         let known = self.all.on_sent(&mut self.ids, send, result);
         self.drain();
         known
@@ -197,7 +197,7 @@ fn a_delivery_is_made() {
     assert_eq!((bench.all.len(), bench.sends[0].1), (1, ms(301_000)));
     let send = bench.next_send();
     bench.now = ms(1300);
-    assert!(bench.answer(send, status(200)));
+    assert!(bench.respond(send, status(200)));
     assert_eq!(*bench.end(), delivered());
     assert_eq!((bench.ends[0].id, bench.ends[0].attempts), (id, 1));
     assert_eq!(bench.ends[0].took, Duration::from_millis(300));
@@ -205,11 +205,11 @@ fn a_delivery_is_made() {
     assert_eq!((attempt.failed, attempt.attempt), (false, 1));
     assert_eq!(attempt.took, Duration::from_millis(300));
     assert!(bench.canceled.is_empty());
-    assert!(!bench.answer(send, status(200)), "an id is answered once");
+    assert!(!bench.respond(send, status(200)), "a second response is ignored");
 }
 
 #[test]
-fn the_turn_comes_before_the_decision() {
+fn the_decision_waits_until_the_delivery_is_due() {
     let mut bench = Bench::new(1);
     let id = bench.open(Plan { due: ms(16_000), ..plan() });
     bench.pass_to(ms(15_999));
@@ -219,7 +219,7 @@ fn the_turn_comes_before_the_decision() {
     assert!(matches!(bench.end(), End::Skipped(SkipReason::RepeatNotDue { .. })));
     assert_eq!((bench.ends[0].attempts, bench.ends[0].took), (0, Duration::ZERO));
     assert!(bench.attempts.is_empty());
-    // A late or repeated word changes nothing.
+    // A late or repeated decision changes nothing.
     bench.all.decided(bench.now, id, BASIS, FIRST, BTreeMap::new());
     bench.drain();
     assert_eq!(bench.ends.len(), 1);
@@ -235,7 +235,7 @@ fn a_second_decision_is_ignored() {
 }
 
 #[test]
-fn nothing_left_to_tell_counts_as_told() {
+fn an_empty_notification_counts_as_delivered() {
     let mut bench = Bench::new(1);
     let mut plan = plan_of(vec![resolved("a")], Kind::Webhook(webhook().into()));
     Arc::get_mut(&mut plan.integration).expect("not shared").send_resolved = false;
@@ -253,7 +253,7 @@ fn the_log_integration_prints() {
 }
 
 #[test]
-fn failures_are_tried_again_with_growing_waits() {
+fn failures_are_retried_with_exponential_backoff() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let mut before = bench.now;
@@ -268,13 +268,13 @@ fn failures_are_tried_again_with_growing_waits() {
         bench.pass_to(bench.now + Duration::from_millis(100));
         before = bench.now;
         let code = if attempt == 3 { 502 } else { 500 };
-        bench.answer(send, status(if attempt == 6 { 200 } else { code }));
+        bench.respond(send, status(if attempt == 6 { 200 } else { code }));
     }
     assert_eq!(*bench.end(), delivered());
     assert_eq!(bench.ends[0].attempts, 6);
-    // Only an error that differs from the one before is news.
-    let news: Vec<_> = bench.attempts.iter().map(|a| a.retried.is_some()).collect();
-    assert_eq!(news, [true, false, true, true, false, false]);
+    // An error is reported only if it differs from the previous one.
+    let reported: Vec<_> = bench.attempts.iter().map(|a| a.retried.is_some()).collect();
+    assert_eq!(reported, [true, false, true, true, false, false]);
     let numbers: Vec<_> = bench.attempts.iter().map(|a| (a.attempt, a.failed)).collect();
     assert_eq!(numbers[4..], [(5, true), (6, false)]);
 }
@@ -285,7 +285,7 @@ fn a_slow_attempt_is_followed_by_the_whole_pause() {
     bench.open(plan());
     let send = bench.next_send();
     bench.pass_to(ms(31_000));
-    bench.answer(send, status(500));
+    bench.respond(send, status(500));
     bench.next_send();
     let pause = bench.now.since(ms(31_000));
     assert!((250..750).contains(&pause.as_millis()), "{pause:?}");
@@ -296,7 +296,7 @@ fn a_final_error_ends_the_delivery() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let send = bench.next_send();
-    bench.answer(send, status(404));
+    bench.respond(send, status(404));
     assert_eq!(*bench.end(), failed("unexpected status code 404", Cause::ClientError, true));
     assert_eq!(bench.attempts[0].retried, None);
     assert!(bench.attempts[0].failed);
@@ -308,21 +308,21 @@ fn retry_after_is_waited_for() {
     bench.open(plan());
     let send = bench.next_send();
     let headers = vec![("retry-after".to_string(), "20".to_string())];
-    bench.answer(send, Ok(Answer { status: 429, headers, ..Answer::default() }));
+    bench.respond(send, Ok(Answer { status: 429, headers, ..Answer::default() }));
     let send = bench.next_send();
     assert_eq!(bench.now, ms(21_000));
     // A rate limit is probed after a minute at the latest, an outage after nine seconds.
     let mut send = send;
     for (code, next) in [(429, 81_000), (503, 90_000)] {
         let headers = vec![("retry-after".to_string(), "500".to_string())];
-        bench.answer(send, Ok(Answer { status: code, headers, ..Answer::default() }));
+        bench.respond(send, Ok(Answer { status: code, headers, ..Answer::default() }));
         send = bench.next_send();
         assert_eq!(bench.now, ms(next), "{code}");
     }
 }
 
 #[test]
-fn the_deadline_breaks_an_exchange_off() {
+fn the_deadline_aborts_a_request() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let send = bench.next_send();
@@ -332,7 +332,7 @@ fn the_deadline_breaks_an_exchange_off() {
     assert_eq!(bench.canceled, [send]);
     assert!(bench.attempts[0].failed, "the attempt counts as failed");
     assert_eq!(bench.attempts[0].took, Duration::from_secs(300));
-    assert!(!bench.answer(send, status(200)), "late answers are ignored");
+    assert!(!bench.respond(send, status(200)), "late responses are ignored");
 }
 
 #[test]
@@ -340,25 +340,25 @@ fn the_last_real_error_is_what_a_deadline_reports() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let send = bench.next_send();
-    bench.answer(send, status(500));
+    bench.respond(send, status(500));
     let send = bench.next_send();
     // The client's own timeout arrives just before the deadline's timer.
     bench.now = ms(301_000);
     let error = SendError { kind: SendErrorKind::Timeout, message: "timeout".to_string() };
-    bench.answer(send, Err(error));
+    bench.respond(send, Err(error));
     bench.pass_to(ms(301_000));
     assert_eq!(*bench.end(), failed("unexpected status code 500", Cause::ServerError, false));
     assert_eq!(bench.attempts[1].retried, None);
 }
 
 #[test]
-fn an_answer_that_is_being_judged_outlives_the_deadline() {
+fn a_response_that_is_being_classified_outlives_the_deadline() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let send = bench.next_send();
     bench.now = ms(300_999);
     bench.runs = false;
-    bench.answer(send, status(200));
+    bench.respond(send, status(200));
     bench.pass_to(ms(301_001));
     assert_eq!(bench.ends.len(), 0);
     assert_eq!(bench.work(), 1);
@@ -409,7 +409,7 @@ fn files_are_read_for_every_attempt() {
     bench.drain();
     assert!(!bench.all.on_read(&mut bench.ids, read, Ok("http://h/".into())));
     let send = bench.next_send();
-    bench.answer(send, status(500));
+    bench.respond(send, status(500));
     bench.pass_to(ms(5000));
     assert_eq!((bench.reads.len(), bench.sends.len()), (2, 0));
     bench.pass_to(ms(400_000));
@@ -431,7 +431,7 @@ fn a_step_that_panicked_fails_the_delivery() {
 }
 
 #[test]
-fn a_receiver_has_so_many_places() {
+fn an_integration_has_a_limited_number_of_slots() {
     let mut bench = Bench::new(1);
     for _ in 0..INTEGRATION_SENDS_MAX + 2 {
         bench.open(plan());
@@ -440,14 +440,14 @@ fn a_receiver_has_so_many_places() {
     let mut other = plan();
     other.notification = Arc::new(notification("y", vec![firing("a")]));
     bench.open(other);
-    assert_eq!(bench.sends.len(), INTEGRATION_SENDS_MAX + 1, "receivers do not share places");
+    assert_eq!(bench.sends.len(), INTEGRATION_SENDS_MAX + 1, "receivers do not share slots");
 
-    // A wait between attempts takes no place, and an end frees one; the line is served in order.
+    // A delivery holds no slot during its backoff or after its end; the queue is served in order.
     let first = bench.sends[0].0;
     let second = bench.sends[1].0;
-    bench.answer(first, status(500));
+    bench.respond(first, status(500));
     assert_eq!(bench.sends.len(), INTEGRATION_SENDS_MAX + 2);
-    bench.answer(second, status(200));
+    bench.respond(second, status(200));
     assert_eq!(bench.sends.len(), INTEGRATION_SENDS_MAX + 3);
     bench.pass_to(ms(5000));
     assert_eq!(bench.sends.len(), INTEGRATION_SENDS_MAX + 4, "retries have slots of their own");
@@ -479,7 +479,7 @@ fn a_shutdown_cancels_everything() {
     bench.open(Plan { due: ms(50_000), ..plan() });
     bench.pass_to(ms(3000));
     let send = bench.sends[0].0;
-    bench.answer(send, status(500));
+    bench.respond(send, status(500));
     let sends = bench.sends.len();
     bench.all.cancel_all(bench.now);
     bench.drain();
@@ -489,7 +489,7 @@ fn a_shutdown_cancels_everything() {
     assert_eq!(bench.ends[1].end, failed("context canceled", Cause::ContextCanceled, false));
     assert_eq!(bench.canceled.len(), INTEGRATION_SENDS_MAX);
     assert!(bench.all.is_empty() && bench.all.deadline().is_none());
-    assert!(!bench.answer(send, status(200)));
+    assert!(!bench.respond(send, status(200)));
 }
 
 /// Runs a mix of deliveries against a receiver that fails in a pattern.
@@ -503,7 +503,7 @@ fn run(seed: u64) -> String {
         let send = bench.next_send();
         turn += 1;
         bench.now = bench.now + Duration::from_millis(u64::from(turn % 5));
-        bench.answer(send, status([200, 500, 503, 404][usize::from(turn) % 4]));
+        bench.respond(send, status([200, 500, 503, 404][usize::from(turn) % 4]));
     }
     assert_eq!(bench.ends.len(), 100);
     bench.trace
@@ -516,12 +516,12 @@ fn the_same_seed_gives_the_same_run() {
 }
 
 #[test]
-fn who_waits_for_others_after_an_attempt_ends_with_the_flush() {
+fn a_delivery_postponed_after_an_attempt_ends_at_its_deadline() {
     let mut bench = Bench::new(1);
     bench.open(plan());
     let send = bench.next_send();
-    bench.answer(send, status(503));
-    bench.put_off_to = Some(ms(400_000));
+    bench.respond(send, status(503));
+    bench.postponed_to = Some(ms(400_000));
     bench.pass_to(ms(301_000));
     assert!(matches!(bench.end(), End::Failed { is_final: false, .. }), "{:?}", bench.end());
 }
@@ -530,10 +530,10 @@ fn who_waits_for_others_after_an_attempt_ends_with_the_flush() {
 fn integrations_that_hang_leave_room_for_others() {
     let mut bench = Bench::new(1);
     let plan_for = |receiver: usize| {
-        let told = notification(&format!("r{receiver}"), vec![firing("a")]);
+        let content = notification(&format!("r{receiver}"), vec![firing("a")]);
         let url = TemplateUrl(Secret::new(format!("http://r{receiver}/")));
         let kind = Kind::Webhook(WebhookConfig { url, ..webhook() }.into());
-        Plan { notification: Arc::new(told), ..plan_of(Vec::new(), kind) }
+        Plan { notification: Arc::new(content), ..plan_of(Vec::new(), kind) }
     };
     for receiver in 0..10 {
         for _ in 0..INTEGRATION_SENDS_MAX {
@@ -545,6 +545,6 @@ fn integrations_that_hang_leave_room_for_others() {
     for receiver in 10..50 {
         let before = bench.sends.len();
         bench.open(plan_for(receiver));
-        assert_eq!(bench.sends.len(), before + 1, "each integration has a place");
+        assert_eq!(bench.sends.len(), before + 1, "each integration has a slot");
     }
 }

@@ -1,4 +1,4 @@
-//! Groups under another routing tree: which live on, which begin, which end.
+//! Regrouping under another routing tree: which groups are kept, created and removed.
 
 use alloc::{
     collections::{BTreeMap, VecDeque},
@@ -15,54 +15,53 @@ use crate::{
     time::{Now, Timestamp},
 };
 
-/// What makes a group the same group under another tree: the key of its route, its receiver, and
-/// its labels.
+/// The identity of a group across routing trees: its route's key, its receiver and its labels.
 type Identity = (Arc<str>, Arc<str>, Labels);
 
-/// What another routing tree makes of the groups.
+/// The changes that another routing tree causes to the groups.
 #[derive(Clone, Debug, Default)]
 pub struct Change {
     /// Groups whose identity is the same.
     pub kept: Vec<Next>,
-    /// Groups that tell the same receiver of the same labels by way of another route. They go on as
-    /// they are; the notification log knows them by another key from now on.
+    /// Groups with the same receiver and labels under another route. They continue unchanged, with
+    /// a new key in the notification log.
     pub rekeyed: Vec<Next>,
-    /// Groups that begin.
+    /// New groups.
     pub made: Vec<Next>,
-    /// Groups that end, because no route wants their alerts so any more.
+    /// Groups that are removed, because no route groups their alerts that way any more.
     pub dropped: Vec<GroupId>,
 }
 
 /// A group under the new tree.
 #[derive(Clone, Debug)]
 pub struct Next {
-    /// The group that goes on; `None` for one that begins.
+    /// The existing group that continues; `None` for a new one.
     pub id: Option<GroupId>,
     /// Its route in the new tree.
     pub route: RouteId,
-    /// What its alerts agree on.
+    /// The group labels.
     pub labels: Labels,
     /// Its alerts, ascending.
     pub members: Vec<AlertId>,
-    /// The earliest of their starts.
+    /// The earliest start time of its alerts.
     pub starts_at: Timestamp,
 }
 
 /// An alert that is in groups, with the routes that the new tree gives it.
 #[derive(Clone, Copy, Debug)]
 pub struct Routed<'a> {
-    /// Which one.
+    /// The alert's id.
     pub id: AlertId,
     /// Its labels.
     pub labels: &'a Labels,
-    /// Since when it fires.
+    /// Its start time.
     pub starts_at: Timestamp,
     /// Its routes.
     pub routes: &'a [RouteId],
 }
 
 impl Groups {
-    /// Says what another tree would make of the groups; changes nothing.
+    /// Returns how another tree would change the groups, without changing them.
     pub fn compare<'a>(
         &self,
         old: &Tree,
@@ -76,21 +75,21 @@ impl Groups {
             before.entry(identity).or_default().push_back(id);
         }
         let wanted = wanted(new, alerts);
-        // Where a large list grows, the allocator may copy it while others wait for memory.
-        let [kept, rekeyed, made, mut homeless] = [wanted.len(); 4].map(Vec::with_capacity);
+        // Growing a large vector may copy it while other threads wait for the allocator.
+        let [kept, rekeyed, made, mut unmatched] = [wanted.len(); 4].map(Vec::with_capacity);
         let mut change = Change { kept, rekeyed, made, dropped: Vec::new() };
         for mut next in wanted {
             let route = new.route(next.route);
             let identity = (route.key.clone(), route.receiver.clone(), next.labels.clone());
             next.id = before.get_mut(&identity).and_then(VecDeque::pop_front);
-            if next.id.is_some() { change.kept.push(next) } else { homeless.push(next) }
+            if next.id.is_some() { change.kept.push(next) } else { unmatched.push(next) }
         }
-        // What is left of the old groups may go on under another route to the same receiver.
+        // The remaining old groups may continue under another route to the same receiver.
         let mut left: BTreeMap<(Arc<str>, Labels), VecDeque<GroupId>> = BTreeMap::new();
         for ((_, receiver, labels), ids) in before {
             left.entry((receiver, labels)).or_default().extend(ids);
         }
-        for mut next in homeless {
+        for mut next in unmatched {
             let identity = (new.route(next.route).receiver.clone(), next.labels.clone());
             next.id = left.get_mut(&identity).and_then(VecDeque::pop_front);
             if next.id.is_some() { change.rekeyed.push(next) } else { change.made.push(next) }
@@ -99,8 +98,8 @@ impl Groups {
         change
     }
 
-    /// Changes over to another tree. Groups that go on keep their tick, at the latest the one a
-    /// fresh group would have, and their flush under way.
+    /// Switches to another tree. A group that continues keeps its flush in progress and its next
+    /// tick, unless a new group's tick would be earlier.
     pub fn reroute(&mut self, now: Now, new: &Tree, change: Change) {
         for id in change.dropped {
             self.remove(id);
@@ -108,7 +107,7 @@ impl Groups {
         (self.by_labels, self.by_key) = (Map::new(), Map::new());
         for next in change.kept.into_iter().chain(change.rekeyed) {
             let route = new.route(next.route);
-            let id = next.id.expect("groups that go on have an id");
+            let id = next.id.expect("continuing groups have an id");
             let group = self.table.get_mut(id.0).expect("nothing changed since the comparison");
             group.route = route.id;
             group.key = Arc::from(route.group_key(&next.labels));
@@ -124,7 +123,7 @@ impl Groups {
     }
 }
 
-/// Returns the groups that a tree makes of alerts, ordered by route and labels.
+/// Returns the groups that a tree forms from alerts, ordered by route and labels.
 fn wanted<'a>(tree: &Tree, alerts: impl Iterator<Item = Routed<'a>>) -> Vec<Next> {
     let mut groups: BTreeMap<(RouteId, Labels), Next> = BTreeMap::new();
     for alert in alerts {

@@ -1,4 +1,4 @@
-//! The table of groups: who belongs where, which flush is due, what a flush leaves behind.
+//! The group table: membership, flush timers, and the flushes in progress.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::{hash::Hasher as _, time::Duration};
@@ -27,47 +27,47 @@ pub struct Groups {
     /// How many groups have a key, by a hash of it.
     pub(super) by_key: Map<u64, u32>,
     pub(super) timers: Timers<GroupId>,
-    /// A tree: a hash map would move all of them now and then, at the worst time, and keep the room
-    /// that a burst took.
-    pub(super) flights: BTreeMap<FlightId, Flight>,
-    next_flight: Counter,
+    /// A B-tree, because a hash map would rehash all entries during a burst and keep its capacity
+    /// afterwards.
+    pub(super) in_progress: BTreeMap<FlightId, Flight>,
+    flush_ids: Counter,
     /// No group flushes before this.
     start_at: Instant,
     delay_until: Instant,
-    /// Until when groups wait that alerts from before `began` would flush at once.
+    /// Until when groups wait that alerts from before `began` would otherwise flush at once.
     warm_until: Instant,
     began: Timestamp,
-    /// The groups that do.
+    /// The groups that wait for `warm_until`.
     warming: Vec<GroupId>,
-    /// The packed labels of the group that is looked for, kept between look-ups.
+    /// A reusable buffer for the packed labels of a lookup.
     packed: Vec<u8>,
 }
 
-/// What placing an alert did.
+/// The result of adding an alert to a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Placed {
-    /// It joined a group.
+    /// The alert joined an existing group.
     Joined(GroupId),
-    /// It made a group.
+    /// A group was created for the alert.
     Made(GroupId),
-    /// It was there already.
+    /// The alert was already a member.
     Stayed(GroupId),
 }
 
 impl Groups {
-    /// Makes an empty table whose groups do not flush before `start_at`.
+    /// Creates an empty table whose groups do not flush before `start_at`.
     pub fn new(start_at: Instant) -> Self {
         Self { start_at, delay_until: start_at, ..Self::default() }
     }
 
-    /// Makes an empty table whose groups wait at a start as those of this one do.
+    /// Creates an empty table with the same start delay and warm-up as this one.
     pub fn emptied(&self) -> Self {
         let Self { start_at, delay_until, warm_until, began, .. } = *self;
         Self { start_at, delay_until, warm_until, began, ..Self::default() }
     }
 
-    /// Lets an empty table go on from what a snapshot holds, under the same ids. A flush that was
-    /// under way is over, and its group is due again.
+    /// Fills an empty table from a snapshot, with the same ids. A flush that was in progress is
+    /// dropped, and its group is due again.
     #[must_use]
     pub fn filled(self, groups: &cow::Snapshot<Group>, now: Instant) -> Self {
         let mut table = Self { table: cow::Slab::from(groups), ..self };
@@ -84,17 +84,17 @@ impl Groups {
         table
     }
 
-    /// Goes on with the groups of a table that was [filled](Self::filled) from this one, and leaves
-    /// there what was before. `ended` are the groups of now, ascending, that do not live on in it;
-    /// their ids may name others there. What has changed is to be [armed anew](Self::rearm).
+    /// Swaps in the groups of `next`, which was [filled](Self::filled) from this table, and leaves
+    /// the old groups there. `ended` lists the current groups, ascending, that do not continue in
+    /// `next`; it may have reused their ids. Call [`rearm`](Self::rearm) for each changed group.
     pub fn go_on_with(&mut self, next: &mut Self, ended: &[GroupId]) {
         core::mem::swap(&mut self.table, &mut next.table);
         core::mem::swap(&mut self.by_labels, &mut next.by_labels);
         core::mem::swap(&mut self.by_key, &mut next.by_key);
         self.warming.append(&mut next.warming);
         let before = &next.table;
-        self.flights.retain(|_, flight| ended.binary_search(&flight.group).is_err());
-        for (&id, flight) in &self.flights {
+        self.in_progress.retain(|_, flight| ended.binary_search(&flight.group).is_err());
+        for (&id, flight) in &self.in_progress {
             let next_flush = before.get(flight.group.0).map(|group| group.next_flush);
             if let Some(group) = self.table.get_mut(flight.group.0) {
                 group.flight = Some(id);
@@ -103,7 +103,7 @@ impl Groups {
         }
     }
 
-    /// Lets a group flush when it says, and one that is gone not at all.
+    /// Sets a group's timer to its next flush time, or clears it if the group was removed.
     pub fn rearm(&mut self, id: GroupId) {
         match self.table.get(id.0) {
             Some(group) => self.timers.set(id, group.next_flush),
@@ -111,8 +111,8 @@ impl Groups {
         }
     }
 
-    /// Lets the groups flush from `at` on, where they had to wait for the cluster; the delay at
-    /// start still holds.
+    /// Lets the groups flush from `at` on, after a wait for the cluster. The start delay still
+    /// applies.
     pub fn open(&mut self, at: Instant) {
         self.start_at = at.max(self.delay_until);
     }
@@ -122,8 +122,8 @@ impl Groups {
         self.start_at = Instant::from_nanos(u64::MAX);
     }
 
-    /// Lets alerts from before `began`, the start of the process, flush no group at once until
-    /// `until`: they may not be all that there is, and what mutes them may be still to come.
+    /// Keeps alerts from before `began`, the start of the process, from flushing a group at once
+    /// until `until`: more alerts may follow, including those that inhibit them.
     #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
     pub fn warm_up(&mut self, until: Instant, began: Timestamp) {
         (self.warm_until, self.began) = (until, began);
@@ -150,22 +150,23 @@ impl Groups {
         (now < self.warm_until).then_some(self.warm_until)
     }
 
-    /// Notes that a delivery of a flush was left to a peer.
+    /// Keeps the resolved alerts of a flush in their group, for example because a delivery was left
+    /// to a peer.
     pub fn hold(&mut self, id: FlightId) {
-        if let Some(flight) = self.flights.get_mut(&id) {
+        if let Some(flight) = self.in_progress.get_mut(&id) {
             flight.held = true;
         }
     }
 
-    /// Returns a flush under way.
+    /// Returns a flush in progress.
     pub fn flight(&self, id: FlightId) -> Option<&Flight> {
-        self.flights.get(&id)
+        self.in_progress.get(&id)
     }
 
-    /// Puts an alert into the group that one of its routes gives it.
+    /// Adds an alert to its group under one of its routes.
     ///
-    /// A new group flushes after `group_wait`, or at once when the alert that makes it is older
-    /// than that. An old alert that joins a group moves nothing.
+    /// A new group flushes after `group_wait`, or at once if the alert that creates it is older
+    /// than that. An old alert that joins an existing group does not change its timer.
     pub fn place(
         &mut self,
         now: Now,
@@ -178,15 +179,15 @@ impl Groups {
         let known = find(&self.by_labels, &self.table, route.id, packed);
         if let Some(group) = known {
             let members = &self.table.get(group.0).expect("indexed groups exist").members;
-            // A new alert mostly has the highest id, and each step of a search waits for memory.
+            // A new alert usually has the highest id, and each step of a search is a cache miss.
             let found = if members.last() < Some(&id) {
                 Err(members.len())
             } else {
                 members.binary_search(&id)
             };
-            let Err(place) = found else { return Placed::Stayed(group) };
+            let Err(index) = found else { return Placed::Stayed(group) };
             let members = &mut self.table.get_mut(group.0).expect("seen above").members;
-            Arc::make_mut(members).insert(place, id);
+            Arc::make_mut(members).insert(index, id);
             return Placed::Joined(group);
         }
         let is_all = packed.len() == labels.as_bytes().len();
@@ -194,16 +195,16 @@ impl Groups {
         Placed::Made(self.make(now, route, group_labels, alloc::vec![id], starts_at))
     }
 
-    /// Takes the next group whose tick is due, with the tick's instant, and arms its next tick. A
-    /// group that is [looked after](Self::look_after) between two ticks keeps the next one.
+    /// Takes the next group whose tick is due, with the tick's instant, and arms its next tick. An
+    /// [extra flush](Self::look_after) between two ticks does not move the next one.
     ///
-    /// A group that still flushes is passed over: its tick is kept and comes due when
+    /// A group with a flush in progress is skipped: its tick is kept and comes due when
     /// [`settle`](Self::settle) ends the flush.
     pub fn pop_due(&mut self, now: Instant, tree: &Tree) -> Option<(GroupId, Instant)> {
         self.pop(now, tree, true)
     }
 
-    /// As [`pop_due`](Self::pop_due), also for a group whose flush is still in progress.
+    /// Like [`pop_due`](Self::pop_due), also for a group whose flush is still in progress.
     pub(crate) fn pop_tick(&mut self, now: Instant, tree: &Tree) -> Option<(GroupId, Instant)> {
         self.pop(now, tree, false)
     }
@@ -215,19 +216,19 @@ impl Groups {
         while let Some((tick, id)) = self.timers.pop_due(now) {
             let group = self.table.get_mut(id.0).expect("timers are cleared with their group");
             if let Some(flight) = group.flight.filter(|_| skips_busy) {
-                self.flights.get_mut(&flight).expect("a group's flight exists").overdue = true;
+                self.in_progress.get_mut(&flight).expect("the group's flush exists").overdue = true;
                 continue;
             }
-            // Spaced from the tick itself, so that lateness does not add up and a repeat at a
-            // multiple of the interval does not come one tick early. Ticks that were missed are not
-            // made up.
+            // The interval counts from the tick itself, so that delays do not accumulate and a
+            // repeat at a multiple of the interval does not come one tick early. Missed ticks are
+            // skipped.
             group.flushes += 1;
             if tick < group.next_flush {
                 self.timers.set(id, group.next_flush);
                 return Some((id, tick));
             }
             let interval = tree.route(group.route).group_interval;
-            // What had to wait for the start was flushed then, and not before.
+            // A tick that waited for the start delay counts from the end of that delay.
             let tick = tick.max(self.start_at);
             let next = tick + interval;
             group.next_flush = if next > now { next } else { now + interval };
@@ -244,7 +245,7 @@ impl Groups {
         }
     }
 
-    /// As [`look_after`](Self::look_after), at once or when the warm-up is over.
+    /// Like [`look_after`](Self::look_after), at once or when the warm-up is over.
     #[deprecated(note = "the node holds back single alerts during the warm-up, not groups")]
     pub fn look_after_start(&mut self, id: GroupId, now: Instant) {
         let at = self.warm_until.max(now);
@@ -254,26 +255,26 @@ impl Groups {
         }
     }
 
-    /// Returns the group that a route gives an alert.
+    /// Returns an alert's group under a route.
     pub fn find(&mut self, route: &Route, labels: &Labels) -> Option<GroupId> {
         let packed = route.pack_group_labels(labels, &mut self.packed);
         find(&self.by_labels, &self.table, route.id, packed)
     }
 
-    /// Tells whether an alert is in the group that a route gives it.
+    /// Returns whether an alert is a member of its group under a route.
     pub fn holds(&mut self, route: &Route, id: AlertId, labels: &Labels) -> bool {
         let group = self.find(route, labels).and_then(|group| self.table.get(group.0));
         group.is_some_and(|group| group.members.binary_search(&id).is_ok())
     }
 
-    /// Notes that a flush under way has one more delivery.
+    /// Adds one delivery to a flush in progress.
     pub fn add_delivery(&mut self, id: FlightId) {
-        if let Some(flight) = self.flights.get_mut(&id) {
+        if let Some(flight) = self.in_progress.get_mut(&id) {
             flight.pending += 1;
         }
     }
 
-    /// Moves the next tick of the group that a route gives an alert to now.
+    /// Moves the next tick of an alert's group under a route to now.
     pub fn hasten(&mut self, now: Instant, route: &Route, labels: &Labels) {
         if let Some(id) = self.find(route, labels) {
             self.advance(id, now);
@@ -314,17 +315,17 @@ impl Groups {
         self.table.get_mut(id.0).expect("seen above").phase = phase;
     }
 
-    /// Notes that a flush is under way until all of its deliveries have ended.
+    /// Registers a flush, which is in progress until all of its deliveries have ended.
     pub fn take_off(&mut self, flight: Flight) -> FlightId {
-        let id = FlightId(self.next_flight.next());
+        let id = FlightId(self.flush_ids.next());
         let group = self.table.get_mut(flight.group.0).expect("the caller flushes this group");
-        assert!(group.flight.is_none(), "a group has at most one flush under way");
+        assert!(group.flight.is_none(), "a group has at most one flush in progress");
         group.flight = Some(id);
-        self.flights.insert(id, flight);
+        self.in_progress.insert(id, flight);
         id
     }
 
-    /// Notes that one delivery of a flush has ended. After the last one the flush lands: see
+    /// Records that one delivery of a flush has ended. After the last one the flush ends: see
     /// [`settle`](Self::settle).
     pub fn delivered(
         &mut self,
@@ -333,21 +334,21 @@ impl Groups {
         error: Option<String>,
         alerts: &Store,
     ) -> Option<Landed> {
-        let flight = self.flights.get_mut(&id)?;
+        let flight = self.in_progress.get_mut(&id)?;
         flight.errors.extend(error);
         flight.pending -= 1;
         if flight.pending > 0 {
             return None;
         }
-        let flight = self.flights.remove(&id)?;
+        let flight = self.in_progress.remove(&id)?;
         if let Some(group) = self.table.get_mut(flight.group.0) {
             group.flight = None;
         }
         Some(self.settle(now, flight, alerts))
     }
 
-    /// Ends a flush. After a success the resolved alerts that nobody posted since leave the group,
-    /// and a group without alerts is removed. A tick that fell due meanwhile is due now.
+    /// Ends a flush. After a success, the resolved alerts that were not posted again leave the
+    /// group, and an empty group is removed. A tick that fell due meanwhile is due now.
     pub fn settle(&mut self, now: Instant, flight: Flight, alerts: &Store) -> Landed {
         let mut left = Vec::new();
         if flight.errors.is_empty() && !flight.held {
@@ -356,9 +357,9 @@ impl Groups {
             };
             left = flight.resolved.iter().filter(unchanged).map(|&(alert, _)| alert).collect();
         }
-        let group = self.table.get_mut(flight.group.0).expect("a flight keeps its group");
+        let group = self.table.get_mut(flight.group.0).expect("a flushing group exists");
         if !left.is_empty() {
-            // An alert may have left by a reload meanwhile.
+            // A reload may have removed an alert meanwhile.
             left.retain(|id| group.members.binary_search(id).is_ok());
             Arc::make_mut(&mut group.members).retain(|id| left.binary_search(id).is_err());
         }
@@ -370,14 +371,13 @@ impl Groups {
         Landed { flight, left, gone }
     }
 
-    /// Lets a group flush at the latest when a fresh one would that flushes now and then. Tells
-    /// whether that is earlier than it was to.
+    /// Limits the time until a group's next tick to the longer of `group_interval` and
+    /// `group_wait`. Returns whether the tick moved.
     pub fn put_forward(&mut self, now: Instant, id: GroupId, route: &Route) -> bool {
         self.advance(id, now + route.group_interval.max(route.group_wait))
     }
 
-    /// Sets when a group flushes next, and how many flushes it has begun, where an earlier run of
-    /// the program knew.
+    /// Sets a group's next flush time and flush count to those of an earlier run.
     pub fn resume(&mut self, id: GroupId, at: Instant, flushes: u64) {
         if let Some(group) = self.table.get_mut(id.0) {
             (group.next_flush, group.flushes) = (at, flushes);
@@ -385,9 +385,9 @@ impl Groups {
         }
     }
 
-    /// As [`resume`](Self::resume), for a group that was just made of restored alerts. One that has
-    /// flushed before also flushes at once: the configuration may have changed, silences may have
-    /// expired, and notifications may be pending.
+    /// Like [`resume`](Self::resume), for a group that was just built from restored alerts. One
+    /// that has flushed before also flushes at once: the configuration may have changed, silences
+    /// may have expired, and notifications may be pending.
     pub(crate) fn restore(&mut self, now: Instant, id: GroupId, at: Instant, flushes: u64) {
         let Some(group) = self.table.get_mut(id.0) else { return };
         group.next_flush = if flushes > 0 { at } else { at.min(group.next_flush) };
@@ -411,7 +411,7 @@ impl Groups {
         }
     }
 
-    /// Returns a group for change.
+    /// Returns a group mutably.
     pub fn get_mut(&mut self, id: GroupId) -> Option<&mut Group> {
         self.table.get_mut(id.0)
     }
@@ -421,7 +421,8 @@ impl Groups {
         self.table.get(id.0)
     }
 
-    /// Tells whether there is a group with this key. Once in an age it says so wrongly.
+    /// Returns whether a group has this key. A hash collision can, very rarely, cause a false
+    /// positive.
     pub fn has_key(&self, key: &str) -> bool {
         self.by_key.contains(&xxh64(key.as_bytes()))
     }
@@ -447,17 +448,17 @@ impl Groups {
         self.table.len()
     }
 
-    /// Tells whether there is no group.
+    /// Returns whether there is no group.
     pub fn is_empty(&self) -> bool {
         self.table.is_empty()
     }
 
-    /// Returns the number of flushes under way.
+    /// Returns the number of flushes in progress.
     pub fn in_flight(&self) -> usize {
-        self.flights.len()
+        self.in_progress.len()
     }
 
-    /// Returns the present state for readers.
+    /// Returns a snapshot for readers.
     pub fn snapshot(&self) -> cow::Snapshot<Group> {
         self.table.snapshot()
     }
@@ -502,19 +503,19 @@ impl Groups {
         let group = self.table.remove(id.0).expect("the caller saw it");
         self.timers.clear(id);
         if let Some(flight) = group.flight {
-            self.flights.remove(&flight);
+            self.in_progress.remove(&flight);
         }
         let key = xxh64(group.key.as_bytes());
         match self.by_key.get_mut(&key) {
             Some(count) if *count > 1 => *count -= 1,
             _ => drop(self.by_key.remove(&key)),
         }
-        let place = place_of(group.route, group.labels.as_bytes());
-        let head = self.by_labels.get(&place).copied();
+        let hash = group_hash(group.route, group.labels.as_bytes());
+        let head = self.by_labels.get(&hash).copied();
         if head == Some(id) {
             match group.next_same {
-                Some(next) => self.by_labels.insert(place, next),
-                None => self.by_labels.remove(&place),
+                Some(next) => self.by_labels.insert(hash, next),
+                None => self.by_labels.remove(&hash),
             };
             return group;
         }
@@ -532,12 +533,12 @@ impl Groups {
         group
     }
 
-    /// Lets a group be found by its key, and by its route and labels.
+    /// Indexes a group by its key, and by its route and labels.
     pub(super) fn index(&mut self, id: GroupId) {
         let group = self.table.get(id.0).expect("the caller has stored it");
         *self.by_key.get_or_insert_with(xxh64(group.key.as_bytes()), || 0) += 1;
-        let place = place_of(group.route, group.labels.as_bytes());
-        let next = self.by_labels.insert(place, id);
+        let hash = group_hash(group.route, group.labels.as_bytes());
+        let next = self.by_labels.insert(hash, id);
         if group.next_same != next {
             self.table.get_mut(id.0).expect("just seen").next_same = next;
         }
@@ -551,7 +552,7 @@ fn find(
     route: RouteId,
     packed: &[u8],
 ) -> Option<GroupId> {
-    let mut at = by_labels.get(&place_of(route, packed)).copied();
+    let mut at = by_labels.get(&group_hash(route, packed)).copied();
     while let Some(id) = at {
         let group = table.get(id.0).expect("indexed groups exist");
         if group.route == route && group.labels.as_bytes() == packed {
@@ -562,11 +563,11 @@ fn find(
     None
 }
 
-fn place_of(route: RouteId, packed: &[u8]) -> u64 {
+fn group_hash(route: RouteId, packed: &[u8]) -> u64 {
     let mut hasher = FxHasher::default();
     hasher.write_u32(route.0);
     hasher.write(packed);
     let hash = hasher.finish();
-    // Tests are to meet what hardly ever happens.
+    // Force hash collisions in tests.
     if cfg!(test) { hash % 16 } else { hash }
 }

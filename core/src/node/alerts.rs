@@ -1,10 +1,10 @@
-//! Posted alerts: from the batch into the store, the inhibitor and the groups.
+//! Ingestion: moves posted alerts into the store, the inhibitor and the groups.
 
 use alloc::{string::ToString as _, vec::Vec};
 
 use core::ops::Range;
 
-use super::{Node, Output, disk::Promised, happened::Happened, notification_log::is_outside};
+use super::{Node, Output, notification_log::is_outside, observation::Observation, storage::Ack};
 use crate::{
     alert::{self, AlertBatch, Change, Rejected, Upserted},
     api::Reply,
@@ -15,11 +15,11 @@ use crate::{
 };
 
 impl Node {
-    /// Stores every usable alert of a batch and answers with what was wrong with the others.
+    /// Stores the valid alerts of a batch and replies with the errors of the others.
     pub(super) fn post_alerts(&mut self, now: Now, call: CallId, batch: &AlertBatch) {
         let mut errors = Vec::new();
         let resolve_timeout = self.config.resolve_timeout;
-        let is_recorded = self.watchers.recorder.as_ref().is_some_and(|it| it.is_open());
+        let is_recorded = self.observers.recorder.as_ref().is_some_and(|it| it.is_open());
         let mut firing = 0;
         let mut waits = false;
         let mut known = core::mem::take(&mut self.scratch.known);
@@ -48,21 +48,21 @@ impl Node {
             let renewed = old.filter(|it| it.alert.updated_at >= self.downtime.resumed_at);
             let renewed_start = renewed.map(|it| it.alert.starts_at.at);
             if was_resolved {
-                self.remember_expiry(now, known);
+                self.record_expiry(now, known);
             }
             if fires && !repeated.is_empty() && (refires || known.is_none()) {
                 core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
             }
-            self.downtime.watch(now.wall, times.1.at);
+            self.downtime.track_expiry(now.wall, times.1.at);
             match self.alerts.upsert_found(known, &posted, times, now.wall) {
                 Ok(Upserted::Known(id, change)) => {
-                    self.disk.note_alert(now.instant, id, change);
-                    waits |= self.disk.holds_up(id);
+                    self.storage.note_alert(now.instant, id, change);
+                    waits |= self.storage.holds_up(id);
                     if change == Change::Life {
-                        self.remember_alert(now, id);
+                        self.record_alert(now, id);
                     }
                     if fires && !refires && (renewed_start.is_none() || change == Change::Life) {
-                        self.remember_post(now, id, &posted, renewed_start);
+                        self.record_post(now, id, &posted, renewed_start);
                     }
                     match posted.starts_at {
                         Some(start) if refires => self.check_refired_episode(now, id, start.at),
@@ -73,8 +73,8 @@ impl Node {
                         self.complete_later(id);
                     } else {
                         self.complete(now, id);
-                        // Alertmanager makes a group for a repeated resolution and flushes it at
-                        // once. That matters only to a new alert later in the same post.
+                        // Alertmanager creates a group for a repeated resolution and flushes it at
+                        // once. That affects only a new alert later in the same post.
                         if !fires && self.alerts.get(id).is_some_and(|it| it.groups == 0) {
                             repeated.push(id);
                         }
@@ -83,24 +83,24 @@ impl Node {
                         }
                     }
                     if is_recorded {
-                        self.report(now, &Happened::Grouped(id));
+                        self.report(now, &Observation::Grouped(id));
                     }
                 }
                 Ok(Upserted::New(id)) => {
-                    self.disk.note_alert(now.instant, id, Change::Life);
+                    self.storage.note_alert(now.instant, id, Change::Life);
                     waits = true;
                     if fires {
-                        self.remember_alert(now, id);
+                        self.record_alert(now, id);
                     } else {
-                        // It may be older than this process, and makes its group wait.
-                        self.remember_end_again(now, id);
+                        // The alert may be older than this process, and it makes its group wait.
+                        self.record_repeated_resolution(now, id);
                     }
                     if is_recorded {
-                        self.report(now, &Happened::Created(id));
+                        self.report(now, &Observation::Created(id));
                     }
                     self.admit(now, id);
                     if is_recorded {
-                        self.report(now, &Happened::Grouped(id));
+                        self.report(now, &Observation::Grouped(id));
                     }
                 }
                 Err(Rejected::NameLimit { max }) => self.reject(now, &posted, max),
@@ -108,10 +108,10 @@ impl Node {
         }
         self.scratch.known = known;
         let ended = batch.len() as u64 - firing;
-        self.report(now, &Happened::Posted { firing, ended, errors: &errors });
+        self.report(now, &Observation::Posted { firing, ended, errors: &errors });
         let reply = Reply::AlertsPosted(errors);
         if waits {
-            self.promise(Promised::Reply(call, reply, "the alerts were accepted"));
+            self.acknowledge_when_durable(Ack::Reply(call, reply, "the alerts were accepted"));
         } else {
             self.outputs.push_back(Output::Reply(call, reply));
         }
@@ -125,12 +125,12 @@ impl Node {
         entry.routes = self.route_lists.share(&self.scratch.routes);
     }
 
-    /// Puts an alert into every group it belongs to and is not in.
+    /// Adds an alert to each of its groups that does not contain it yet.
     pub(super) fn place(&mut self, now: Now, id: AlertId) {
         self.place_with(now, id, Self::note_group);
     }
 
-    /// As [`place`](Self::place), with what to do about a group that this makes.
+    /// Like [`place`](Self::place), and calls `made` for each group that is created.
     pub(super) fn place_with(
         &mut self,
         now: Now,
@@ -159,7 +159,7 @@ impl Node {
         }
     }
 
-    /// Lets the restored groups of an alert that was posted flush no later than Alertmanager's.
+    /// Makes the restored groups of a posted alert flush no later than Alertmanager's would.
     fn align_groups(&mut self, now: Now, id: AlertId, starts_at: Timestamp, is_new: bool) {
         let entry = self.alerts.get(id).expect("just found");
         for route in entry.routes.iter().map(|&route| self.config.tree.route(route)) {
@@ -189,8 +189,9 @@ impl Node {
         }
     }
 
-    /// Brings a known alert back into the groups it left when it resolved, if it fires again or if
-    /// a receiver has not heard of its end. In the steady state this is one comparison.
+    /// Returns a known alert to the groups that it left when it resolved, if it fires again or a
+    /// receiver has not been notified of its resolution. In the steady state this is one
+    /// comparison.
     pub(super) fn complete(&mut self, now: Now, id: AlertId) {
         let entry = self.alerts.get(id).expect("just found");
         if (entry.groups as usize) < entry.routes.len() {
@@ -205,34 +206,47 @@ impl Node {
 
     pub(super) fn rejoin(&mut self, now: Now, id: AlertId) {
         self.alerts.get_mut(id).expect("it was just posted").is_unheard = false;
-        self.remember_end_again(now, id);
+        self.record_repeated_resolution(now, id);
         self.place(now, id);
     }
 
-    /// Has a new episode of a restored alert notified although the log lists it as firing, if the
-    /// last run may have sent its resolution without a record. Peers would have that record.
+    /// Forces a notification for a new episode of a restored alert that the log lists as firing, if
+    /// the last run may have sent its resolution without recording it. Peers would have that
+    /// record.
     fn check_restored_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
         let is_alone = self.cluster.as_ref().is_none_or(|cluster| cluster.member_count() <= 1);
         if is_alone && self.downtime.may_have_lost_resolution(starts_at) {
             let entry = self.alerts.get(id).expect("it was just posted");
-            self.nflog.doubt_earlier_episode(now.wall, &self.config, entry, starts_at, |_| true);
+            self.nflog.mark_earlier_episode_unconfirmed(
+                now.wall,
+                &self.config,
+                entry,
+                starts_at,
+                |_| true,
+            );
             self.publish_log(now);
         }
     }
 
-    /// Has an alert that fires again notified although the log lists it as firing, if a peer that
-    /// was unreachable may have sent its resolution.
+    /// Forces a notification for an alert that fires again while the log lists it as firing, if an
+    /// unreachable peer may have sent its resolution.
     fn check_refired_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
         let Some(cluster) = self.cluster.as_ref().filter(|it| it.has_company()) else { return };
         let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
         let entry = self.alerts.get(id).expect("it was just posted");
-        self.nflog.doubt_earlier_episode(now.wall, &self.config, entry, starts_at, has_gap);
+        self.nflog.mark_earlier_episode_unconfirmed(
+            now.wall,
+            &self.config,
+            entry,
+            starts_at,
+            has_gap,
+        );
         self.publish_log(now);
     }
 
     fn reject(&mut self, now: Now, posted: &alert::PostedRef<'_>, max: usize) {
         let labels = crate::label::Labels::from_packed(posted.labels);
         let alertname = labels.get("alertname").unwrap_or_default();
-        self.report(now, &Happened::Limited { alertname, max });
+        self.report(now, &Observation::Limited { alertname, max });
     }
 }

@@ -1,4 +1,4 @@
-//! Making a node: from options, configuration and saved state.
+//! Startup: creates a node from options, configuration and saved state.
 
 use alloc::{
     boxed::Box,
@@ -12,15 +12,15 @@ use core::net::{IpAddr, SocketAddr};
 
 use super::{
     Node, Scratch,
-    disk::Disk,
     dispatcher::Dispatcher,
     downtime::{Downtime, RUNNING_MARK},
-    happened::Happened,
     history::History,
     notification_log::NotificationLog,
     notifier::{Abandoned, Notifier},
+    observation::Observation,
+    observers::Observers,
     reload,
-    watch::Watchers,
+    storage::Storage,
 };
 use crate::{
     alert::{RouteLists, Store},
@@ -41,35 +41,37 @@ use crate::{
     time::Now,
 };
 
-/// What a node is made of.
+/// The inputs for creating a node.
 #[derive(Debug)]
 pub struct Start {
-    /// The flags.
+    /// The command-line flags.
     pub options: Arc<Options>,
-    /// Where users reach this server; no trailing slash.
+    /// The external URL of this server, without a trailing slash.
     pub external_url: Arc<str>,
-    /// The name of this machine, for the ids of mails.
+    /// The host name, for the `Message-ID` of emails.
     pub hostname: Arc<str>,
     /// The configuration.
     pub config: Arc<Config>,
-    /// How to take part in a cluster; `None` stays alone.
+    /// The cluster settings; `None` disables clustering.
     pub gossip: Option<cluster::Settings>,
-    /// What the last run left behind.
+    /// The state that the last run stored.
     pub saved: Saved,
-    /// Where all randomness comes from.
+    /// The seed of all random number generators.
     pub seed: Seed,
 }
 
-/// Parses and resolves a configuration file the way `options` ask for. Its warnings hold the advice
-/// on it, too.
+/// Parses and resolves a configuration file according to `options`. The result's warnings include
+/// the lint warnings.
 ///
 /// # Errors
-/// Everything that is wrong with the file.
+/// All errors in the file.
 pub fn load_config(text: &[u8], options: &Options) -> Result<Config, ConfigError> {
     let file = options.config_file.as_deref();
     let origin = config::Origin {
         file: file.unwrap_or(config::EMBEDDED),
-        directory: file.and_then(|file| file.rsplit_once('/')).map_or("", |(folder, _)| folder),
+        directory: file
+            .and_then(|file| file.rsplit_once('/'))
+            .map_or("", |(directory, _)| directory),
     };
     let rules = config::Rules { mode: label_mode(options), retention: options.data_retention };
     let mut config = config::load(text, &origin, &rules)?.in_zone(&options.local_zone());
@@ -84,7 +86,7 @@ pub fn load_config(text: &[u8], options: &Options) -> Result<Config, ConfigError
     Ok(config)
 }
 
-/// Returns how to take part in a cluster, for a node that tells its peers the address `advertise`.
+/// Returns the cluster settings for a node that advertises the address `advertise`.
 ///
 /// # Errors
 /// A peer without a port, or a label that is too long.
@@ -114,12 +116,12 @@ pub fn gossip_settings(
     Ok(settings)
 }
 
-/// Decides how to take part in a cluster, as [`gossip_settings`], with the address to advertise
-/// found by the flags. `bound` is what the sockets are bound to and `own` what the host has, the
-/// best first. The event, if any, is for the log.
+/// Like [`gossip_settings`], but derives the advertise address from the flags. `bound` is the
+/// address that the sockets are bound to, and `own` lists the host's addresses in order of
+/// preference. The caller should log the event, if there is one.
 ///
 /// # Errors
-/// What is wrong, with the name of the flag.
+/// A message that names the invalid flag.
 pub fn gossip_start(
     options: &Options,
     bound: SocketAddr,
@@ -141,7 +143,7 @@ pub fn gossip_start(
     Ok((settings, found.is_unroutable.then_some(Event::AdvertiseUnroutable { address })))
 }
 
-/// Returns how names and matchers are read under these options.
+/// Returns the parsing mode for label names and matchers that the options select.
 pub(super) fn label_mode(options: &Options) -> Mode {
     if options.features.classic_mode {
         Mode::Classic
@@ -153,7 +155,7 @@ pub(super) fn label_mode(options: &Options) -> Mode {
 }
 
 impl Node {
-    /// Makes a node. Drain [`poll`](Self::poll) before the first input.
+    /// Creates a node. Drain [`poll`](Self::poll) before the first input.
     pub fn new(now: Now, start: Start) -> Self {
         let Start { options, external_url, hostname, config, gossip, saved, seed } = start;
         let limits = silence::Limits {
@@ -181,9 +183,9 @@ impl Node {
             nflog: NotificationLog::new(Log::new(options.data_retention), options.data_retention),
             cluster: gossip.map(|it| Cluster::new(now, it, Rng::new(seed, Stream::Cluster))),
             notifier: Notifier::new(now, &options, deliveries, external_url.clone()),
-            watchers: Watchers {
+            observers: Observers {
                 metrics: Metrics::new(options.detail()),
-                trail: Default::default(),
+                decisions: Default::default(),
                 health: Default::default(),
                 tracer: super::tracing::Tracer::new(
                     rng(Stream::Trace),
@@ -192,14 +194,14 @@ impl Node {
                 recorder,
                 history: History::new(now.instant, &options, &saved).map(Box::new),
             },
-            drills: Default::default(),
+            receiver_tests: Default::default(),
             what_ifs: Default::default(),
-            disk: Disk::new(now.instant, &options, &saved),
+            storage: Storage::new(now.instant, &options, &saved),
             tokens: Default::default(),
             reloads: reload::Reloads::default(),
             regrouping: None,
-            chores: Default::default(),
-            ending: Default::default(),
+            tasks: Default::default(),
+            shutdown: Default::default(),
             ids: Ids::default(),
             silence_ids: Rng::new(seed, Stream::Silence),
             outputs: VecDeque::new(),
@@ -211,59 +213,59 @@ impl Node {
             config,
             options,
         };
-        node.watchers.metrics.set_alert_limit(node.options.alerts_per_alertname_limit);
+        node.observers.metrics.set_alert_limit(node.options.alerts_per_alertname_limit);
         let config = node.config.clone();
-        node.report(now, &Happened::Configured(&config));
+        node.report(now, &Observation::Configured(&config));
         node.notifier.configure_fallbacks(now.instant, &config);
         node.configure_tracing();
         node.configure_recorder(now);
-        node.report(now, &Happened::Begins);
+        node.report(now, &Observation::Started);
         let abandoned = node.restore(now, saved);
         if node.cluster.is_some() {
             node.enter_cluster(now);
         }
-        node.hand_events_out(now);
+        node.dispatch_events(now);
         node.write_history(now, false);
-        // History records nothing before its first file has begun.
+        // History records nothing until its first file is started.
         abandoned.iter().for_each(|it| node.abandon(now, it));
         node
     }
 
-    /// Returns the owed alerts whose integration is gone.
+    /// Restores the saved state, and returns the owed alerts whose integration no longer exists.
     fn restore(&mut self, now: Now, saved: Saved) -> Vec<Abandoned> {
-        self.watchers.health.restore(saved.health);
+        self.observers.health.restore(saved.health);
         let counts = [
             (Part::Silences, saved.silences.len()),
             (Part::Nflog, saved.nflog.len()),
             (Part::Alerts, saved.alerts.len()),
         ];
-        // Alertmanager's files hold no alerts: that one is missing says nothing then.
+        // Alertmanager's files contain no alerts, so in that case a missing alert proves nothing.
         let has_alerts = !saved.alerts.is_empty() || !saved.groups.is_empty();
         self.silences.restore(saved.silences, now.wall);
-        self.watch_silences(now);
-        let unheeded: Vec<silence::Id> = self
+        self.track_silences(now);
+        let ignored: Vec<silence::Id> = self
             .silences
             .table()
             .iter()
             .filter(|silence| silence.is_for_some_receivers())
             .map(|silence| silence.id.clone())
             .collect();
-        unheeded.iter().for_each(|id| self.tell_unheeded(id));
-        self.nflog.restore(saved.nflog, self.has_company());
+        ignored.iter().for_each(|id| self.warn_if_ignored(id));
+        self.nflog.restore(saved.nflog, self.has_peers());
         let logged_at =
             self.nflog().iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
         let posted_at = saved.alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
         let restored = self.alerts.restore(saved.alerts, now.wall);
-        // Released versions did not record until when they ran.
+        // Earlier releases did not record when they stopped running.
         let running = saved.groups.iter().find(|(mark, _)| *mark == RUNNING_MARK).map(|(_, it)| it);
         running.inspect(|mark| Downtime::restore(&mut self.alerts, mark));
         let stopped_at = running.map_or(logged_at, |it| it.next_flush).max(posted_at).min(now.wall);
-        // They leave a checkpoint and no journal at a shutdown.
+        // After a clean shutdown, those releases leave a checkpoint and no journal.
         if running.is_some() || saved.is_replayed {
             self.downtime.note_last_run(stopped_at, &saved.groups);
         }
         self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
-        // Every source is known to the inhibitor before the first group can flush.
+        // The inhibitor must have every source alert before the first group can flush.
         for &id in &restored {
             let labels = &self.alerts.get(id).expect("just restored").alert.labels;
             self.inhibitor.on_alert(id, labels);
@@ -271,7 +273,7 @@ impl Node {
         for &id in &restored {
             self.find_routes(id);
         }
-        // What the groups make of it is noted once it is known when each goes on.
+        // The groups are journaled later, once their next flush times are known.
         let is_over = |id: &AlertId| {
             self.alerts.get(*id).is_some_and(|entry| entry.alert.is_resolved(now.wall))
         };

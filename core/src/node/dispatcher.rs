@@ -1,12 +1,12 @@
-//! The dispatcher: what a flush of a group finds, and the flushes that come between its ticks, when
-//! a silence expires or the configuration changes.
+//! The dispatcher: selects the alerts of a group's flush, and schedules the flushes between its
+//! ticks when a silence expires or the configuration changes.
 
 use alloc::{collections::BTreeSet, sync::Arc, vec::Vec};
 use core::ops::Range;
 
 use super::{
     notification_log::{NotificationLog, has},
-    notifier::{NO_FLIGHT, Submission, hashes},
+    notifier::{NO_FLUSH, Submission, hashes},
     pipeline::Flush,
     state::State,
 };
@@ -23,13 +23,13 @@ use crate::{
     time::{Deadline, Now, Reason, Timestamp},
 };
 
-/// See the module.
+/// Builds the notifications of flushes, and tracks the silence expiries that trigger flushes.
 #[derive(Debug)]
 pub(super) struct Dispatcher {
     external_url: Arc<str>,
     flushes_on_unmute: bool,
-    /// The silences that have not expired, by their ends. One that was changed is also listed under
-    /// its earlier ends, which have no effect.
+    /// The unexpired silences, by end time. A changed silence is also listed under its earlier end
+    /// times, which have no effect.
     silence_ends: BTreeSet<(Timestamp, silence::Id)>,
 }
 
@@ -84,9 +84,9 @@ impl Dispatcher {
         Self { external_url, flushes_on_unmute, silence_ends: BTreeSet::new() }
     }
 
-    /// Returns the record of a flush, with the alerts that leave the group if it succeeds. Those
-    /// that resolved while muted become unsure: the receiver is not notified of that.
-    pub(super) fn flight(
+    /// Returns the record of a flush, with the alerts that leave the group if it succeeds. Alerts
+    /// that resolved while muted become unconfirmed, because the receiver is not notified of that.
+    pub(super) fn flush_record(
         state: &mut State<'_>,
         log: &mut NotificationLog,
         id: GroupId,
@@ -108,14 +108,14 @@ impl Dispatcher {
         let integrations = receiver.map_or(&[][..], |receiver| &receiver.integrations);
         let mut held = false;
         if !muted.is_empty() {
-            let group_key = state.groups.get(id).expect("it flushes").key.clone();
+            let group_key = state.groups.get(id).expect("the group is flushing").key.clone();
             let keys = integrations.iter().map(|it| it.log_key(&group_key, &flush.route.receiver));
             let keys: Vec<_> = keys.collect();
             let is_owed = |id: &AlertId| {
                 keys.iter().any(|key| has(log.owed(key), state.alert(*id).nflog_hash))
             };
-            // This flush ends the debt, and the next one can resolve them where they were
-            // delivered.
+            // After this flush they are no longer owed, and the next one can resolve them at the
+            // integrations that got them.
             held = receiver.is_some_and(|it| it.resolve_muted) && muted.iter().any(is_owed);
             muted.retain(|_| !held);
             for key in &keys {
@@ -128,7 +128,7 @@ impl Dispatcher {
                         delivered.push(entry.nflog_hash);
                     }
                 }
-                log.doubt(now, key, &delivered);
+                log.mark_unconfirmed(now, key, &delivered);
             }
         }
         let (pending, alerts) = (integrations.len() as u32, flush.alerts.len());
@@ -143,7 +143,7 @@ impl Dispatcher {
         flush: &Flush<'_>,
         failed: &mut Vec<Event>,
     ) -> Submission {
-        let (group, route) = (state.groups.get(id).expect("it flushes"), flush.route);
+        let (group, route) = (state.groups.get(id).expect("the group is flushing"), flush.route);
         let mut notification = Notification {
             receiver: route.receiver.clone(),
             group_key: group.key.clone(),
@@ -166,7 +166,7 @@ impl Dispatcher {
         notification.route_labels = labels;
         Submission {
             group: Some(id),
-            flight: NO_FLIGHT,
+            flight: NO_FLUSH,
             hashes: hashes(&notification.alerts),
             notification: Arc::new(notification),
             group_interval: route.group_interval,
@@ -175,7 +175,7 @@ impl Dispatcher {
     }
 
     /// Records when a silence expires.
-    pub(super) fn watch_silence(&mut self, silence: &Silence) {
+    pub(super) fn track_silence(&mut self, silence: &Silence) {
         if self.flushes_on_unmute {
             self.silence_ends.insert((silence.ends_at, silence.id.clone()));
         }

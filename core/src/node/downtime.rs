@@ -1,9 +1,9 @@
-//! Time in which the process did not run resolves no alert.
+//! Downtime handling: no alert expires because the process was not running.
 //!
 //! A sender renews its alerts before they expire. If the process was stopped or frozen, it missed
-//! those posts, so each alert that was firing gets its validity period again. To tell such an
-//! expiry from a real one, the node wakes up when alerts are about to expire: on time, it records
-//! in the journal that it is running; late, it was paused.
+//! those posts, so each alert that was firing gets its validity period again. To distinguish such
+//! an expiry from a real one, the node wakes up when alerts are about to expire. If it is on time,
+//! it records in the journal that it is running; if it is late, it was paused.
 
 use alloc::{collections::BTreeSet, vec::Vec};
 use core::{num::NonZeroU32, time::Duration};
@@ -16,11 +16,13 @@ use crate::{
     time::{Deadline, Now, Reason, Timestamp},
 };
 
-/// The time until which the process ran is stored as the timer of this group, which released
-/// versions ignore: `next_flush` is that time, `flushes` the last resumption in Unix seconds.
+/// The last time that the process was running is stored as the timer of this pseudo-group, which
+/// earlier releases ignore: `next_flush` is that time, `flushes` the last resumption in Unix
+/// seconds.
 pub(super) const RUNNING_MARK: GroupMark = GroupMark(0);
 
-/// As [`RUNNING_MARK`], in the checkpoint of a shutdown only: nothing was lost up to `next_flush`.
+/// Like [`RUNNING_MARK`], in the checkpoint of a shutdown only: nothing was lost up to
+/// `next_flush`.
 pub(super) const SHUTDOWN_MARK: GroupMark = GroupMark(1);
 
 /// A wake-up that is this late means a pause.
@@ -30,12 +32,12 @@ const PAUSE_MIN: Duration = Duration::from_secs(2);
 /// ends right after the expiry.
 const LEAD: i64 = 4;
 
-/// See the module.
+/// Detects pauses of the process, and extends the alerts whose renewals it missed.
 #[derive(Debug)]
 pub(super) struct Downtime {
     /// The Unix seconds at which to wake up: at most one for each second of an hour.
     wake_ups: BTreeSet<i64>,
-    /// The second of the expiry that was noted last. The alerts of one post mostly share it.
+    /// The second of the last tracked expiry. The alerts of one post usually share it.
     last_expiry: i64,
     warm_up: Duration,
     /// When the process started, or its last pause ended.
@@ -68,7 +70,7 @@ impl Downtime {
 
     /// Records when a firing alert expires.
     #[inline]
-    pub(super) fn watch(&mut self, now: Timestamp, expiry: Timestamp) {
+    pub(super) fn track_expiry(&mut self, now: Timestamp, expiry: Timestamp) {
         let second = expiry.as_nanos() / 1_000_000_000 + 1;
         if second != self.last_expiry && expiry <= now + END_SAID_AHEAD {
             self.last_expiry = second;
@@ -174,7 +176,7 @@ impl Downtime {
             alerts.get_mut(id).expect("just seen").restored =
                 Restored { is_unconfirmed: true, has_expired, stale_at };
             has_changed |= end > old_end;
-            self.watch(now, end);
+            self.track_expiry(now, end);
         }
         has_changed
     }

@@ -1,5 +1,5 @@
-//! What members of a cluster give each other: records of the log and of silences, one by one or as
-//! a full state.
+//! The state that cluster members exchange: notification log entries and silences, individually or
+//! as a full state.
 
 use alloc::{
     collections::VecDeque,
@@ -9,7 +9,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::notifier::{Claim, LEASES};
+use super::notifier::{LEASES, LeaseMessage};
 use crate::{
     cluster::{Given, Listed, Record, Wanted},
     hash::{xxh64, xxh64_seeded},
@@ -24,20 +24,21 @@ pub(super) const NFLOG: &str = "nfl";
 /// The key of the silences.
 pub(super) const SILENCES: &str = "sil";
 
-/// Hardly any record is shorter on the wire.
+/// The approximate minimum size of an encoded record.
 const RECORD_BYTES: usize = 80;
 
-/// Records that came from a peer, decoded.
+/// Decoded records from a peer.
 #[derive(Debug, Default)]
 pub struct Records {
     pub(super) nflog: VecDeque<(nflog::Key, nflog::Entry)>,
     pub(super) silences: VecDeque<silence::Silence>,
-    pub(super) claims: Vec<Claim>,
-    /// What was wrong with the first record that could not be used.
+    pub(super) leases: Vec<LeaseMessage>,
+    /// The error of the first invalid record.
     pub(super) error: Option<String>,
 }
 
-/// The state of which a peer is to get what it lacks, shared with the node that goes on.
+/// A snapshot of the state from which a peer gets the records that it lacks. It shares memory with
+/// the running node.
 #[derive(Debug)]
 pub struct FullState {
     pub(super) wanted: Wanted,
@@ -47,24 +48,24 @@ pub struct FullState {
     pub(super) nflog: nflog::Log,
 }
 
-/// What was chosen of a [`FullState`], encoded.
+/// The encoded records that were selected from a [`FullState`].
 #[derive(Debug)]
 pub struct EncodedState(pub(super) Given);
 
 /// One record of the state.
 #[derive(Clone, Copy, Debug)]
-enum Known<'a> {
+enum StateRecord<'a> {
     Silence(&'a silence::Silence, Timestamp),
     Sent(&'a nflog::Key, &'a nflog::Entry),
 }
 
-/// The order in which the state goes to peers: without a silence that is in force or to come a node
-/// tells what nobody wants to hear, without an entry of the log it repeats.
-const MUTES: u8 = 0;
-const TOLD: u8 = 1;
-const ENDED: u8 = 2;
+/// The order in which the state is sent to peers. Without an active or pending silence a node sends
+/// unwanted notifications; without a log entry it only sends a duplicate.
+const RANK_ACTIVE_SILENCE: u8 = 0;
+const RANK_NFLOG: u8 = 1;
+const RANK_EXPIRED_SILENCE: u8 = 2;
 
-impl Record for Known<'_> {
+impl Record for StateRecord<'_> {
     fn encode(&self, out: &mut Vec<u8>) {
         match self {
             Self::Silence(silence, expires_at) => {
@@ -83,7 +84,7 @@ impl Record for Known<'_> {
 }
 
 impl FullState {
-    /// Chooses what the peer is to get, and encodes it.
+    /// Selects and encodes the records for the peer.
     pub fn encode(self) -> EncodedState {
         let mut records = Vec::with_capacity(self.silences.len() + self.nflog.len());
         for (key, entry) in self.nflog.iter().filter(|(_, entry)| entry.expires_at >= self.now) {
@@ -99,7 +100,7 @@ impl FullState {
     }
 }
 
-fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> Listed<Known<'a>> {
+fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> Listed<StateRecord<'a>> {
     let texts = [&key.group_key, &key.receiver, &key.integration];
     let name =
         texts.iter().fold(key.index.into(), |seed, text| xxh64_seeded(text.as_bytes(), seed));
@@ -110,11 +111,11 @@ fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> Listed<Known<
         times.iter().chain(alerts).fold(0, |seed, n| xxh64_seeded(&n.to_le_bytes(), seed));
     Listed {
         key: NFLOG,
-        rank: TOLD,
+        rank: RANK_NFLOG,
         name,
         version,
         changed_at: entry.timestamp,
-        record: Known::Sent(key, entry),
+        record: StateRecord::Sent(key, entry),
     }
 }
 
@@ -122,26 +123,26 @@ fn list_silence(
     silence: &silence::Silence,
     expires_at: Timestamp,
     now: Timestamp,
-) -> Listed<Known<'_>> {
+) -> Listed<StateRecord<'_>> {
     let times = [silence.updated_at, silence.ends_at].map(|time| time.as_nanos().cast_unsigned());
     Listed {
         key: SILENCES,
-        rank: if silence.ends_at > now { MUTES } else { ENDED },
+        rank: if silence.ends_at > now { RANK_ACTIVE_SILENCE } else { RANK_EXPIRED_SILENCE },
         name: xxh64(silence.id.0.as_bytes()),
         version: times.iter().fold(0, |seed, n| xxh64_seeded(&n.to_le_bytes(), seed)),
         changed_at: silence.updated_at,
-        record: Known::Silence(silence, expires_at),
+        record: StateRecord::Silence(silence, expires_at),
     }
 }
 
 impl Records {
-    /// Decodes the records of one key. Records of an unknown key are ignored; a record that cannot
-    /// be used is left out, and the first error is kept.
+    /// Decodes the records of one state key. Records of an unknown key are ignored; an invalid
+    /// record is skipped, and the first error is kept.
     pub fn decode(key: &str, data: &[u8]) -> Self {
         let mut records = Self::default();
         match key {
             NFLOG => {
-                // Where a large list grows, the allocator may copy it while others wait for memory.
+                // Growing a large vector may copy it while other threads wait for the allocator.
                 records.nflog.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::nflog_records(data) {
                     match record.map_err(|e| e.to_string()).and_then(|record| {
@@ -163,8 +164,8 @@ impl Records {
                     }
                 }
             }
-            LEASES => match Claim::decode_all(data) {
-                Ok(claims) => records.claims = claims,
+            LEASES => match LeaseMessage::decode_all(data) {
+                Ok(leases) => records.leases = leases,
                 Err(error) => records.note(error),
             },
             _ => {}
@@ -172,7 +173,7 @@ impl Records {
         records
     }
 
-    /// Puts entries into the order of the log, where each is then found near the one before.
+    /// Sorts the entries in log order, so that consecutive lookups are close to each other.
     pub(crate) fn sorted(mut self) -> Self {
         self.nflog.make_contiguous().sort_by(|(a, _), (b, _)| a.cmp(b));
         self
@@ -185,17 +186,17 @@ impl Records {
 
 /// Encodes an entry of the log.
 pub(super) fn encode_entry(log: &nflog::Log, key: &nflog::Key) -> Option<Vec<u8>> {
-    Some(encoded(&Known::Sent(key, log.get(key)?)))
+    Some(encoded(&StateRecord::Sent(key, log.get(key)?)))
 }
 
 /// Encodes a silence.
 pub(super) fn encode_silence(silences: &Silences, id: &silence::Id) -> Option<Vec<u8>> {
     let table = silences.table();
     let silence = table.get(&id.0)?;
-    Some(encoded(&Known::Silence(silence, silences.expires_at(silence))))
+    Some(encoded(&StateRecord::Silence(silence, silences.expires_at(silence))))
 }
 
-fn encoded(record: &Known<'_>) -> Vec<u8> {
+fn encoded(record: &StateRecord<'_>) -> Vec<u8> {
     let mut bytes = Vec::new();
     record.encode(&mut bytes);
     bytes

@@ -10,9 +10,9 @@ use alloc::{
 use super::{
     Node, Output,
     dispatcher::{self, Dispatcher},
-    happened::Happened,
     notification_log::Change,
-    notifier::{Abandoned, Claim, Context, LEASES, NO_FLIGHT, Notifier, Report},
+    notifier::{Abandoned, Context, LEASES, LeaseMessage, NO_FLUSH, Notifier, Report},
+    observation::Observation,
     state::State,
 };
 use crate::{
@@ -26,7 +26,7 @@ use crate::{
     time::{Instant, Now},
 };
 
-/// The components of the delivery path, and what they borrow.
+/// The components of the delivery path, and the state that they borrow.
 pub(super) struct Parts<'a> {
     pub(super) cx: Context<'a>,
     pub(super) dispatcher: &'a mut Dispatcher,
@@ -47,7 +47,7 @@ impl Node {
             scratch: &mut self.scratch.muting,
         };
         let (log, health, cluster) =
-            (&mut self.nflog, &self.watchers.health, self.cluster.as_ref());
+            (&mut self.nflog, &self.observers.health, self.cluster.as_ref());
         let cx = Context { state, log, health, cluster };
         Parts {
             cx,
@@ -73,11 +73,11 @@ impl Node {
     fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
         let config = self.config.clone();
         let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
-        // How late the tick is handled does not move the time that it stands for.
+        // Handling a tick late does not change its nominal time.
         let tick = now.wall - now.instant.since(tick);
         let state = &mut cx.state;
         let flush = dispatcher::select(state, cx.log, &config, id, tick);
-        let flight = Dispatcher::flight(state, cx.log, id, &flush);
+        let flight = Dispatcher::flush_record(state, cx.log, id, &flush);
         // An alert that expired during the downtime stops inhibiting when the warm-up ends.
         if now.instant < notifier.warm_up_ends()
             && flush.muted.iter().any(|(by, _)| *by == Suppressed::Inhibition)
@@ -95,12 +95,12 @@ impl Node {
         let (group_key, alerts, is_busy) =
             (group.key.clone(), group.members.len(), group.flight.is_some());
         if !flight.resolved.is_empty() {
-            self.remember_ends(now, &flight.resolved);
+            self.record_resolutions(now, &flight.resolved);
             self.note_running(now);
         }
-        self.report(now, &Happened::Muted { flush: &flush });
+        self.report(now, &Observation::Muted { flush: &flush });
         let left = flush.alerts.len();
-        self.report(now, &Happened::Flushed { group_key: &group_key, receiver, alerts, left });
+        self.report(now, &Observation::Flushed { group_key: &group_key, receiver, alerts, left });
         events.into_iter().for_each(|event| self.log(event));
 
         let Some(mut submission) = submission else {
@@ -112,13 +112,13 @@ impl Node {
             }
             if !is_busy {
                 let landed = self.groups.settle(now.instant, flight, &self.alerts);
-                self.on_landed(now, None, &landed);
+                self.on_flush_ended(now, None, &landed);
             }
             return;
         };
         if !is_busy {
             let (flight, notification) = (self.groups.take_off(flight), &submission.notification);
-            self.report(now, &Happened::TookOff { flight, flush: &flush, notification });
+            self.report(now, &Observation::FlushStarted { flight, flush: &flush, notification });
             submission.flight = flight;
         }
         for integration in integrations {
@@ -129,7 +129,7 @@ impl Node {
         }
     }
 
-    /// Carries out what the notifier wants, until it wants nothing more.
+    /// Polls the notifier and executes its reports until none is left.
     pub(super) fn pump(&mut self, now: Now) {
         while self.regrouping.is_none() {
             let Parts { mut cx, notifier, ids, .. } = self.parts(now);
@@ -139,20 +139,20 @@ impl Node {
                 None => return,
                 Some(Report::Effect(effect)) => self.carry_out(now, effect),
                 Some(Report::LookedUp(is_known)) => {
-                    self.report(now, &Happened::LookedUp { is_known })
+                    self.report(now, &Observation::LookedUp { is_known })
                 }
                 Some(Report::Decided(id, decision)) => {
-                    self.report(now, &Happened::Decided(id, decision))
+                    self.report(now, &Observation::Decided(id, decision))
                 }
                 Some(Report::Delayed(id, wait)) => {
-                    self.report(now, &Happened::Delayed(id, wait));
+                    self.report(now, &Observation::Delayed(id, wait));
                     if wait.is_receiver() {
-                        self.remember_throttled(now, id);
+                        self.record_throttled(now, id);
                     }
                 }
-                Some(Report::Settled(key)) => self.report(now, &Happened::Settled(&key)),
+                Some(Report::Settled(key)) => self.report(now, &Observation::Settled(&key)),
                 Some(Report::Abandoned(abandoned)) => self.abandon(now, &abandoned),
-                Some(Report::Claim(claim)) => self.gossip_claim(now, &claim),
+                Some(Report::GossipLease(lease)) => self.gossip_lease(now, &lease),
             }
         }
     }
@@ -162,14 +162,14 @@ impl Node {
         while let Some((key, change)) = self.nflog.poll() {
             let record = self.nflog.record(&key);
             if let Change::Pending(Some(delivery)) = change {
-                if let Some(write) = self.disk.note_intent(now.instant, &key, &record) {
+                if let Some(write) = self.storage.note_intent(now.instant, &key, &record) {
                     self.notifier.deliveries_mut().set_intent_write(delivery, write);
                 }
                 continue;
             }
             let urgency =
                 if change == Change::Pending(None) { Urgency::Soon } else { Urgency::Promised };
-            self.disk.note(now.instant, &Record::Log(Cow::Borrowed(&key), record), urgency);
+            self.storage.note(now.instant, &Record::Log(Cow::Borrowed(&key), record), urgency);
             if change == Change::Shared {
                 self.gossip_log(now, &key);
             }
@@ -177,37 +177,37 @@ impl Node {
     }
 
     pub(super) fn abandon(&mut self, now: Now, abandoned: &Abandoned) {
-        self.report(now, &Happened::Abandoned(abandoned));
-        self.remember_abandoned(now, abandoned);
+        self.report(now, &Observation::Abandoned(abandoned));
+        self.record_abandoned(now, abandoned);
     }
 
     /// Announces a batch of the leases that are due.
     pub(super) fn announce_leases(&mut self, now: Now) {
-        for _ in 0..self.chores.timers() {
+        for _ in 0..self.tasks.timers() {
             let Parts { cx, notifier, .. } = self.parts(now);
-            let Some(claim) = notifier.next_claim(&cx) else { break };
-            claim.inspect(|claim| self.gossip_claim(now, claim));
+            let Some(lease) = notifier.next_announcement(&cx) else { break };
+            lease.inspect(|lease| self.gossip_lease(now, lease));
         }
     }
 
-    fn gossip_claim(&mut self, now: Now, claim: &Claim) {
-        let bytes = postcard::to_allocvec(claim).expect("plain data encodes");
-        let name = claim.key().to_string();
+    fn gossip_lease(&mut self, now: Now, lease: &LeaseMessage) {
+        let bytes = postcard::to_allocvec(lease).expect("plain data encodes");
+        let name = lease.key().to_string();
         self.with_cluster(now, |cluster, at| cluster.broadcast(at, LEASES, name.as_bytes(), bytes));
     }
 
     fn carry_out(&mut self, now: Now, effect: Effect) {
         match effect {
             Effect::Attempted(attempted) => {
-                self.report(now, &Happened::Attempted(&attempted));
-                self.remember_attempt(now, &attempted);
+                self.report(now, &Observation::Attempted(&attempted));
+                self.record_attempt(now, &attempted);
             }
             Effect::Cancel(id) => {
-                self.report(now, &Happened::Canceled(id));
+                self.report(now, &Observation::Canceled(id));
                 self.outputs.push_back(Output::Cancel(id));
             }
-            Effect::Decide(id) => self.decide_drill(now, id),
-            Effect::Finished(finished) if self.drills.has(finished.id) => {
+            Effect::Decide(id) => self.decide_receiver_test(now, id),
+            Effect::Finished(finished) if self.receiver_tests.has(finished.id) => {
                 self.end_test(now, &finished)
             }
             Effect::Finished(finished) => self.on_finished(now, &finished),
@@ -239,10 +239,10 @@ impl Node {
                 }
             }
         }
-        self.report(now, &Happened::Finished(finished));
-        self.remember_told(now, finished);
+        self.report(now, &Observation::Finished(finished));
+        self.record_notification(now, finished);
         match finished.failure() {
-            Some(err) if plan.flight == NO_FLIGHT => {
+            Some(err) if plan.flight == NO_FLUSH => {
                 self.log(Event::NotifyFailed {
                     group_key: notification.group_key.clone(),
                     num_alerts: alerts,
@@ -256,13 +256,13 @@ impl Node {
     /// Records that one integration is done with a flush, which ends after the last one.
     fn end_delivery(&mut self, now: Now, flight: FlightId, error: Option<String>) {
         if let Some(landed) = self.groups.delivered(now.instant, flight, error, &self.alerts) {
-            self.on_landed(now, Some(flight), &landed);
+            self.on_flush_ended(now, Some(flight), &landed);
         }
     }
 
-    fn on_landed(&mut self, now: Now, flight: Option<FlightId>, landed: &Landed) {
-        self.report(now, &Happened::Landed(flight, landed));
-        self.remember_kept(now, landed);
+    fn on_flush_ended(&mut self, now: Now, flight: Option<FlightId>, landed: &Landed) {
+        self.report(now, &Observation::FlushEnded(flight, landed));
+        self.record_retained(now, landed);
         for &id in &landed.left {
             if let Some(entry) = self.alerts.get_mut(id) {
                 entry.groups -= 1;

@@ -1,5 +1,4 @@
-//! Nodes that go on from what a view shows, apart from the one it comes from: for questions about
-//! what would be.
+//! Forks: independent nodes that continue from a view, for forecasts and dry runs.
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -20,13 +19,13 @@ use crate::{
 };
 
 impl Node {
-    /// Makes a node of a view, alone and with nothing on its way. `config` is the one of the view,
-    /// as far as it decides who is told what.
+    /// Creates a node from a view, without a cluster or deliveries in flight. `config` must match
+    /// the view's configuration in everything that affects notification decisions.
     pub(crate) fn fork(view: &View, options: Arc<Options>, config: Arc<Config>) -> Self {
         Self::fork_with(view, options, config, Groups::default())
     }
 
-    /// As [`fork`](Self::fork), with an empty table of groups that says how they wait.
+    /// Like [`fork`](Self::fork), with an empty group table that carries the start delay.
     pub(super) fn fork_with(
         view: &View,
         options: Arc<Options>,
@@ -48,14 +47,14 @@ impl Node {
         node.silences.set_table(view.silences.clone());
         node.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
         node.nflog = NotificationLog::new(view.nflog.clone(), node.options.data_retention);
-        node.watch_silences(view.at);
+        node.track_silences(view.at);
         for id in view.routed..node.alerts.end() {
-            node.route_anew(AlertId(id));
+            node.reroute_alert(AlertId(id));
         }
         node
     }
 
-    /// Makes a fork owe the alerts that the node of its view owes.
+    /// Copies the owed alerts of the view's node to a fork.
     pub(crate) fn adopt_pending(&mut self, view: &View) {
         self.nflog.adopt_pending(view.trail.outlook.pending.clone());
     }
@@ -102,7 +101,7 @@ impl Node {
         self.pump(now);
     }
 
-    /// Lets every group flush now.
+    /// Schedules an immediate flush of every group.
     pub(crate) fn look_after_all(&mut self, now: Now) {
         let groups: Vec<GroupId> = self.groups.iter().map(|(id, _)| id).collect();
         for id in groups {
@@ -110,7 +109,7 @@ impl Node {
         }
     }
 
-    /// Says what another configuration would make of the groups.
+    /// Returns how another configuration would change the groups.
     pub(crate) fn compare_groups(&self, config: &Config) -> Change {
         let alerts = self.alerts.iter().filter(|(_, entry)| entry.groups > 0);
         let mut routes: Vec<(AlertId, Arc<[RouteId]>)> = Vec::with_capacity(self.alerts.len());

@@ -1,4 +1,4 @@
-//! The cluster: records go out, records come in, and a full state is given to who asks for it.
+//! Cluster integration: broadcasts and merges records, and serves the full state on request.
 
 use alloc::{
     boxed::Box,
@@ -8,9 +8,9 @@ use alloc::{
 
 use super::{
     Node, Output, Work,
-    chores::Chore,
     exchange::{FullState, NFLOG, Records, SILENCES, encode_entry, encode_silence},
     notifier,
+    tasks::Task,
 };
 use crate::{
     cluster::{Cluster, Effect, Source},
@@ -22,24 +22,24 @@ use crate::{
 };
 
 impl Node {
-    /// Looks for the peers. Nothing is told until the cluster has settled.
+    /// Joins the cluster. No notification is sent until it has settled.
     pub(super) fn enter_cluster(&mut self, now: Now) {
         self.notifier.await_cluster();
-        self.watchers.metrics.set_cluster_enabled(true);
+        self.observers.metrics.set_cluster_enabled(true);
         for key in [NFLOG, SILENCES] {
-            self.watchers.metrics.gossip.add_state(key);
+            self.observers.metrics.gossip.add_state(key);
             self.with_cluster(now, |cluster, _| cluster.add_state(key));
         }
         self.with_cluster(now, |cluster, _| cluster.set_inline_max(GOSSIP_INLINE_BYTES_MAX));
         self.with_cluster(now, Cluster::join);
     }
 
-    /// Tells whether there is anybody else to tell, or will be.
-    pub(super) fn has_company(&self) -> bool {
+    /// Returns whether there are peers, or will be.
+    pub(super) fn has_peers(&self) -> bool {
         self.cluster.as_ref().is_some_and(Cluster::has_company)
     }
 
-    /// Calls the cluster, where there is one, and does what it wants.
+    /// Calls the cluster, if there is one, and executes its effects.
     pub(super) fn with_cluster(&mut self, now: Now, call: impl FnOnce(&mut Cluster, Instant)) {
         if let Some(cluster) = &mut self.cluster {
             call(cluster, now.instant);
@@ -47,42 +47,41 @@ impl Node {
         }
     }
 
-    /// Tells the peers what the log learned.
+    /// Gossips a notification log entry.
     pub(super) fn gossip_log(&mut self, now: Now, key: &nflog::Key) {
         if self.cluster.is_none() {
             return;
         }
         let Some(bytes) = encode_entry(self.nflog(), key) else { return };
         if self.cluster.as_ref().is_some_and(|cluster| cluster.member_count() > 1) {
-            self.watchers.metrics.nflog.record_propagated();
+            self.observers.metrics.nflog.record_propagated();
         }
         let name = key.to_string();
         self.with_cluster(now, |cluster, at| cluster.broadcast(at, NFLOG, name.as_bytes(), bytes));
     }
 
-    /// Tells the peers what became of a silence.
+    /// Gossips the current version of a silence.
     pub(super) fn gossip_silence(&mut self, now: Now, id: &silence::Id) {
         if self.cluster.is_none() {
             return;
         }
         let Some(bytes) = encode_silence(&self.silences, id) else { return };
         if self.cluster.as_ref().is_some_and(|cluster| cluster.member_count() > 1) {
-            self.watchers.metrics.silences.store.record_propagated();
+            self.observers.metrics.silences.store.record_propagated();
         }
         let name = id.0.as_bytes();
         self.with_cluster(now, |cluster, at| cluster.broadcast(at, SILENCES, name, bytes));
     }
 
-    /// Merges a helping of what a peer told, and passes on what was new in it. Returns what is
-    /// left.
+    /// Merges one batch of a peer's records and relays the new ones. Returns the remaining records.
     pub(super) fn merge_some(
         &mut self,
         now: Now,
         mut records: Records,
         source: Source,
-        helping: usize,
+        batch_size: usize,
     ) -> Option<Records> {
-        for _ in 0..helping {
+        for _ in 0..batch_size {
             if let Some((key, entry)) = records.nflog.pop_front() {
                 self.merge_entry(now, key, entry, source);
             } else if let Some(silence) = records.silences.pop_front() {
@@ -101,10 +100,10 @@ impl Node {
             return;
         }
         let replaced_at = self.nflog.get(&key).map(|it| it.timestamp);
-        let copy = self.watchers.history.is_some().then(|| entry.clone());
+        let copy = self.observers.history.is_some().then(|| entry.clone());
         let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
         if has_won {
-            copy.into_iter().for_each(|copy| self.remember_peer(now, &key, copy, replaced_at));
+            copy.into_iter().for_each(|copy| self.record_peer(now, &key, copy, replaced_at));
             self.notifier.on_peer_entry(now.instant, &key);
             self.relay_log(now, &key, source);
         }
@@ -117,18 +116,18 @@ impl Node {
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) {
         let id = silence.id.clone();
         if self.silences.merge(now.wall, silence) {
-            self.watch_silence(&id);
-            self.disk.note_silence(now.instant, &self.silences, &id);
+            self.track_silence(&id);
+            self.storage.note_silence(now.instant, &self.silences, &id);
             self.relay_silence(now, &id, source);
-            self.remember_silence(now, &id);
-            self.tell_unheeded(&id);
+            self.record_silence(now, &id);
+            self.warn_if_ignored(&id);
         }
     }
 
-    /// Takes what comes after the records that are merged one by one.
+    /// Handles the leases and the decoding error, which follow the individually merged records.
     fn end_records(&mut self, now: Now, records: Records) {
-        for claim in records.claims {
-            self.notifier.on_claim(now.instant, claim, &self.nflog);
+        for lease in records.leases {
+            self.notifier.on_peer_lease(now.instant, lease, &self.nflog);
         }
         if let Some(err) = records.error {
             self.with_cluster(now, |cluster, _| cluster.refuse_records(err));
@@ -149,19 +148,19 @@ impl Node {
                 Effect::WantState(stream) => self.encode_state(now, stream),
                 Effect::Joined(_) | Effect::Updated(_) => {}
                 Effect::Left(_) => self.notifier.reconsider(now.instant),
-                // What the peers told meanwhile may have ended here before.
+                // Alerts that peers notified in the meantime may already have resolved here.
                 Effect::Settled => {
-                    self.begin_chore(now, Chore::Recall { next: 0, opens: true });
+                    self.begin_task(now, Task::Recall { next: 0, settles: true });
                 }
                 Effect::Departed(_) => self.on_departed(),
                 Effect::Pinged { peer, rtt } => {
-                    self.watchers.metrics.gossip.record_ping(&peer, rtt.as_secs_f64());
+                    self.observers.metrics.gossip.record_ping(&peer, rtt.as_secs_f64());
                 }
                 Effect::Delivered { key, took } => {
-                    self.watchers.metrics.gossip.record_delivered(key, took.as_secs_f64());
+                    self.observers.metrics.gossip.record_delivered(key, took.as_secs_f64());
                 }
                 Effect::Log(event) => {
-                    self.remember_member(now, &event);
+                    self.record_member(now, &event);
                     self.log(event);
                 }
             }
@@ -173,7 +172,7 @@ impl Node {
         }
     }
 
-    /// Decodes at once what is small, and elsewhere what is not.
+    /// Decodes a small message inline and a large one on a worker.
     fn merge(&mut self, now: Now, key: String, data: Vec<u8>, source: Source) {
         if data.len() <= GOSSIP_INLINE_BYTES_MAX {
             let records = Records::decode(&key, &data);
@@ -223,7 +222,8 @@ impl Node {
         self.with_cluster(now, |cluster, at| cluster.relay(at, SILENCES, name, bytes, source));
     }
 
-    /// Everybody gets what came on a stream without this node's help.
+    /// Supersedes the queued gossip of a record that arrived on a stream. Every member gets such a
+    /// record without this node relaying it.
     fn supersede(&mut self, now: Now, key: &'static str, record: &[u8]) {
         self.with_cluster(now, |cluster, at| cluster.supersede(at, key, record));
     }

@@ -1,8 +1,8 @@
-//! History: what happened goes into small files of the data directory, which are kept for a while.
+//! Records history in small files in the data directory, which are kept for the retention period.
 //! See [`crate::history`].
 //!
-//! The owner takes notes. Now and then a worker gets them together with the writer, and gives that
-//! back with bytes for the disk. No more than one computation and one write are under way.
+//! The event loop only collects notes. Periodically it passes them, with the writer, to a worker,
+//! which returns the writer and the encoded bytes. At most one job and one write are in flight.
 
 mod packing;
 mod peer;
@@ -11,7 +11,7 @@ mod record;
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use self::packing::{Note, Noted, Opening};
+use self::packing::{InitialState, Note, NoteKind};
 pub use self::packing::{Packed, Packing};
 use super::{Node, Output, Work};
 use crate::{
@@ -32,76 +32,76 @@ use crate::{
     view,
 };
 
-/// What tells the writes of history from those of the event recorder.
-const OWN: u64 = 1 << 63;
+/// The id bit that distinguishes history writes from those of the event recorder.
+const HISTORY_ID_BIT: u64 = 1 << 63;
 
-/// Microseconds by which the clocks may drift apart before that counts as a clock that was set.
-const CLOCK_SET: u64 = 500_000;
+/// A larger change of the clock offset, in microseconds, counts as a wall clock jump.
+const CLOCK_JUMP_MIN: u64 = 500_000;
 
-/// Notes that weigh no more are packed by the owner itself.
-const LIGHT: usize = 8;
+/// Notes up to this total weight are encoded on the event loop.
+const LIGHT_WEIGHT_MAX: usize = 8;
 
-const NOTES_PER_PIECE: usize = 256;
+const NOTES_PER_CHUNK: usize = 256;
 
-/// After so long without a record, the next turn records that the server is running. That narrows
-/// the gap of a crash, and wakes no idle server.
+/// After this long without a record, the next turn records that the server is running. That narrows
+/// the gap that a crash leaves, without waking an idle server.
 const ALIVE_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The history of a node.
 #[derive(Debug)]
 pub(super) struct History {
-    /// What happened since the last notes were packed. In pieces, since they may become many while
-    /// the worker has something else to do, and to move them all would take long.
+    /// The notes since the last encoding job. They are chunked because many can accumulate while
+    /// the worker is busy, and reallocating them all would be slow.
     notes: Vec<Vec<Note>>,
-    /// How much that is.
+    /// The total weight of the notes.
     weight: usize,
-    /// Until when notes may wait to be packed.
+    /// When the notes must be encoded.
     due: Option<Instant>,
-    /// How far the wall clock is ahead of the one that nobody sets, in microseconds.
-    ahead: i64,
+    /// The wall clock minus the monotonic clock, in microseconds.
+    clock_offset: i64,
     packer: Packer,
-    folder: Arc<str>,
+    directory: Arc<str>,
     retention: Duration,
     size_max: u64,
-    /// The files that are there, the one that is written last.
+    /// The existing files; the last one is being written.
     files: VecDeque<HistoryFile>,
-    /// What is packed for them, by their numbers, and not written yet.
+    /// Encoded blocks that are not written yet, with their file numbers.
     packed: VecDeque<(u64, Vec<u8>)>,
     ids: Counter,
     busy: Option<RecordId>,
     /// The number of the file that was written last.
     written: u64,
-    /// Until when nothing is written, since that failed. A new file begins then.
+    /// Until when writing is paused after a failure. A new file is started then.
     paused_until: Option<Instant>,
     is_failing: bool,
-    /// Bytes with which the last file began.
-    opening: u64,
-    /// Bytes that came after them.
-    news: u64,
-    /// Whether there is a file of this run.
+    /// The size of the initial state in the last file.
+    initial_bytes: u64,
+    /// The bytes that were appended after the initial state.
+    appended_bytes: u64,
+    /// Whether this run has started a file.
     has_begun: bool,
-    /// Whether a new file is to begin.
+    /// Whether a new file must be started.
     is_due: bool,
     /// Whether notes were dropped since the last file began.
     has_gap: bool,
     /// When the last note was taken.
     noted_at: Instant,
-    /// How long the attempt took that ended last.
+    /// The duration of the last finished delivery attempt.
     last_attempt: Duration,
-    /// What the node was restored from, until the first file begins.
+    /// The state that the node was restored from, kept until the first file is started.
     restored: Option<Box<Saved>>,
 }
 
-/// Where the writer is.
+/// The writer, or the job that currently owns it.
 #[derive(Debug)]
 enum Packer {
-    Here(Box<Writer>),
-    /// With a computation.
-    Away(WorkId),
+    Idle(Box<Writer>),
+    /// A worker has the writer.
+    Busy(WorkId),
 }
 
 impl History {
-    /// Makes the history of a node; `None` where none is kept.
+    /// Creates the history of a node. Returns `None` if history is disabled.
     pub(super) fn new(now: Instant, options: &Options, saved: &Saved) -> Option<Self> {
         let files = saved.history.clone().filter(|_| !options.history_retention.is_zero())?;
         if options.history_size_max == 0 {
@@ -122,9 +122,9 @@ impl History {
             notes: Vec::new(),
             weight: 0,
             due: None,
-            ahead: 0,
-            packer: Packer::Here(Box::default()),
-            folder: options.storage_path.trim_end_matches('/').into(),
+            clock_offset: 0,
+            packer: Packer::Idle(Box::default()),
+            directory: options.storage_path.trim_end_matches('/').into(),
             retention: options.history_retention,
             size_max: options.history_size_max,
             files: files.into(),
@@ -134,8 +134,8 @@ impl History {
             written,
             paused_until: None,
             is_failing: false,
-            opening: 0,
-            news: 0,
+            initial_bytes: 0,
+            appended_bytes: 0,
             has_begun: false,
             is_due: true,
             has_gap: false,
@@ -145,22 +145,22 @@ impl History {
         })
     }
 
-    /// Tells whether a write is one of history.
+    /// Returns whether a write belongs to history.
     pub(super) fn owns(id: RecordId) -> bool {
-        id.0 & OWN != 0
+        id.0 & HISTORY_ID_BIT != 0
     }
 
     pub(super) fn is_idle(&self) -> bool {
         let is_written = self.notes.is_empty() && self.packed.is_empty();
-        let is_packed = matches!(self.packer, Packer::Here(_));
+        let is_packed = matches!(self.packer, Packer::Idle(_));
         self.busy.is_none() && is_packed && (is_written || self.paused_until.is_some())
     }
 
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let at = match (self.paused_until, &self.packer) {
             (Some(until), _) => until,
-            (None, Packer::Here(_)) => self.due?,
-            (None, Packer::Away(_)) => return None,
+            (None, Packer::Idle(_)) => self.due?,
+            (None, Packer::Busy(_)) => return None,
         };
         Some(Deadline { at, reason: Reason::Event })
     }
@@ -171,50 +171,50 @@ impl History {
     }
 
     fn note_detail(&mut self, now: Now, detail: Detail) {
-        self.note(now, Noted::Detail(Box::new(detail)));
+        self.note(now, NoteKind::Detail(Box::new(detail)));
     }
 
-    /// Notes something, unless nothing is written.
-    fn note(&mut self, now: Now, what: Noted) {
-        self.note_late(now, Duration::ZERO, what);
+    /// Adds a note, unless writing is paused.
+    fn note(&mut self, now: Now, kind: NoteKind) {
+        self.note_late(now, Duration::ZERO, kind);
     }
 
-    /// As [`note`](Self::note), before a group whose turn had come so long ago: what is there is
-    /// taken before what is due.
-    fn note_late(&mut self, now: Now, late: Duration, what: Noted) {
-        let ahead = ahead(now);
-        if ahead.abs_diff(self.ahead) > CLOCK_SET {
-            let what = Noted::ClockSet(ahead - self.ahead);
-            self.push(now.instant, Note { at: now.wall, late: Duration::ZERO, what });
-            self.ahead = ahead;
+    /// Like [`note`](Self::note), for an input that is handled before a flush that is overdue by
+    /// `late`. The event loop handles inputs before timers.
+    fn note_late(&mut self, now: Now, late: Duration, kind: NoteKind) {
+        let clock_offset = clock_offset(now);
+        if clock_offset.abs_diff(self.clock_offset) > CLOCK_JUMP_MIN {
+            let kind = NoteKind::ClockSet(clock_offset - self.clock_offset);
+            self.push(now.instant, Note { at: now.wall, late: Duration::ZERO, kind });
+            self.clock_offset = clock_offset;
         }
-        self.push(now.instant, Note { at: now.wall, late, what });
+        self.push(now.instant, Note { at: now.wall, late, kind });
     }
 
     fn push(&mut self, now: Instant, note: Note) {
         self.noted_at = now;
         if self.paused_until.is_none() {
             self.due.get_or_insert(now + HISTORY_WAIT);
-            self.weight += note.what.weight();
-            match self.notes.last_mut().filter(|piece| piece.len() < NOTES_PER_PIECE) {
-                Some(piece) => piece.push(note),
+            self.weight += note.kind.weight();
+            match self.notes.last_mut().filter(|chunk| chunk.len() < NOTES_PER_CHUNK) {
+                Some(chunk) => chunk.push(note),
                 None => {
-                    let mut piece = Vec::with_capacity(NOTES_PER_PIECE);
-                    piece.push(note);
-                    self.notes.push(piece);
+                    let mut chunk = Vec::with_capacity(NOTES_PER_CHUNK);
+                    chunk.push(note);
+                    self.notes.push(chunk);
                 }
             }
         }
     }
 
-    /// Takes what was noted.
+    /// Takes the collected notes.
     fn take_notes(&mut self) -> Vec<Vec<Note>> {
         self.due = None;
         self.weight = 0;
         core::mem::take(&mut self.notes)
     }
 
-    /// Writes nothing for a while.
+    /// Discards the unwritten data and pauses writing.
     fn pause(&mut self, now: Instant) {
         self.paused_until = Some(now + HISTORY_PAUSE);
         self.has_gap = true;
@@ -222,35 +222,35 @@ impl History {
         self.packed.clear();
     }
 
-    /// Takes what a computation made of notes.
+    /// Takes the result of an encoding job.
     fn take_packed(&mut self, packed: Packed) {
         let Packed { writer, block, file } = packed;
-        self.packer = Packer::Here(writer);
+        self.packer = Packer::Idle(writer);
         if self.paused_until.is_some() {
             return;
         }
         if !block.is_empty() {
-            self.news += block.len() as u64;
+            self.appended_bytes += block.len() as u64;
             self.packed.push_back((self.number(), block));
         }
         if let Some((began, bytes)) = file {
-            (self.opening, self.news) = (bytes.len() as u64, 0);
+            (self.initial_bytes, self.appended_bytes) = (bytes.len() as u64, 0);
             let number = self.number() + 1;
             self.files.push_back(HistoryFile { number, bytes: 0, began });
             self.packed.push_back((number, bytes));
         }
     }
 
-    /// Tells whether the file that is written has had enough.
+    /// Returns whether the current file is due for rotation.
     fn is_full(&self, now: Timestamp) -> bool {
         let Some(file) = self.files.back() else { return true };
         let age = Duration::from_micros(u64::try_from(now.as_micros() - file.began).unwrap_or(0));
-        // A file that began with a lot gets as much to say of what came then.
-        self.news > self.opening.max(HISTORY_FILE_BYTES) || age > HISTORY_FILE_LASTS
+        // A file with a large initial state may hold as many bytes of later events.
+        self.appended_bytes > self.initial_bytes.max(HISTORY_FILE_BYTES) || age > HISTORY_FILE_LASTS
     }
 
-    /// Returns the files to remove: what is too old, and what there is no room for. One to which
-    /// something is still to be written stays.
+    /// Returns the files to remove because they exceed the retention or the size limit. A file with
+    /// pending writes is kept.
     fn sweep(&mut self, now: Timestamp, size_max: u64) -> Vec<u64> {
         let oldest = (now - self.retention).as_micros();
         let mut size: u64 = self.files.iter().map(|file| file.bytes).sum();
@@ -272,10 +272,10 @@ impl History {
     }
 
     fn path_of(&self, number: u64) -> Arc<str> {
-        format!("{}/{}", self.folder, file_name(number)).into()
+        format!("{}/{}", self.directory, file_name(number)).into()
     }
 
-    /// Returns how much there is.
+    /// Returns the size and start time of the stored history.
     pub(super) fn size(&self) -> view::disk::History {
         let since = self.files.front().map_or(0, |first| first.began);
         view::disk::History {
@@ -285,25 +285,26 @@ impl History {
         }
     }
 
-    /// Returns the files that say what happened since a time: their names, paths and sizes.
+    /// Returns the names, paths and sizes of the files that cover the time from `since` on.
     pub(super) fn files_since(&self, since: Timestamp) -> Vec<(String, Arc<str>, u64)> {
         let us = since.as_micros();
-        // The file that had begun before says how it was then.
+        // The last file that started earlier contains the state at that time.
         let first = self.files.iter().rposition(|file| file.began <= us).unwrap_or(0);
         let files = self.files.iter().skip(first).filter(|file| file.bytes > 0);
         files.map(|file| (file_name(file.number), self.path_of(file.number), file.bytes)).collect()
     }
 }
 
-/// Returns how far the wall clock is ahead of the one that nobody sets, in microseconds.
-fn ahead(now: Now) -> i64 {
+/// Returns the wall clock minus the monotonic clock, in microseconds.
+fn clock_offset(now: Now) -> i64 {
     now.wall.as_micros() - (now.instant.as_nanos() / 1000).cast_signed()
 }
 
 impl Node {
-    /// Gives history's room to what matters more, when that cannot be written.
-    pub(super) fn spare_disk(&mut self, now: Now) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Pauses history and removes old files, to make room after a journal or checkpoint write
+    /// failed.
+    pub(super) fn free_disk_space(&mut self, now: Now) {
+        let Some(history) = &mut self.observers.history else { return };
         if history.paused_until.is_some() {
             return;
         }
@@ -313,9 +314,9 @@ impl Node {
         self.outputs.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
     }
 
-    /// Has packed and written what has gathered, when enough has or its time has come.
-    pub(super) fn write_history(&mut self, now: Now, is_ending: bool) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Encodes and writes the notes, if enough have accumulated or they are due.
+    pub(super) fn write_history(&mut self, now: Now, is_shutting_down: bool) {
+        let Some(history) = &mut self.observers.history else { return };
         if let Some(until) = history.paused_until {
             if until > now.instant {
                 return;
@@ -323,66 +324,67 @@ impl Node {
             history.paused_until = None;
             history.is_due = true;
         }
-        if now.instant >= history.noted_at + ALIVE_INTERVAL && !is_ending {
+        if now.instant >= history.noted_at + ALIVE_INTERVAL && !is_shutting_down {
             history.note_detail(now, Detail::Alive);
         }
         self.write_packed(now);
-        self.pack_notes(now, is_ending);
+        self.pack_notes(now, is_shutting_down);
     }
 
-    /// Has a worker pack the notes.
-    fn pack_notes(&mut self, now: Now, is_ending: bool) {
-        let Some(history) = &mut self.watchers.history else { return };
-        let begins = history.is_due && !is_ending;
-        let is_wanted = is_ending && !history.notes.is_empty()
+    /// Starts a job that encodes the notes.
+    fn pack_notes(&mut self, now: Now, is_shutting_down: bool) {
+        let Some(history) = &mut self.observers.history else { return };
+        let begins = history.is_due && !is_shutting_down;
+        let is_wanted = is_shutting_down && !history.notes.is_empty()
             || history.weight >= HISTORY_NOTES
             || history.due.is_some_and(|due| due <= now.instant);
         if !begins && !is_wanted {
             return;
         }
-        let Packer::Here(writer) = &mut history.packer else { return };
+        let Packer::Idle(writer) = &mut history.packer else { return };
         let writer = core::mem::take(writer);
-        let is_light = !begins && history.weight <= LIGHT;
+        let is_light = !begins && history.weight <= LIGHT_WEIGHT_MAX;
         let mut notes = history.take_notes();
         if !history.has_begun || history.has_gap {
-            // The new file begins with their result, and the last one must not seem to go on.
+            // The new file starts with their result, and the previous file must not appear to
+            // continue.
             notes.clear();
         }
-        let opening = begins.then(|| self.open_history(now));
+        let initial_state = begins.then(|| self.open_history(now));
         let id = WorkId(self.ids.work.next());
-        if let Some(history) = &mut self.watchers.history {
-            history.packer = Packer::Away(id);
+        if let Some(history) = &mut self.observers.history {
+            history.packer = Packer::Busy(id);
         }
-        let job = Packing { writer, notes, opening, is_light };
+        let job = Packing { writer, notes, initial_state, is_light };
         self.outputs.push_back(Output::Work(id, Work::PackHistory(job.into())));
     }
 
-    /// Returns what a new file begins with.
-    fn open_history(&mut self, now: Now) -> Opening {
+    /// Returns the initial state of a new file.
+    fn open_history(&mut self, now: Now) -> InitialState {
         let (mut life, mut restored, mut is_after_gap) = (Life::Starts, None, false);
-        if let Some(history) = &mut self.watchers.history {
+        if let Some(history) = &mut self.observers.history {
             if core::mem::replace(&mut history.has_begun, true) {
                 life = Life::GoesOn;
             }
             history.is_due = false;
-            history.ahead = ahead(now);
+            history.clock_offset = clock_offset(now);
             (restored, is_after_gap) =
                 (history.restored.take(), core::mem::take(&mut history.has_gap));
         }
-        Opening { life, restored, is_after_gap, ..self.opening(now) }
+        InitialState { life, restored, is_after_gap, ..self.initial_state(now) }
     }
 
     /// Returns the state with which a file of this running process would begin now.
     pub(crate) fn history_state(&self, now: Now) -> Option<State> {
-        self.opening(now).state()
+        self.initial_state(now).state()
     }
 
-    fn opening(&self, now: Now) -> Opening {
+    fn initial_state(&self, now: Now) -> InitialState {
         // A very large server records only the alerts that fire or resolve later.
-        let (has_alerts, has_told) =
+        let (has_alerts, has_log) =
             (self.alerts.len() <= HISTORY_STATE_MAX, self.nflog().len() <= HISTORY_STATE_MAX);
         let members = self.cluster.iter().flat_map(|cluster| cluster.members());
-        Opening {
+        InitialState {
             now,
             life: Life::GoesOn,
             flags: self.options.recorded_flags(),
@@ -390,58 +392,58 @@ impl Node {
             members: members.map(|peer| peer.name).collect(),
             silences: self.silences.table(),
             alerts: has_alerts.then(|| self.alerts.snapshot()),
-            told: has_told.then(|| (self.nflog.clone(), self.groups.snapshot())),
-            extra_flushes: if has_told { self.groups.extra_flushes() } else { Vec::new() },
+            log_and_groups: has_log.then(|| (self.nflog.clone(), self.groups.snapshot())),
+            extra_flushes: if has_log { self.groups.extra_flushes() } else { Vec::new() },
             restored: None,
             awaits_cluster: !self.notifier.is_settled(),
             is_after_gap: false,
             started_at: self.started_at,
             crashed_after: self.downtime.unrecorded_since,
-            next_rounds: self.disk.schedule().next_rounds(),
+            next_rounds: self.storage.schedule().next_rounds(),
         }
     }
 
-    /// Takes what a worker made of notes.
+    /// Handles the result of an encoding job.
     pub(super) fn on_history_packed(&mut self, now: Now, packed: Packed) {
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         history.take_packed(packed);
         history.is_due |= history.has_begun && history.is_full(now.wall);
     }
 
-    /// Stops for a while when a worker has lost the writer; tells whether it did.
+    /// Pauses history if the job that panicked owned the writer. Returns whether it did.
     pub(super) fn on_history_lost(&mut self, now: Now, id: WorkId) -> bool {
-        let Some(history) = &mut self.watchers.history else { return false };
-        if !matches!(history.packer, Packer::Away(away) if away == id) {
+        let Some(history) = &mut self.observers.history else { return false };
+        if !matches!(history.packer, Packer::Busy(job) if job == id) {
             return false;
         }
-        history.packer = Packer::Here(Box::default());
+        history.packer = Packer::Idle(Box::default());
         history.pause(now.instant);
         true
     }
 
-    /// Has the next of what is packed written.
+    /// Starts the write of the next encoded block.
     fn write_packed(&mut self, now: Now) {
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         if history.busy.is_some() {
             return;
         }
         let Some((number, bytes)) = history.packed.pop_front() else { return };
         let file = history.files.iter_mut().find(|file| file.number == number);
-        let file = file.expect("it stays until all of it is written");
+        let file = file.expect("a file is kept until its blocks are written");
         file.bytes += bytes.len() as u64;
         if core::mem::replace(&mut history.written, number) != number {
             let gone = history.sweep(now.wall, history.size_max);
             self.outputs.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
         }
-        let id = RecordId(history.ids.next() | OWN);
+        let id = RecordId(history.ids.next() | HISTORY_ID_BIT);
         history.busy = Some(id);
         let path = history.path_of(number);
         self.outputs.push_back(Output::Record(id, Some(path), bytes));
     }
 
-    /// Takes how a write went.
+    /// Handles the result of a history write.
     pub(super) fn on_history_written(&mut self, now: Now, result: Result<(), String>) {
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         history.busy = None;
         let was_failing = core::mem::replace(&mut history.is_failing, result.is_err());
         if let Err(err) = result {

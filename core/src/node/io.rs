@@ -1,4 +1,4 @@
-//! Everything that can happen to a node, and everything it can ask for.
+//! The inputs and outputs of a node.
 
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 use core::{
@@ -27,41 +27,40 @@ use crate::{
     view::{View, compared::Comparison},
 };
 
-/// What happened.
+/// An event that the runtime passes to the node.
 #[derive(Debug)]
 pub enum Input {
-    /// The bytes of an [`Output::Append`] are in the file, and on disk where that was asked for; or
-    /// why they are not. Then nothing is known about them.
+    /// The result of an [`Output::Append`]: the bytes are written, and synced if that was
+    /// requested. After an error their state is unknown.
     Appended(AppendId, Result<(), String>),
-    /// A request wants something changed. Answered by exactly one [`Output::Reply`].
+    /// An API request that changes state. Exactly one [`Output::Reply`] responds to it.
     Call(CallId, api::Call),
-    /// A packet of gossip.
+    /// A gossip packet.
     Datagram {
         /// The sender's address.
         from: SocketAddr,
         /// The whole packet.
         bytes: Vec<u8>,
     },
-    /// The operator asks for a reload (SIGHUP). Answered in the log only.
+    /// The operator requests a reload (SIGHUP). The result is only logged.
     Hangup,
-    /// The files of an [`Output::Glob`], or why they could not be read or TLS not be made.
+    /// The files of an [`Output::Glob`], or the error from reading them or from setting up TLS.
     Globbed(ReadId, Result<Vec<TemplateFile>, String>),
-    /// The file of an [`Output::Read`], or why it could not be read.
+    /// The content of the file of an [`Output::Read`], or the read error.
     Read(ReadId, Result<Vec<u8>, String>),
-    /// The bytes of an [`Output::Record`] are in the file, or why they are not.
+    /// The result of an [`Output::Record`].
     Recorded(RecordId, Result<(), String>),
-    /// The addresses of an [`Output::Resolve`], or why there are none.
+    /// The addresses for an [`Output::Resolve`], or the lookup error.
     Resolved(ResolveId, Result<Vec<IpAddr>, String>),
-    /// The file of an [`Output::Save`] is on disk under its name, or why it is not.
+    /// The result of an [`Output::Save`]. On success the file is durable under its final name.
     Saved(SaveId, Result<(), String>),
-    /// A request of a client was answered. Told only while [`Output::Trace`] asks for it.
+    /// The server responded to a client request. Only sent while [`Output::Trace`] enables it.
     Served(Box<Served>),
-    /// How the exchange of an [`Output::Send`], the call of an [`Output::Grpc`], or the session of
-    /// an [`Output::Mail`] went.
+    /// The result of an [`Output::Send`], an [`Output::Grpc`] or an [`Output::Mail`].
     Sent(SendId, Result<Answer, SendError>),
-    /// The operator asks for an end (SIGTERM). Answered by [`Output::Stopped`].
+    /// The operator requests a shutdown (SIGTERM). It ends with [`Output::Stopped`].
     Shutdown,
-    /// News of a stream of gossip. The streams that peers open are numbered by
+    /// An event on a gossip stream. Streams that peers open get their ids from
     /// [`StreamId::accepted`].
     Stream(StreamId, StreamEvent),
     /// The deadline passed.
@@ -70,148 +69,149 @@ pub enum Input {
     Worked(WorkId, Done),
 }
 
-/// What to do.
+/// An action that the node asks the runtime to perform.
 #[derive(Debug)]
 pub enum Output {
-    /// Write bytes at a place of a journal file, sync the file where that is asked for, and the
-    /// directory where the file is new. At most one is under way, unless
+    /// Write bytes at an offset of a journal file. Sync the file if requested, and the directory if
+    /// the file is new. At most one append is in flight, unless
     /// [writes may overtake syncs](super::Node::let_writes_overtake_syncs).
     Append(Append),
-    /// Give up an exchange or a mail; its [`Input::Sent`] will be ignored.
+    /// Cancel an HTTP request or an email; its [`Input::Sent`] will be ignored.
     Cancel(SendId),
-    /// Send a packet of gossip. May be dropped when the socket is full.
+    /// Send a gossip packet. It may be dropped if the socket buffer is full.
     Datagram {
         /// The peer's address.
         to: SocketAddr,
         /// The whole packet.
         bytes: Vec<u8>,
     },
-    /// See whether everything is there that a configuration needs, and read all files that its
+    /// Check the resources that a configuration needs, and read all files that its template
     /// patterns match.
     Glob(ReadId, Box<Needs>),
-    /// Make a call: as [`Output::Mail`].
+    /// Make a gRPC call, in the same way as [`Output::Mail`].
     Grpc(SendId, Box<Call>, Instant),
     /// Write an event to the log.
     Log(Event),
-    /// Hand in a mail: hold the [`Dialogue`](crate::client::dialogue::Dialogue), and give up at the
-    /// instant. Answered by [`Input::Sent`] with its result.
+    /// Send an email: run the [`Dialogue`](crate::client::dialogue::Dialogue), with the instant as
+    /// its deadline. [`Input::Sent`] returns the result.
     Mail(SendId, Box<Session>, Instant),
     /// Read a whole file.
     Read(ReadId, Arc<str>),
-    /// Append bytes to a file outside of the data directory, which is made if it is not there; or
-    /// to the standard output. The file is looked up by its name each time: it may have been moved
-    /// away.
+    /// Append bytes to a file, which may be outside the data directory and is created if necessary,
+    /// or without a path to standard output. The file is opened by name each time, because it may
+    /// have been rotated.
     Record(RecordId, Option<Arc<str>>, Vec<u8>),
-    /// Look up the addresses of a host, or parse them where it is an address.
+    /// Resolve a host name, or parse it if it is an IP address.
     Resolve(ResolveId, String),
-    /// Answer a call.
+    /// Reply to a call.
     Reply(CallId, Reply),
-    /// Remove a file of the data directory. Not answered: one that stays is removed at the next
-    /// start.
+    /// Remove a file from the data directory. There is no result: a file that remains is removed at
+    /// the next start.
     Remove(String),
-    /// Replace a file of the data directory: write beside it, sync, rename, sync the directory.
+    /// Replace a file in the data directory atomically: write a temporary file, sync it, rename it,
+    /// and sync the directory.
     Save(SaveId, &'static str, Vec<u8>),
-    /// Deliver a request, and give up at the instant.
+    /// Send an HTTP request, with the instant as its deadline.
     Send(SendId, Box<Exchange>, Instant),
-    /// Open, write to or close a stream of gossip. Commands of one stream keep their order.
+    /// Open, write to or close a gossip stream. Commands of one stream keep their order.
     Stream(StreamId, StreamCommand),
-    /// The last output ever: nothing is pending, and the process may end.
+    /// The final output: nothing is pending, and the process may exit.
     Stopped,
-    /// From now on, tell of each request of a client that was answered, or do not any more.
+    /// Start or stop reporting each served client request with [`Input::Served`].
     Trace(bool),
     /// Run [`Work::run`] on any thread and feed its result back.
     Work(WorkId, Work),
 }
 
-/// A pure computation that takes too long for the owner of the node.
+/// A pure computation that may be too slow for the event loop.
 #[derive(Debug)]
 pub enum Work {
     /// Decode records that a peer sent.
     DecodeRecords {
         /// The key of their state.
         key: String,
-        /// The records.
+        /// The encoded records.
         data: Vec<u8>,
-        /// How they came.
+        /// How the records were received.
         source: Source,
     },
     /// Encode a checkpoint.
     EncodeCheckpoint(Box<Checkpoint>),
-    /// Free something large that nobody needs any more.
+    /// Drop a large value that is no longer needed.
     Free(Box<dyn Garbage>),
     /// Encode the state that a peer asked for.
     EncodeState(Box<FullState>),
-    /// Take the files with templates into a configuration.
+    /// Add the template files to a configuration.
     CompleteConfig {
-        /// The configuration without them.
+        /// The configuration without templates.
         config: Box<Config>,
-        /// The files.
+        /// The template files.
         files: Vec<TemplateFile>,
     },
     /// Parse and resolve a configuration file.
     LoadConfig {
         /// The file's content.
         text: Vec<u8>,
-        /// Modes and paths.
+        /// The flags, which determine the parsing modes and paths.
         options: Arc<Options>,
     },
-    /// Make blocks of what was noted for history.
+    /// Encode history notes into blocks.
     PackHistory(Box<Packing>),
-    /// Go on with what is done in parts.
+    /// Run the next part of a long job.
     Part(Box<dyn Part>),
-    /// Read a large message of a peer.
+    /// Decode a large message from a peer.
     ReadStream(Box<cluster::Unread>),
-    /// Find out which groups a reload makes of very many alerts.
+    /// Regroup a large number of alerts for a reload.
     Regroup(Box<Regroup>),
-    /// Say what a reload would change.
+    /// Compute the report of a reload dry run.
     Rehearse(Box<Rehearsal>),
-    /// One step of an attempt.
+    /// Run one step of a delivery attempt.
     Step(Box<StepWork>),
-    /// Begin to say what another configuration would have made of the past.
+    /// Start a what-if job, which replays history with another configuration.
     WhatIf(Box<WhatIf>),
 }
 
-/// Something large that is only good to be freed.
+/// A large value that is passed to a worker only to be dropped there.
 pub trait Garbage: fmt::Debug + Send {}
 
 impl<T: fmt::Debug + Send> Garbage for T {}
 
-/// Long work, done in parts so that it keeps nothing else waiting.
+/// A long job that runs in parts, so that it does not block other work.
 pub trait Part: fmt::Debug + Send {
-    /// Does the next part.
+    /// Runs the next part.
     fn go_on(self: Box<Self>) -> Parted;
 }
 
-/// How far long work has come.
+/// The progress of a long job after one part.
 #[derive(Debug)]
 pub enum Parted {
-    /// Its answer, or why there is none.
+    /// The job has finished, with this result or error.
     Ended(Result<Comparison, String>),
-    /// What is left, and how much is done, from 0 to 1.
+    /// The job continues: the completed fraction, from 0 to 1, and the remaining work.
     GoesOn(f64, Box<dyn Part>),
 }
 
-/// What is needed to say what another configuration would have made of the past.
+/// The input of a what-if job, which replays history with another configuration.
 #[derive(Debug)]
 pub struct WhatIf {
-    /// The files of history.
+    /// The names and contents of the history files.
     pub files: Vec<(String, Vec<u8>)>,
-    /// The other configuration.
+    /// The text of the other configuration.
     pub config: String,
-    /// Since when.
+    /// The start of the period.
     pub since: Timestamp,
-    /// Until when.
+    /// The end of the period.
     pub until: Timestamp,
     /// The flags of the server.
     pub options: Arc<Options>,
 }
 
-/// What is needed to say what a reload would change.
+/// The input of a reload dry run.
 #[derive(Debug)]
 pub struct Rehearsal {
-    /// The node as it is.
+    /// The current state of the node.
     pub view: Arc<View>,
-    /// Its flags.
+    /// The flags of the node.
     pub options: Arc<Options>,
     /// The new configuration.
     pub config: Box<Config>,
@@ -222,33 +222,33 @@ pub struct Rehearsal {
 pub enum Done {
     /// The checkpoint's bytes.
     Checkpoint(Vec<u8>),
-    /// The configuration, or what is wrong with it.
+    /// The configuration, or its errors.
     Config(Box<Result<Config, ConfigError>>),
-    /// What was large is free.
+    /// The value of a [`Work::Free`] was dropped.
     Freed,
-    /// What is to be written of history.
+    /// The encoded history data to write.
     HistoryPacked(Box<Packed>),
-    /// The job panicked; the text says where.
+    /// The job panicked; the message gives the location.
     Panicked(String),
-    /// How far long work has come.
+    /// The progress of a long job.
     Part(Parted),
     /// The peer's records.
     Records(Box<Records>, Source),
-    /// What a reload makes of everything.
+    /// The groups and the inhibition index for a new configuration.
     Regrouped(Box<Regrouped>),
-    /// What a reload would change, as JSON.
+    /// The report of a reload dry run, as JSON.
     Rehearsed(String),
     /// The state for a peer.
     State(EncodedState),
-    /// What the step asks for.
+    /// The result of a step of a delivery attempt.
     Step(Box<StepDone>),
-    /// What a large message of a peer says.
+    /// The decoded content of a large message from a peer.
     StreamRead(Box<cluster::Read>),
 }
 
 impl Work {
-    /// Tells whether the work takes some microseconds only, so that its owner had better do it
-    /// itself than hand it to another thread.
+    /// Returns whether the job takes only microseconds, so that running it on the event loop is
+    /// cheaper than passing it to another thread.
     pub fn is_light(&self) -> bool {
         match self {
             Self::Step(work) => work.is_light(),

@@ -1,8 +1,9 @@
-//! The notification log: what each integration was last notified of, and what is still owed to it.
+//! The notification log: the last notified state of each integration, and the alerts owed to it.
 //!
 //! Entries are shared with peers. An alert is *owed* from the flush that finds it due until it is
 //! delivered; that is local, and is stored with the entry so that it survives a restart. An alert
-//! is *unsure* (see [`crate::nflog::belief`]) if the receiver may or may not consider it firing.
+//! is *unconfirmed* (see [`crate::nflog::belief`]) if the receiver may or may not consider it
+//! firing.
 
 mod data;
 mod inherit;
@@ -34,11 +35,11 @@ use crate::{
     time::Timestamp,
 };
 
-/// The least time between the entries of two deliveries. Peers take a smaller step for the same
-/// entry with more unsure alerts.
+/// The minimum time between the entries of two deliveries. Peers treat a smaller step as the same
+/// entry with more unconfirmed alerts.
 const ENTRY_STEP: Duration = belief::SAME_WITHIN.saturating_mul(10);
 
-/// See the module.
+/// The log entries, the pending notifications, and the changes to journal and gossip.
 #[derive(Clone, Debug)]
 pub(super) struct NotificationLog {
     entries: nflog::Log,
@@ -47,14 +48,14 @@ pub(super) struct NotificationLog {
     changes: VecDeque<(Key, Change)>,
 }
 
-/// What changed under a key, for the journal and for peers.
+/// The kind of change under a key, for the journal and for peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Change {
-    /// The entry; peers are to get it too.
+    /// The entry changed and must be gossiped.
     Shared,
-    /// The entry, for this node only.
+    /// The entry changed, for this node only.
     Local,
-    /// The pending notification. The delivery, if any, waits for the write.
+    /// The pending notification changed. The delivery, if any, waits for the write.
     Pending(Option<DeliveryId>),
 }
 
@@ -62,7 +63,7 @@ pub(super) enum Change {
 pub(super) struct Accepted<'a> {
     pub(super) plan: &'a Plan,
     pub(super) reason: nflog::Reason,
-    /// What the integration keeps for the next one; `None` keeps what is there.
+    /// The integration's data for its next notification; `None` keeps the stored data.
     pub(super) store: Option<BTreeMap<String, Value>>,
     /// Whether there are peers, or will be.
     pub(super) has_peers: bool,
@@ -200,7 +201,7 @@ impl NotificationLog {
         }
     }
 
-    /// Moves a pending notification to the key that its group has since a reload.
+    /// Moves a pending notification to its group's new key after a reload.
     pub(super) fn rekey(&mut self, from: &Key, to: &Key) {
         if let Some(pending) = self.pending.remove(from) {
             self.put_pending(to, pending);
@@ -209,7 +210,7 @@ impl NotificationLog {
     }
 
     /// Records that a delivery ended without success. If a request `was_cut_off`, the receiver may
-    /// have accepted it, and its alerts become unsure.
+    /// have accepted it, and its alerts become unconfirmed.
     pub(super) fn end_attempts(
         &mut self,
         now: Timestamp,
@@ -241,17 +242,21 @@ impl NotificationLog {
                 self.put(now, key, belief::doubted(entry, next(entry.timestamp), &sent), change);
             }
             Some(entry) => {
-                // A peer notified meanwhile. There is no doubt if it sent the same state, or sent
-                // the other one after this node's last attempt began.
+                // A peer notified meanwhile. An alert stays confirmed if the peer sent the same
+                // state, or sent the other one after this node's last attempt began.
                 let is_later = entry.timestamp > plan.basis.wall;
-                let in_doubt = |hash: &u64| {
+                let is_unconfirmed = |hash: &u64| {
                     let (fires, resolved) =
                         (has(&entry.firing, *hash), has(&entry.resolved, *hash));
                     let is_same = if has(&plan.hashes.firing, *hash) { fires } else { resolved };
                     !(is_same || is_later && (fires || resolved))
                 };
                 let all = data::union(&plan.hashes.firing, &plan.hashes.resolved);
-                self.doubt(now, key, &all.iter().copied().filter(in_doubt).collect::<Vec<u64>>());
+                self.mark_unconfirmed(
+                    now,
+                    key,
+                    &all.iter().copied().filter(is_unconfirmed).collect::<Vec<u64>>(),
+                );
             }
         }
     }
@@ -267,8 +272,8 @@ impl NotificationLog {
         let key = &plan.log_key;
         let old = self.entries.get(key);
         let old_at = old.map(|old| old.timestamp);
-        // The new entry follows the one that the decision saw, however far ahead the clock was
-        // that stamped that. Otherwise it could not be replaced until that time.
+        // The new entry must be later than the one that the decision saw, even if a clock that was
+        // far ahead stamped it. Otherwise that entry could not be replaced until then.
         let at = plan.as_of.max(old_at.map_or(Timestamp::ZERO, |at| at + ENTRY_STEP));
         let is_seen = old_at == plan.basis.entry;
         let mut data = store.unwrap_or_else(|| integration_data(old, reason));
@@ -305,7 +310,7 @@ impl NotificationLog {
                 Some(Entry { firing, resolved, receiver_data, ..peer })
             }
             unseen => {
-                // Twice the repeat interval: long enough to be known at the next repeat.
+                // Twice the repeat interval, so that the entry still exists at the next repeat.
                 let expiry = plan.repeat_interval.saturating_mul(2);
                 self.entries.record(at, key.clone(), firing, resolved, data, expiry);
                 unseen
@@ -340,7 +345,7 @@ impl NotificationLog {
     }
 
     /// Combines the entry of a key with one that was written concurrently. `flush_time` is the
-    /// longest that a notification can take to arrive.
+    /// maximum time that a notification can take to arrive.
     pub(super) fn reconcile(
         &mut self,
         now: Timestamp,
@@ -393,18 +398,18 @@ impl NotificationLog {
         plan.repeat_interval.saturating_mul(2).min(self.retention)
     }
 
-    /// Makes alerts unsure.
-    pub(super) fn doubt(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
+    /// Marks alerts as unconfirmed.
+    pub(super) fn mark_unconfirmed(&mut self, now: Timestamp, key: &Key, hashes: &[u64]) {
         if hashes.is_empty() {
             return;
         }
         let nothing = Entry::of_nothing(now, now + self.retention);
         let entry = self.get(key).unwrap_or(&nothing);
-        let mut doubted = belief::doubted(entry, next(entry.timestamp), hashes);
-        if doubted.expires_at < now {
-            doubted.expires_at = nothing.expires_at;
+        let mut marked = belief::doubted(entry, next(entry.timestamp), hashes);
+        if marked.expires_at < now {
+            marked.expires_at = nothing.expires_at;
         }
-        self.put(now, key, doubted, Change::Shared);
+        self.put(now, key, marked, Change::Shared);
     }
 
     /// Removes expired entries among about `count` after a key, and returns where to continue. An
@@ -421,7 +426,7 @@ impl NotificationLog {
     }
 }
 
-/// Returns what an integration kept from its last notification, for a new one.
+/// Returns the data that an integration stored with its last notification, for a new one.
 pub(super) fn integration_data(
     entry: Option<&Entry>,
     reason: nflog::Reason,
@@ -435,7 +440,7 @@ pub(super) fn integration_data(
 }
 
 /// Returns the alerts that the receiver considers firing after a notification, and writes to `data`
-/// which are unsure and which were last known to fire before `at`.
+/// which are unconfirmed and which were last known to fire before `at`.
 fn carry_over<'a>(
     plan: &Plan,
     old: Option<&Entry>,
@@ -446,13 +451,13 @@ fn carry_over<'a>(
 ) -> Arc<[u64]> {
     let sent = &plan.hashes;
     let is_left_out = |hash: &u64| !has(&sent.firing, *hash) && !has(&sent.resolved, *hash);
-    let (mut carried, mut unsure) = (Vec::new(), Vec::new());
+    let (mut carried, mut unconfirmed) = (Vec::new(), Vec::new());
     if let Some(old) = old {
         carried.extend(old.firing.iter().copied().filter(is_left_out));
-        unsure.extend(belief::unsure(old).into_iter().filter(is_left_out));
+        unconfirmed.extend(belief::unsure(old).into_iter().filter(is_left_out));
     }
     let mut known_at = Vec::new();
-    if has_peers || !carried.is_empty() || !unsure.is_empty() {
+    if has_peers || !carried.is_empty() || !unconfirmed.is_empty() {
         let old_times = old.map(ToldAt::of);
         let old_time = |hash| old_times.as_ref()?.last_fired(old?, hash);
         let mut marks = BTreeMap::new();
@@ -473,7 +478,7 @@ fn carry_over<'a>(
         }
         // An alert that is gone from here may be known to a peer, or come back.
         let mut gone = 0..DOUBTS_GONE_MAX;
-        unsure.retain(|hash| marks.contains_key(hash) || gone.next().is_some());
+        unconfirmed.retain(|hash| marks.contains_key(hash) || gone.next().is_some());
         // A notification without firing alerts resolves the whole group at the receiver.
         let resolves_group = sent.firing.is_empty() && plan.integration.send_resolved;
         carried.retain(|&hash| {
@@ -484,13 +489,13 @@ fn carry_over<'a>(
             let is_muted = mark == Some(&Mark::Suppressed);
             known_at.extend(old_time(hash).filter(|_| !is_muted).map(|time| (hash, time)));
             if is_muted || resolves_group {
-                unsure.push(hash);
+                unconfirmed.push(hash);
             }
             !is_muted && !resolves_group
         });
-        unsure.sort_unstable();
+        unconfirmed.sort_unstable();
     }
-    belief::set_unsure(data, &unsure);
+    belief::set_unsure(data, &unconfirmed);
     belief::set_kept(data, &known_at);
     data::with(&sent.firing, &carried)
 }

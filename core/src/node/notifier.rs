@@ -24,7 +24,7 @@ pub(super) use self::{
     decision::Wait,
     draft::hashes,
     fallback::is_digest,
-    lease::{Claim, LEASES},
+    lease::{LEASES, LeaseMessage},
 };
 use self::{fallback::Fallbacks, lease::Leases, throttle::Throttles};
 use super::{
@@ -49,10 +49,10 @@ use crate::{
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
-/// The flush of a delivery that no group waits for.
-pub(super) const NO_FLIGHT: FlightId = FlightId(u64::MAX);
+/// The flush id of a delivery that no group waits for.
+pub(super) const NO_FLUSH: FlightId = FlightId(u64::MAX);
 
-/// What the notifier borrows for one call.
+/// The state that the notifier borrows for one call.
 pub(super) struct Context<'a> {
     pub(super) state: State<'a>,
     pub(super) log: &'a mut NotificationLog,
@@ -71,7 +71,7 @@ pub(super) struct Submission {
     pub(super) repeat_interval: Duration,
 }
 
-/// What the node is to do or report.
+/// An action for the node to execute, or an event for it to report.
 #[derive(Debug)]
 pub(super) enum Report {
     /// An effect of a delivery. [`Effect::Decide`] comes for receiver tests only.
@@ -86,7 +86,7 @@ pub(super) enum Report {
     Settled(Key),
     Abandoned(Box<Abandoned>),
     /// Gossip a lease.
-    Claim(Box<Claim>),
+    GossipLease(Box<LeaseMessage>),
 }
 
 /// Owed alerts that will never be delivered as firing.
@@ -104,7 +104,7 @@ impl Abandoned {
     }
 }
 
-/// See the module.
+/// Tracks the open deliveries, and decides when each one is sent.
 #[derive(Debug)]
 pub(super) struct Notifier {
     deliveries: Deliveries,
@@ -142,9 +142,9 @@ struct Open {
     is_fresh: bool,
     /// Whether the last flush of its group found nothing to send.
     is_withdrawn: bool,
-    /// Why it waits, if it does.
+    /// The reason why the delivery waits, if it does.
     wait: Option<Wait>,
-    /// A group to flush when the delivery ends: a flush found news while it was open.
+    /// A group to flush when the delivery ends: a flush found changes while it was open.
     flush_again: Option<GroupId>,
     /// Whether a resolved notification is overdue once this one is delivered.
     resolution_follows: bool,
@@ -290,7 +290,7 @@ impl Notifier {
         true
     }
 
-    /// As [`submit`](Self::submit), for a fork that continues the retries of an earlier flush.
+    /// Like [`submit`](Self::submit), for a fork that continues the retries of an earlier flush.
     pub(super) fn resubmit(
         &mut self,
         cx: &mut Context<'_>,
@@ -327,7 +327,7 @@ impl Notifier {
         !self.open.is_empty() || !self.failed.is_empty()
     }
 
-    /// Takes the next thing to do or report; call until it returns `None`.
+    /// Takes the next report; call until it returns `None`.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>, ids: &mut Ids) -> Option<Report> {
         let now = cx.state.now.instant;
         loop {
@@ -363,8 +363,8 @@ impl Notifier {
     }
 
     /// Handles up to `count` timers of deliveries, and returns whether more are due. Poll
-    /// afterwards. Until [`admit`](Self::admit) the throttles stand still, so that a delivery that
-    /// ends here and continues with the next flush keeps its place.
+    /// afterwards. The throttles are paused until [`admit`](Self::admit), so that a delivery that
+    /// ends here and continues with the next flush keeps its queue position.
     pub(super) fn on_timeout(&mut self, now: Instant, count: usize) -> bool {
         self.throttles.allow(0);
         self.deliveries.time_out_some(now, count)
@@ -385,22 +385,27 @@ impl Notifier {
     }
 
     /// Returns the next lease that is due to be announced or renewed.
-    pub(super) fn next_claim(&mut self, cx: &Context<'_>) -> Option<Option<Claim>> {
+    pub(super) fn next_announcement(&mut self, cx: &Context<'_>) -> Option<Option<LeaseMessage>> {
         let id = self.leases.pop_due(cx.state.now.instant)?;
         Some(self.announce(cx, id))
     }
 
-    fn announce(&mut self, cx: &Context<'_>, id: DeliveryId) -> Option<Claim> {
+    fn announce(&mut self, cx: &Context<'_>, id: DeliveryId) -> Option<LeaseMessage> {
         let key = &self.deliveries.plan(id)?.log_key;
         let life =
             self.leases.announce(cx.state.now.instant, id, key, self.deliveries.is_queued(id))?;
-        Some(self.leases.claim(key, cx.cluster?.name(), life, cx.log.get(key)))
+        Some(self.leases.message(key, cx.cluster?.name(), life, cx.log.get(key)))
     }
 
     /// Takes a peer's lease. Poll after the next timeout.
-    pub(super) fn on_claim(&mut self, now: Instant, claim: Claim, log: &NotificationLog) {
-        if !claim.is_over(log.entries())
-            && let Some(id) = self.leases.receive(now, claim)
+    pub(super) fn on_peer_lease(
+        &mut self,
+        now: Instant,
+        lease: LeaseMessage,
+        log: &NotificationLog,
+    ) {
+        if !lease.is_over(log.entries())
+            && let Some(id) = self.leases.receive(now, lease)
         {
             self.deliveries.wake(now, id);
         }
@@ -471,7 +476,7 @@ impl Notifier {
         let now = cx.state.now;
         let Some(plan) = self.deliveries.plan(id).filter(|_| self.is_own(id)) else { return };
         let Some(open) = self.open.get_mut(&plan.log_key) else { return };
-        // A rate-limited attempt keeps its place among the first attempts.
+        // A rate-limited attempt keeps its position among the first attempts.
         open.failed_at = (failure.scope != FailureScope::RateLimit).then_some(now.instant);
         let open = *open;
         let target = throttle::Target::of(&self.deliveries.job_for(plan), now.wall);
@@ -533,8 +538,8 @@ impl Notifier {
         {
             // Otherwise the peers would leave their next flush to this node, too.
             let entry = cx.log.get(&plan.log_key);
-            let claim = self.leases.claim(&plan.log_key, cluster.name(), Duration::ZERO, entry);
-            self.reports.push_back(Report::Claim(Box::new(claim)));
+            let lease = self.leases.message(&plan.log_key, cluster.name(), Duration::ZERO, entry);
+            self.reports.push_back(Report::GossipLease(Box::new(lease)));
         }
         if let Some(group) = flush_again {
             cx.state.groups.look_after(group, now.instant);

@@ -1,9 +1,9 @@
-//! The stages a flush goes through before anybody is told.
+//! The muting stages that a flush goes through before any notification is sent.
 //!
-//! Alertmanager's order, as one list: inhibition, active time, mute time, silence. (Settling comes
-//! before, with the cluster; waiting, deduplication, retries and the log come after, per
-//! integration, in [`crate::delivery`] and [`super::notifier`].) Each stage looks at the flush and
-//! answers with a decision that says why; a stage that leaves nothing ends the list.
+//! The order is Alertmanager's: inhibition, active time, mute time, silence. Waiting for the
+//! cluster, deduplication, retries and the notification log follow per integration, in
+//! [`crate::delivery`] and [`super::notifier`]. Each stage returns a decision with its reason. The
+//! remaining stages are skipped once no alert is left.
 
 use alloc::{sync::Arc, vec::Vec};
 
@@ -23,17 +23,17 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct Flush<'a> {
     pub(super) route: &'a Route,
-    /// When the tick was due, by the wall clock: what time intervals are asked about.
+    /// The wall clock time at which the tick was due. Time intervals are evaluated at this time.
     pub(super) tick: Timestamp,
-    /// The wall clock now: what silences and alerts are asked about.
+    /// The current wall clock time. Silences and alerts are evaluated at this time.
     pub(super) now: Timestamp,
-    /// The alerts, ascending, that are told as resolved even while they are muted.
+    /// The alerts, ascending, that are sent as resolved even while they are muted.
     pub(super) closing: Vec<AlertId>,
-    /// The alerts that nothing muted so far.
+    /// The alerts that no stage has muted so far.
     pub(super) alerts: Vec<AlertId>,
-    /// What the stages found out about each alert that was muted or let through.
+    /// The resulting state of each alert that was muted or passed.
     pub(super) marks: Vec<(AlertId, Mark)>,
-    /// The intervals that mute the group; `None` while no stage has looked.
+    /// The intervals that mute the group; `None` until a stage has checked them.
     pub(super) muted_by: Option<Vec<Arc<str>>>,
     /// How many alerts each reason muted.
     pub(super) muted: Vec<(Suppressed, usize)>,
@@ -60,9 +60,9 @@ impl<'a> Flush<'a> {
     }
 }
 
-/// What the stages look at.
+/// The state that the stages read.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct World<'a> {
+pub(super) struct Sources<'a> {
     pub(super) config: &'a Config,
     pub(super) alerts: &'a Store,
     pub(super) inhibitor: &'a inhibit::Index,
@@ -76,7 +76,7 @@ pub(super) struct Scratch {
     pub(super) inhibit: inhibit::Scratch,
 }
 
-/// What a stage says about a flush.
+/// The decision of a muting stage about a flush.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Decision {
     /// Nothing is muted.
@@ -85,7 +85,7 @@ pub enum Decision {
     Mute(Suppressed, Vec<AlertId>),
     /// The whole group is muted, by these intervals.
     MuteGroup(Suppressed, Vec<Arc<str>>),
-    /// The group is in none of its mute intervals; clears what an earlier flush found.
+    /// The group is in none of its mute intervals; clears the result of an earlier flush.
     Unmute,
 }
 
@@ -94,7 +94,7 @@ pub enum Decision {
 pub struct Stage {
     /// The stage's name.
     pub name: &'static str,
-    decide: fn(&Flush<'_>, World<'_>, &mut Scratch) -> Decision,
+    decide: fn(&Flush<'_>, Sources<'_>, &mut Scratch) -> Decision,
 }
 
 /// The stages, in their order.
@@ -106,12 +106,12 @@ pub(super) const STAGES: [Stage; 4] = [
 ];
 
 /// Runs the stages.
-pub(super) fn run(flush: &mut Flush<'_>, world: World<'_>, scratch: &mut Scratch) {
+pub(super) fn run(flush: &mut Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) {
     for stage in &STAGES {
         if flush.alerts.is_empty() {
             return;
         }
-        match (stage.decide)(flush, world, scratch) {
+        match (stage.decide)(flush, sources, scratch) {
             Decision::Pass => {}
             Decision::Unmute => flush.muted_by = Some(Vec::new()),
             Decision::Mute(reason, muted) => {
@@ -129,41 +129,41 @@ pub(super) fn run(flush: &mut Flush<'_>, world: World<'_>, scratch: &mut Scratch
     flush.marks.extend(flush.alerts.iter().map(|&id| (id, Mark::Active)));
 }
 
-fn inhibit(flush: &Flush<'_>, world: World<'_>, scratch: &mut Scratch) -> Decision {
-    if world.config.inhibit_rules.is_empty() {
+fn inhibit(flush: &Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) -> Decision {
+    if sources.config.inhibit_rules.is_empty() {
         return Decision::Pass;
     }
     let is_live =
-        |id: AlertId| world.alerts.get(id).is_some_and(|entry| entry.can_inhibit(flush.now));
-    let mut query = world.inhibitor.query(is_live, &mut scratch.inhibit);
+        |id: AlertId| sources.alerts.get(id).is_some_and(|entry| entry.can_inhibit(flush.now));
+    let mut query = sources.inhibitor.query(is_live, &mut scratch.inhibit);
     mute(flush, Suppressed::Inhibition, |id| {
-        query.inhibited_by(labels_of(world.alerts, id)).is_some()
+        query.inhibited_by(labels_of(sources.alerts, id)).is_some()
     })
 }
 
-fn active_time(flush: &Flush<'_>, world: World<'_>, _: &mut Scratch) -> Decision {
+fn active_time(flush: &Flush<'_>, sources: Sources<'_>, _: &mut Scratch) -> Decision {
     let names = &flush.route.active_time_intervals;
-    if names.is_empty() || !world.config.intervals.holding(names, flush.tick).is_empty() {
+    if names.is_empty() || !sources.config.intervals.holding(names, flush.tick).is_empty() {
         return Decision::Pass;
     }
     Decision::MuteGroup(Suppressed::ActiveTimeInterval, names.clone())
 }
 
-fn mute_time(flush: &Flush<'_>, world: World<'_>, _: &mut Scratch) -> Decision {
-    let holding = world.config.intervals.holding(&flush.route.mute_time_intervals, flush.tick);
+fn mute_time(flush: &Flush<'_>, sources: Sources<'_>, _: &mut Scratch) -> Decision {
+    let holding = sources.config.intervals.holding(&flush.route.mute_time_intervals, flush.tick);
     if holding.is_empty() {
         return Decision::Unmute;
     }
     Decision::MuteGroup(Suppressed::MuteTimeInterval, holding)
 }
 
-fn silence(flush: &Flush<'_>, world: World<'_>, scratch: &mut Scratch) -> Decision {
-    if world.silences.is_empty() {
+fn silence(flush: &Flush<'_>, sources: Sources<'_>, scratch: &mut Scratch) -> Decision {
+    if sources.silences.is_empty() {
         return Decision::Pass;
     }
     mute(flush, Suppressed::Silence, |id| {
-        let labels = labels_of(world.alerts, id);
-        world.silences.silences(labels, flush.now, &mut scratch.silences)
+        let labels = labels_of(sources.alerts, id);
+        sources.silences.silences(labels, flush.now, &mut scratch.silences)
     })
 }
 

@@ -1,8 +1,8 @@
-//! The event recorder: what happened to alerts, silences and notifications, as JSON for machines.
+//! The event recorder: exports events about alerts, silences and notifications as JSON.
 //!
-//! It exists only with the feature of that name, and only then an event is made. Events gather
-//! while an input is handled and are handed to the outputs at its end, in one write each; what
-//! comes during a write waits for its end.
+//! The recorder exists, and events are built, only if its feature flag is set. Events accumulate
+//! while an input is handled and are then passed to each output in one write. Events that occur
+//! during a write wait until it has finished.
 
 mod json;
 mod record;
@@ -18,11 +18,11 @@ use alloc::{
 };
 
 use self::{
-    json::{Form, Json},
+    json::{Format, Json},
     sink::File,
-    webhook::{Hands, State, Webhook},
+    webhook::{Context, State, Webhook},
 };
-use super::{Node, Output, happened::Around};
+use super::{Node, Output, observation::ObserverContext};
 use crate::{
     client::{Answer, Fed, SendError},
     cluster::Cluster,
@@ -34,7 +34,7 @@ use crate::{
     time::{self, Deadline, Instant, Now, earliest},
 };
 
-/// The types of events: how metrics call them, and their place in the JSON.
+/// An event type: its metric label and its JSON key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Kind {
     label: &'static str,
@@ -45,7 +45,7 @@ const fn kind(label: &'static str, key: &'static str) -> Kind {
     Kind { label, key }
 }
 
-/// One event, ready to go out.
+/// One encoded event.
 #[derive(Debug)]
 struct Line {
     kind: Kind,
@@ -57,19 +57,19 @@ struct Line {
 pub(super) struct Recorder {
     instance: Arc<str>,
     user_agent: String,
-    form: Form,
+    format: Format,
     waiting: VecDeque<Arc<Line>>,
     files: Vec<File>,
     webhooks: Vec<Webhook>,
-    /// What a reload took away and still has events, and when it is given up.
+    /// Webhooks that a reload removed and that still have events, each with its drain deadline.
     leaving: Vec<(Instant, Webhook)>,
     record_ids: Counter,
     nonces: Rng,
-    /// The name of each group in events; with its key, since ids are used again.
+    /// The UUID of each group in events, with the group's key because group ids are reused.
     names: BTreeMap<GroupId, (Arc<str>, uuid::Uuid)>,
-    /// What was muted in the groups of flushes under way, as the notification log's hashes.
+    /// The notification log hashes of the muted alerts of each flush in progress.
     muted: BTreeMap<FlightId, Arc<[u64]>>,
-    is_ending: bool,
+    is_shutting_down: bool,
     counts: Counts,
 }
 
@@ -78,7 +78,7 @@ impl Recorder {
         Self {
             instance,
             user_agent,
-            form: Form::First,
+            format: Format::V1,
             waiting: VecDeque::new(),
             files: Vec::new(),
             webhooks: Vec::new(),
@@ -87,12 +87,12 @@ impl Recorder {
             nonces: rng,
             names: BTreeMap::new(),
             muted: BTreeMap::new(),
-            is_ending: false,
+            is_shutting_down: false,
             counts: Counts::default(),
         }
     }
 
-    /// Tells whether there is anybody to tell.
+    /// Returns whether any output is configured.
     pub(super) fn is_open(&self) -> bool {
         !self.files.is_empty() || !self.webhooks.is_empty()
     }
@@ -104,14 +104,14 @@ impl Recorder {
             && webhooks.into_iter().all(Webhook::is_idle)
     }
 
-    /// Returns what the outputs are called.
+    /// Returns the labels of the outputs.
     #[cfg(test)]
     pub(super) fn labels(&self) -> Vec<&str> {
         let webhooks = self.webhooks.iter().map(|webhook| &**webhook.label());
         self.files.iter().map(|file| &*file.label).chain(webhooks).collect()
     }
 
-    /// Returns what metrics show.
+    /// Returns the counters for metrics.
     pub(super) fn counts(&self) -> Arc<Counts> {
         Arc::new(self.counts.clone())
     }
@@ -123,18 +123,18 @@ impl Recorder {
         Some(Deadline { at, reason: time::Reason::Event })
     }
 
-    /// Keeps an event for the outputs.
-    fn record(&mut self, around: &Around<'_>, kind: Kind, write: impl FnOnce(&mut Json)) {
-        let mut json = Json::new(self.form);
+    /// Encodes an event and queues it for the outputs.
+    fn record(&mut self, cx: &ObserverContext<'_>, kind: Kind, write: impl FnOnce(&mut Json)) {
+        let mut json = Json::new(self.format);
         json.object(|json| {
-            json.time("@timestamp", around.now.wall);
+            json.time("@timestamp", cx.now.wall);
             json.text("instance", &self.instance);
             json.member("data", |json| json.member(kind.key, write));
-            // A member's place in its cluster, from 0.
-            match (around.cluster.map_or(0, Cluster::position), self.form) {
+            // The member's position in the cluster, from 0.
+            match (cx.cluster.map_or(0, Cluster::position), self.format) {
                 (0, _) => {}
-                (position, Form::First) => json.small("clusterPosition", position),
-                (position, Form::Second) => json.number("clusterPosition", position as u64),
+                (position, Format::V1) => json.small_number("clusterPosition", position),
+                (position, Format::V2) => json.number("clusterPosition", position as u64),
             }
         });
         self.push(kind, json.done());
@@ -147,8 +147,8 @@ impl Recorder {
         self.waiting.push_back(Arc::new(Line { kind, text }));
     }
 
-    /// Hands the events that wait to the outputs, unless one of them still writes.
-    fn hand_out(&mut self, now: Instant, outputs: &mut VecDeque<Output>) {
+    /// Passes the queued events to the outputs, unless a file write is still in flight.
+    fn dispatch(&mut self, now: Instant, outputs: &mut VecDeque<Output>) {
         let counts = &mut self.counts;
         while !self.waiting.is_empty() && self.files.iter().all(|file| file.busy.is_none()) {
             let count = self.waiting.len().min(EVENTS_PER_WRITE_MAX);
@@ -173,16 +173,16 @@ impl Recorder {
 }
 
 impl Node {
-    /// Opens the outputs of the configuration in force, and closes those it does not name.
+    /// Opens the outputs of the active configuration, and closes all others.
     pub(super) fn configure_recorder(&mut self, now: Now) {
-        let Some(recorder) = &mut self.watchers.recorder else { return };
+        let Some(recorder) = &mut self.observers.recorder else { return };
         let config = self.config.event_recorder.clone().unwrap_or_default();
-        recorder.form = if config.is_named() { Form::Second } else { Form::First };
+        recorder.format = if config.is_named() { Format::V2 } else { Format::V1 };
         let files = config.file_outputs.iter().map(|output| (&*output.name, Some(&*output.path)));
         let mut old = core::mem::take(&mut recorder.files);
         for (name, path) in files.chain(config.stdout_outputs.iter().map(|it| (&*it.name, None))) {
-            let known = old.iter().position(|file| file.is_of(name, path));
-            let file = known.map(|place| old.swap_remove(place)).unwrap_or_else(|| {
+            let known = old.iter().position(|file| file.matches_config(name, path));
+            let file = known.map(|index| old.swap_remove(index)).unwrap_or_else(|| {
                 let mut file = File::new(name, path);
                 let id = RecordId(recorder.record_ids.next());
                 self.outputs.push_back(file.write(id, Vec::new()));
@@ -192,8 +192,8 @@ impl Node {
         }
         let mut old = core::mem::take(&mut recorder.webhooks);
         for output in &config.webhook_outputs {
-            let known = old.iter().position(|webhook| webhook.is_of(output));
-            let webhook = known.map(|place| old.swap_remove(place)).unwrap_or_else(|| {
+            let known = old.iter().position(|webhook| webhook.matches_config(output));
+            let webhook = known.map(|index| old.swap_remove(index)).unwrap_or_else(|| {
                 Webhook::new(output, &recorder.user_agent, &self.options.environment)
             });
             recorder.counts.record_output_drops(webhook.label(), 0);
@@ -203,13 +203,13 @@ impl Node {
         recorder.leaving.extend(old.into_iter().map(|webhook| (until, webhook)));
     }
 
-    /// Hands on what was recorded while an input was handled.
-    pub(super) fn hand_events_out(&mut self, now: Now) {
-        let Some(recorder) = &mut self.watchers.recorder else { return };
-        recorder.hand_out(now.instant, &mut self.outputs);
-        let is_ending = recorder.is_ending;
-        self.with_webhooks(now, |webhook, hands| webhook.work(hands, is_ending));
-        let Some(recorder) = &mut self.watchers.recorder else { return };
+    /// Passes the events that were recorded during an input to the outputs.
+    pub(super) fn dispatch_events(&mut self, now: Now) {
+        let Some(recorder) = &mut self.observers.recorder else { return };
+        recorder.dispatch(now.instant, &mut self.outputs);
+        let is_shutting_down = recorder.is_shutting_down;
+        self.with_webhooks(now, |webhook, cx| webhook.work(cx, is_shutting_down));
+        let Some(recorder) = &mut self.observers.recorder else { return };
         for (until, webhook) in &mut recorder.leaving {
             if *until <= now.instant {
                 webhook.give_up(&mut self.outputs);
@@ -218,10 +218,10 @@ impl Node {
         recorder.leaving.retain(|(_, webhook)| !webhook.is_idle());
     }
 
-    fn with_webhooks(&mut self, now: Now, mut act: impl FnMut(&mut Webhook, &mut Hands<'_>)) {
-        let Some(recorder) = &mut self.watchers.recorder else { return };
+    fn with_webhooks(&mut self, now: Now, mut act: impl FnMut(&mut Webhook, &mut Context<'_>)) {
+        let Some(recorder) = &mut self.observers.recorder else { return };
         let mut events = Vec::new();
-        let mut hands = Hands {
+        let mut cx = Context {
             now,
             ids: &mut self.ids,
             nonces: &mut recorder.nonces,
@@ -229,18 +229,18 @@ impl Node {
             events: &mut events,
         };
         let leaving = recorder.leaving.iter_mut().map(|(_, webhook)| webhook);
-        recorder.webhooks.iter_mut().chain(leaving).for_each(|it| act(it, &mut hands));
+        recorder.webhooks.iter_mut().chain(leaving).for_each(|it| act(it, &mut cx));
         events.into_iter().for_each(|event| self.log(event));
     }
 
-    /// Takes how a write went.
+    /// Handles the result of a write.
     pub(super) fn on_recorded(&mut self, id: RecordId, result: Result<(), String>) {
-        let Some(recorder) = &mut self.watchers.recorder else {
+        let Some(recorder) = &mut self.observers.recorder else {
             return self.ignore("record", id.0);
         };
-        let is_it = |file: &&mut File| file.busy.as_ref().is_some_and(|(busy, _)| *busy == id);
-        // A reload may have taken the output away.
-        let Some(file) = recorder.files.iter_mut().find(is_it) else { return };
+        let is_target = |file: &&mut File| file.busy.as_ref().is_some_and(|(busy, _)| *busy == id);
+        // A reload may have removed the output.
+        let Some(file) = recorder.files.iter_mut().find(is_target) else { return };
         let Some((_, lines)) = file.busy.take() else { return };
         let counts = &mut recorder.counts;
         for line in &lines {
@@ -257,7 +257,7 @@ impl Node {
         }
     }
 
-    /// Takes how a post went. Tells whether it was one of an event.
+    /// Handles the result of an HTTP request. Returns whether a webhook waited for it.
     pub(super) fn event_sent(
         &mut self,
         now: Now,
@@ -267,7 +267,7 @@ impl Node {
         self.feed_webhook(now, State::Sending(id), || Fed::Sent(result.clone()))
     }
 
-    /// Takes a file. Tells whether a post waited for it.
+    /// Handles the content of a file. Returns whether a webhook request waited for it.
     pub(super) fn event_read(
         &mut self,
         now: Now,
@@ -279,24 +279,24 @@ impl Node {
 
     fn feed_webhook(&mut self, now: Now, state: State, fed: impl Fn() -> Fed) -> bool {
         let mut is_found = false;
-        self.with_webhooks(now, |webhook, hands| {
+        self.with_webhooks(now, |webhook, cx| {
             if webhook.awaits(state) {
                 is_found = true;
-                webhook.feed(state, fed(), hands);
+                webhook.feed(state, fed(), cx);
             }
         });
         is_found
     }
 
-    /// Gives up the events that still wait, at the end of a shutdown's patience.
-    pub(super) fn give_events_up(&mut self) {
-        if let Some(mut recorder) = self.watchers.recorder.take() {
+    /// Drops the remaining events when the shutdown's drain timeout has passed.
+    pub(super) fn drop_events(&mut self) {
+        if let Some(mut recorder) = self.observers.recorder.take() {
             recorder.webhooks.iter_mut().for_each(|it| it.give_up(&mut self.outputs));
         }
     }
 }
 
-/// Makes the recorder of a node whose flags ask for one.
+/// Creates the recorder if the feature flag enables it.
 pub(super) fn start(
     is_on: bool,
     instance: &Arc<str>,

@@ -1,17 +1,17 @@
-//! Reloads that make other groups of very many alerts, or weigh them by other inhibition rules.
+//! Reloads that change the grouping or the inhibition rules of a large number of alerts.
 //!
-//! What becomes of everything is found out elsewhere, on a copy of the state. Until that is in
-//! force, groups and notifications stand still and other chores wait, so that the copy stays true.
-//! Posts, silences, readers and peers are served as ever; alerts that come meanwhile join their
-//! groups at the end. The old configuration holds until everything is known; then the new one does,
-//! in one moment.
+//! A worker computes the new state from a copy of the current one. Until the result is applied,
+//! flushes, notifications and incremental tasks are paused, so that the copy stays valid. Posts,
+//! silences, readers and peers are served as usual; alerts that arrive meanwhile join their groups
+//! at the end. The old configuration stays active until the result is complete, and is then
+//! replaced atomically.
 
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
 
 use super::{
     Done, Garbage, Input, Node, Output, Work,
-    chores::COSTLY,
     notification_log::{Change, NotificationLog},
+    tasks::EXPENSIVE_ITEM_COST,
 };
 use crate::{
     api::Call,
@@ -26,96 +26,96 @@ use crate::{
     view::View,
 };
 
-/// What is needed to find out what a configuration makes of everything.
+/// A job that rebuilds the groups and the inhibition index for a new configuration.
 #[derive(Debug)]
 pub struct Regroup {
     view: Arc<View>,
-    /// The flags. Nothing of the copy may leave it.
+    /// The flags. They must keep the forked node from having external effects.
     pub(crate) options: Arc<Options>,
     config: Arc<Config>,
-    /// An empty table that says how groups wait.
+    /// An empty group table that carries the start delay.
     groups: Groups,
     log: NotificationLog,
-    has_company: bool,
+    has_peers: bool,
 }
 
-/// What a configuration makes of everything.
+/// The groups and the inhibition index for a new configuration.
 #[derive(Debug)]
 pub struct Regrouped {
     config: Arc<Config>,
-    /// Which alerts mute others, where the rules are not those of before.
+    /// The new inhibitor, if the inhibition rules changed.
     inhibitor: Option<Inhibitor>,
     groups: Option<NewGroups>,
 }
 
-/// The groups, where they are made otherwise.
+/// The new groups, if the grouping changed.
 #[derive(Debug)]
 struct NewGroups {
     table: Groups,
-    /// Those of before that do not live on, ascending.
+    /// The old groups that no longer exist, ascending.
     ended: Vec<GroupId>,
-    /// Those that end, begin, or flush at another time.
+    /// The groups that were removed, created or rescheduled.
     changed: Vec<GroupId>,
-    /// What the log has to learn.
+    /// The entries to add to the notification log.
     log: Vec<(nflog::Key, nflog::Entry)>,
     events: Vec<Event>,
 }
 
-/// A change that is under way.
+/// A regrouping in progress.
 #[derive(Debug)]
 pub(super) struct Regrouping {
     work: WorkId,
     stage: Stage,
-    /// What concerns notifications.
+    /// The inputs for deliveries, which are handled after the regrouping.
     postponed: Vec<Input>,
-    /// Alerts that came since.
-    came: Vec<AlertId>,
-    /// How many of them the new inhibitor knows.
-    learned: usize,
-    /// Alerts that were known, and may be missing in their groups.
+    /// The new alerts that arrived during the regrouping.
+    new_alerts: Vec<AlertId>,
+    /// How many of the new alerts were added to the new inhibitor.
+    indexed: usize,
+    /// Known alerts that were posted again and may be missing from their groups.
     returned: Vec<AlertId>,
 }
 
 #[derive(Debug, Default)]
 enum Stage {
-    /// It is being found out.
+    /// The worker is running.
     #[default]
     Awaited,
-    /// Everything is known.
-    Known(Box<Regrouped>),
-    /// The new configuration holds.
-    InForce(Rest),
+    /// The worker's result has arrived.
+    Computed(Box<Regrouped>),
+    /// The new configuration is active.
+    Applied(RemainingWork),
 }
 
-/// What is left to do once a configuration is in force.
+/// The work that remains after the new configuration is applied.
 #[derive(Debug)]
-struct Rest {
+struct RemainingWork {
     old: Arc<Config>,
-    /// Whether the groups were made anew.
+    /// Whether the groups were rebuilt.
     is_regrouped: bool,
-    /// The first alert that does not know its routes of now.
+    /// The index of the first alert whose routes are not recomputed yet.
     routed: u32,
     log: VecDeque<(nflog::Key, nflog::Entry)>,
     changed: VecDeque<GroupId>,
 }
 
 impl Regroup {
-    /// Finds it out.
+    /// Rebuilds the groups and the inhibition index for the new configuration.
     pub(crate) fn run(self) -> Regrouped {
-        let Self { view, options, config, groups, log, has_company } = self;
+        let Self { view, options, config, groups, log, has_peers } = self;
         let now = view.at;
         let old = view.config.clone();
         let mut node = Node::fork_with(&view, options, old.clone(), groups);
         node.nflog = log;
-        // That the copy begins is no news.
+        // Discard the forked node's startup outputs.
         while node.poll().is_some() {}
         node.config = config.clone();
-        node.weigh_anew(&old);
+        node.rebuild_inhibitor(&old);
         let groups = (!config.tree.groups_as(&old.tree)).then(|| {
             let before = node.group_states(now, &old);
             let ended = node.regroup(now, &old);
-            node.inherit(now, &old, has_company);
-            let mut changed = node.groups_besides(now, &before);
+            node.inherit(now, &old, has_peers);
+            let mut changed = node.groups_not_in(now, &before);
             changed.extend(&ended);
             changed.sort_unstable();
             changed.dedup();
@@ -134,34 +134,34 @@ impl Regroup {
 }
 
 impl Regrouping {
-    /// Returns the first alert that does not know its routes of now.
+    /// Returns the index of the first alert whose routes are not recomputed yet.
     pub(super) fn routed(&self) -> u32 {
         match &self.stage {
-            Stage::InForce(rest) => rest.routed,
-            Stage::Awaited | Stage::Known(_) => u32::MAX,
+            Stage::Applied(rest) => rest.routed,
+            Stage::Awaited | Stage::Computed(_) => u32::MAX,
         }
     }
 
-    /// Tells whether it is still being found out.
+    /// Returns whether the worker is still running.
     pub(super) fn is_awaited(&self) -> bool {
         matches!(self.stage, Stage::Awaited)
     }
 
-    /// Tells whether a computation finds it out.
+    /// Returns whether the regrouping waits for this job.
     pub(super) fn awaits(&self, work: WorkId) -> bool {
         self.work == work && self.is_awaited()
     }
 }
 
 impl Node {
-    /// Tells whether others would have to wait if a change to a configuration was made in one go.
-    pub(super) fn concerns_many(&self, config: &Config) -> bool {
-        let is_anew = !config.tree.groups_as(&self.config.tree)
+    /// Returns whether applying `config` in one step would block the event loop for too long.
+    pub(super) fn needs_regrouping(&self, config: &Config) -> bool {
+        let needs_rebuild = !config.tree.groups_as(&self.config.tree)
             || config.inhibit_rules != self.config.inhibit_rules;
-        is_anew && self.alerts.len().max(self.nflog().len()) > self.chores.helping()
+        needs_rebuild && self.alerts.len().max(self.nflog().len()) > self.tasks.batch_size()
     }
 
-    /// Has it found out what a configuration makes of everything.
+    /// Starts regrouping all alerts for `config` on a worker.
     pub(super) fn begin_regrouping(&mut self, config: Config) {
         let work = WorkId(self.ids.work.next());
         let job = Regroup {
@@ -170,14 +170,14 @@ impl Node {
             config: Arc::new(config),
             groups: self.groups.emptied(),
             log: self.nflog.clone(),
-            has_company: self.has_company(),
+            has_peers: self.has_peers(),
         };
         self.regrouping = Some(Box::new(Regrouping {
             work,
             stage: Stage::Awaited,
             postponed: Vec::new(),
-            came: Vec::new(),
-            learned: 0,
+            new_alerts: Vec::new(),
+            indexed: 0,
             returned: Vec::new(),
         }));
         self.outputs.push_back(Output::Work(work, Work::Regroup(Box::new(job))));
@@ -185,12 +185,12 @@ impl Node {
 
     pub(super) fn on_regrouped(&mut self, work: WorkId, next: Box<Regrouped>) {
         match &mut self.regrouping {
-            Some(regrouping) if regrouping.awaits(work) => regrouping.stage = Stage::Known(next),
+            Some(regrouping) if regrouping.awaits(work) => regrouping.stage = Stage::Computed(next),
             _ => self.ignore("groups", work.0),
         }
     }
 
-    /// Keeps an input that concerns notifications for later, while these stand still.
+    /// Postpones an input for deliveries while a regrouping pauses them. Returns any other input.
     pub(super) fn postpone(&mut self, input: Input) -> Option<Input> {
         let Some(regrouping) = &mut self.regrouping else { return Some(input) };
         let waits = match &input {
@@ -207,14 +207,14 @@ impl Node {
         None
     }
 
-    /// Lets an alert that came wait for its groups, while these stand still.
+    /// Postpones the grouping of a new alert during a regrouping. Returns whether it did.
     pub(super) fn place_later(&mut self, id: AlertId) -> bool {
         let Some(regrouping) = &mut self.regrouping else { return false };
-        regrouping.came.push(id);
+        regrouping.new_alerts.push(id);
         true
     }
 
-    /// Lets a known alert that may be missing in its groups wait for them.
+    /// Postpones returning a known alert to the groups that it may be missing from.
     pub(super) fn complete_later(&mut self, id: AlertId) {
         let Some(regrouping) = &mut self.regrouping else { return };
         let entry = self.alerts.get(id).expect("just found");
@@ -226,32 +226,32 @@ impl Node {
         }
     }
 
-    /// Does the next helping of a change that is under way.
+    /// Runs the next batch of the regrouping in progress.
     pub(super) fn regroup_some(&mut self, now: Now) {
         let Some(regrouping) = &mut self.regrouping else { return };
         let stage = match core::mem::take(&mut regrouping.stage) {
             Stage::Awaited => Some(Stage::Awaited),
-            Stage::Known(next) => Some(self.come_into_force(now, next)),
-            Stage::InForce(rest) => self.do_rest(now, rest).map(Stage::InForce),
+            Stage::Computed(next) => Some(self.apply_regrouped(now, next)),
+            Stage::Applied(rest) => self.finish_some(now, rest).map(Stage::Applied),
         };
         if let (Some(regrouping), Some(stage)) = (&mut self.regrouping, stage) {
             regrouping.stage = stage;
         }
     }
 
-    /// Changes over to the new configuration, as soon as its inhibitor knows all alerts.
-    fn come_into_force(&mut self, now: Now, mut next: Box<Regrouped>) -> Stage {
-        let regrouping = self.regrouping.as_mut().expect("it is under way");
+    /// Switches to the new configuration as soon as its inhibitor has all alerts.
+    fn apply_regrouped(&mut self, now: Now, mut next: Box<Regrouped>) -> Stage {
+        let regrouping = self.regrouping.as_mut().expect("a regrouping is in progress");
         if let Some(inhibitor) = &mut next.inhibitor {
-            let left = regrouping.came.iter().skip(regrouping.learned);
-            for &id in left.take(self.chores.helping()) {
-                regrouping.learned += 1;
+            let left = regrouping.new_alerts.iter().skip(regrouping.indexed);
+            for &id in left.take(self.tasks.batch_size()) {
+                regrouping.indexed += 1;
                 if let Some(entry) = self.alerts.get(id) {
                     inhibitor.on_alert(id, &entry.alert.labels);
                 }
             }
-            if regrouping.learned < regrouping.came.len() {
-                return Stage::Known(next);
+            if regrouping.indexed < regrouping.new_alerts.len() {
+                return Stage::Computed(next);
             }
         }
         let Regrouped { config, inhibitor, groups } = *next;
@@ -260,7 +260,7 @@ impl Node {
             let before = core::mem::replace(&mut self.inhibitor, inhibitor);
             self.free(Box::new(before));
         }
-        let mut rest = Rest {
+        let mut rest = RemainingWork {
             old,
             is_regrouped: groups.is_some(),
             routed: u32::MAX,
@@ -272,35 +272,39 @@ impl Node {
             self.free(Box::new((groups.table, groups.ended)));
             self.route_lists = Default::default();
             self.outputs.extend(groups.events.into_iter().map(Output::Log));
-            rest =
-                Rest { routed: 0, log: groups.log.into(), changed: groups.changed.into(), ..rest };
+            rest = RemainingWork {
+                routed: 0,
+                log: groups.log.into(),
+                changed: groups.changed.into(),
+                ..rest
+            };
         }
-        self.follow_config(now, &rest.old);
+        self.configure_components(now, &rest.old);
         self.announce_config(now);
-        Stage::InForce(rest)
+        Stage::Applied(rest)
     }
 
-    /// Does a helping of what is left once the configuration is in force. Returns `None` at the
-    /// end, when notifications go on.
-    fn do_rest(&mut self, now: Now, mut rest: Rest) -> Option<Rest> {
-        let few = self.chores.helping().div_ceil(COSTLY);
+    /// Runs one batch of the work that remains after the switch. Returns `None` when it is finished
+    /// and notifications resume.
+    fn finish_some(&mut self, now: Now, mut rest: RemainingWork) -> Option<RemainingWork> {
+        let count = self.tasks.batch_size().div_ceil(EXPENSIVE_ITEM_COST);
         if rest.routed < self.alerts.end() {
-            let indexes = self.chores.next(rest.routed, self.alerts.end());
+            let indexes = self.tasks.next(rest.routed, self.alerts.end());
             rest.routed = indexes.end;
-            indexes.for_each(|index| self.route_anew(AlertId(index)));
+            indexes.for_each(|index| self.reroute_alert(AlertId(index)));
         } else if !rest.log.is_empty() {
             rest.routed = u32::MAX;
-            for (key, entry) in rest.log.drain(..few.min(rest.log.len())) {
+            for (key, entry) in rest.log.drain(..count.min(rest.log.len())) {
                 self.nflog.put(now.wall, &key, entry, Change::Shared);
             }
             self.publish_log(now);
         } else if !rest.changed.is_empty() {
             rest.routed = u32::MAX;
-            for id in rest.changed.drain(..few.min(rest.changed.len())) {
+            for id in rest.changed.drain(..count.min(rest.changed.len())) {
                 self.groups.rearm(id);
                 self.note_group(now, id);
             }
-        } else if self.place_some(now, few) {
+        } else if self.place_some(now, count) {
             self.end_regrouping(now, &rest);
             self.free(Box::new(rest));
             return None;
@@ -308,9 +312,8 @@ impl Node {
         Some(rest)
     }
 
-    /// Finds the routes of an alert once more, under another configuration, and in how many groups
-    /// it is.
-    pub(super) fn route_anew(&mut self, id: AlertId) {
+    /// Recomputes an alert's routes and group count after a configuration change.
+    pub(super) fn reroute_alert(&mut self, id: AlertId) {
         if self.alerts.get(id).is_none() {
             return;
         }
@@ -322,32 +325,33 @@ impl Node {
         self.alerts.get_mut(id).expect("just seen").groups = groups as u32;
     }
 
-    /// Puts a few of the alerts that waited into their groups. Tells whether none are left.
-    fn place_some(&mut self, now: Now, few: usize) -> bool {
+    /// Adds one batch of the postponed alerts to their groups. Returns whether none are left.
+    fn place_some(&mut self, now: Now, count: usize) -> bool {
         let Some(regrouping) = &mut self.regrouping else { return true };
-        let came = regrouping.came.split_off(regrouping.came.len().saturating_sub(few));
-        let returned = regrouping.returned.len().saturating_sub(few);
+        let new_alerts =
+            regrouping.new_alerts.split_off(regrouping.new_alerts.len().saturating_sub(count));
+        let returned = regrouping.returned.len().saturating_sub(count);
         let returned = regrouping.returned.split_off(returned);
-        let is_last = regrouping.came.is_empty() && regrouping.returned.is_empty();
-        came.into_iter().for_each(|id| self.place(now, id));
+        let is_last = regrouping.new_alerts.is_empty() && regrouping.returned.is_empty();
+        new_alerts.into_iter().for_each(|id| self.place(now, id));
         returned.into_iter().for_each(|id| self.complete(now, id));
         is_last
     }
 
-    /// Lets notifications go on.
-    fn end_regrouping(&mut self, now: Now, rest: &Rest) {
+    /// Ends the regrouping and resumes notifications.
+    fn end_regrouping(&mut self, now: Now, rest: &RemainingWork) {
         let Some(regrouping) = self.regrouping.take() else { return };
-        self.keep_up(now, &rest.old, rest.is_regrouped);
+        self.continue_notifications(now, &rest.old, rest.is_regrouped);
         for input in regrouping.postponed {
             self.take(now, input);
         }
         self.end_reload(Ok(()));
     }
 
-    /// Lets notifications go on before what they waited for is known: the configuration stays. One
-    /// that is in force already is brought to its end.
-    pub(super) fn cut_regrouping(&mut self, now: Now) {
-        while self.regrouping.as_ref().is_some_and(|it| matches!(it.stage, Stage::InForce(_))) {
+    /// Resumes notifications without waiting for the worker, and keeps the old configuration. If
+    /// the new one is already active, the regrouping is completed instead.
+    pub(super) fn abort_regrouping(&mut self, now: Now) {
+        while self.regrouping.as_ref().is_some_and(|it| matches!(it.stage, Stage::Applied(_))) {
             self.regroup_some(now);
         }
         self.place_some(now, usize::MAX);
@@ -357,7 +361,7 @@ impl Node {
         }
     }
 
-    /// Has something large freed elsewhere: that takes long.
+    /// Drops a large value on a worker, because that is slow.
     fn free(&mut self, garbage: Box<dyn Garbage>) {
         let id = WorkId(self.ids.work.next());
         self.outputs.push_back(Output::Work(id, Work::Free(garbage)));

@@ -1,8 +1,8 @@
-//! Reloads: read, parse elsewhere, then change over in one step.
+//! Reloads: the file is read, parsed on a worker, and then applied in one step.
 //!
-//! Until the new configuration has been read and resolved completely, nothing changes. Alerts,
-//! silences, the log and every group that exists in both configurations live on, with ticks and
-//! flushes under way; see [`crate::group::Groups::compare`].
+//! Nothing changes until the new configuration is completely read and resolved. Alerts, silences,
+//! the notification log and every group that exists in both configurations are kept, with their
+//! timers and flushes in progress; see [`crate::group::Groups::compare`].
 
 use alloc::{
     boxed::Box,
@@ -15,11 +15,11 @@ use alloc::{
 
 use super::{
     Node, Output, Rehearsal, Work,
-    chores::Chore,
     flush::Parts,
-    happened::Happened,
     notification_log::{GroupKeys, is_outside},
     notifier::Abandoned,
+    observation::Observation,
+    tasks::Task,
 };
 use crate::{
     api::Reply,
@@ -31,19 +31,19 @@ use crate::{
     time::Now,
 };
 
-/// The reload under way, and who waits for it.
+/// The reload in progress, and the calls that wait for reloads.
 #[derive(Debug, Default)]
 pub(super) struct Reloads {
     phase: Phase,
-    /// Whether it only says what it would change.
+    /// Whether the reload in progress is a dry run.
     is_rehearsal: bool,
     callers: Vec<CallId>,
-    /// Requests that came while a reload was under way: one more answers them all, since the file
-    /// may have changed after it was read.
+    /// Requests that arrived during a reload. One more reload serves them all, since the file may
+    /// have changed after it was read.
     again: Option<Vec<CallId>>,
-    /// The same for rehearsals, which come after.
+    /// The same for dry runs, which have a lower priority.
     rehearse_again: Vec<CallId>,
-    /// Who waits for what is said of a configuration that was read. That holds nothing up.
+    /// The calls that wait for the report of a dry run, by job. These jobs do not block reloads.
     foreseen: BTreeMap<WorkId, Vec<CallId>>,
 }
 
@@ -54,13 +54,13 @@ enum Phase {
     Reading(ReadId),
     Globbing(ReadId, Box<Config>),
     Parsing(WorkId),
-    /// The configuration is known, but not what it makes of very many alerts.
+    /// The configuration is loaded, and a regrouping is in progress.
     Changing,
 }
 
 impl Reloads {
-    /// Takes a request: for a reload, or only for what one would change.
-    fn ask(&mut self, caller: Option<CallId>, is_rehearsal: bool) {
+    /// Queues a request for a reload or a dry run.
+    fn request(&mut self, caller: Option<CallId>, is_rehearsal: bool) {
         if is_rehearsal {
             self.rehearse_again.extend(caller);
         } else {
@@ -68,8 +68,8 @@ impl Reloads {
         }
     }
 
-    /// Takes up what waits, when nothing is under way: reloads first, then rehearsals. Tells
-    /// whether anything waited.
+    /// Starts the queued requests if idle: reloads first, then dry runs. Returns whether it started
+    /// any.
     fn begin(&mut self) -> bool {
         if !matches!(self.phase, Phase::Idle) {
             return false;
@@ -84,7 +84,7 @@ impl Reloads {
         !self.callers.is_empty()
     }
 
-    /// Ends what is under way and returns who waits for it.
+    /// Ends the reload in progress and returns its callers.
     fn end(&mut self) -> Vec<CallId> {
         self.phase = Phase::Idle;
         core::mem::take(&mut self.callers)
@@ -94,7 +94,7 @@ impl Reloads {
         matches!(self.phase, Phase::Reading(reading) if reading == id)
     }
 
-    /// Returns the configuration whose templates have come.
+    /// Takes the configuration that waits for the template files of this read.
     fn take_globbed(&mut self, id: ReadId) -> Option<Box<Config>> {
         match core::mem::take(&mut self.phase) {
             Phase::Globbing(globbing, config) if globbing == id => Some(config),
@@ -109,8 +109,8 @@ impl Reloads {
         matches!(self.phase, Phase::Parsing(parsing) if parsing == id)
     }
 
-    /// Answers who waits for what a configuration would change. Tells whether anybody does.
-    pub(super) fn answer(
+    /// Replies to the callers of a dry run. Returns whether the job was a dry run.
+    pub(super) fn reply_to_dry_run(
         &mut self,
         id: WorkId,
         result: &Result<String, String>,
@@ -122,7 +122,7 @@ impl Reloads {
         true
     }
 
-    /// Forgets everything and returns who waits for it.
+    /// Cancels all reloads and dry runs, and returns their callers.
     pub(super) fn give_up(&mut self) -> Vec<CallId> {
         let Self { callers, again, rehearse_again, foreseen, .. } = core::mem::take(self);
         let waiting = callers.into_iter().chain(again.unwrap_or_default());
@@ -135,19 +135,19 @@ impl Node {
         if !dry_run {
             self.log(Event::ReloadRequested { by: "api".into() });
         }
-        self.reloads.ask(Some(call), dry_run);
+        self.reloads.request(Some(call), dry_run);
         self.begin_reload();
     }
 
     pub(super) fn on_hangup(&mut self) {
-        if !self.ending.has_begun() {
+        if !self.shutdown.has_begun() {
             self.log(Event::ReloadRequested { by: "signal".into() });
-            self.reloads.ask(None, false);
+            self.reloads.request(None, false);
             self.begin_reload();
         }
     }
 
-    /// Begins with what waits, if nothing is under way.
+    /// Starts a queued reload, unless one is in progress.
     fn begin_reload(&mut self) {
         if !self.reloads.begin() {
             return;
@@ -164,7 +164,7 @@ impl Node {
         self.outputs.push_back(Output::Read(id, path));
     }
 
-    /// Takes the file. Tells whether a reload waited for it.
+    /// Handles the content of the configuration file. Returns whether a reload waited for it.
     pub(super) fn on_config_read(&mut self, id: ReadId, content: Result<Vec<u8>, String>) -> bool {
         if !self.reloads.is_reading(id) {
             return false;
@@ -196,15 +196,15 @@ impl Node {
             return self.ignore("configuration", id.0);
         }
         match result {
-            // The files that hold templates are still to be read.
+            // The template files are not read yet.
             Ok(config) if config.templates.is_none() => {
                 let id = ReadId::of(Asker::Reload, self.ids.read.next());
                 let needs = Box::new(config.needs());
                 self.reloads.phase = Phase::Globbing(id, Box::new(config));
                 self.outputs.push_back(Output::Glob(id, needs));
             }
-            Ok(config) if self.reloads.is_rehearsal => self.rehearse(config),
-            Ok(config) if self.concerns_many(&config) => {
+            Ok(config) if self.reloads.is_rehearsal => self.begin_dry_run(config),
+            Ok(config) if self.needs_regrouping(&config) => {
                 self.reloads.phase = Phase::Changing;
                 self.begin_regrouping(config);
             }
@@ -226,8 +226,8 @@ impl Node {
         }
     }
 
-    /// Has it said what a configuration would change, and goes on.
-    fn rehearse(&mut self, config: Config) {
+    /// Starts the job that computes the report of a dry run, and continues with the next reload.
+    fn begin_dry_run(&mut self, config: Config) {
         let id = WorkId(self.ids.work.next());
         let callers = self.reloads.end();
         self.reloads.foreseen.insert(id, callers);
@@ -238,13 +238,13 @@ impl Node {
         self.begin_reload();
     }
 
-    /// Answers who waits for what has ended, and begins with what comes next. After an error
-    /// everything is as it was.
+    /// Replies to the callers of the finished reload, and starts the next one. A failed reload
+    /// changes nothing.
     pub(super) fn end_reload(&mut self, result: Result<(), String>) {
         let reply = match result {
             Err(err) if self.reloads.is_rehearsal => Reply::Rehearsed(Err(err)),
             Err(err) => {
-                self.report(self.now, &Happened::Refused(&err));
+                self.report(self.now, &Observation::ReloadFailed(&err));
                 Reply::Reloaded(Err(err))
             }
             Ok(()) if !self.config.untold.is_empty() => {
@@ -259,38 +259,38 @@ impl Node {
         self.begin_reload();
     }
 
-    /// Changes over to a configuration.
+    /// Applies a configuration in one step.
     pub(crate) fn apply(&mut self, now: Now, config: Arc<Config>) {
         let old = core::mem::replace(&mut self.config, config);
-        self.weigh_anew(&old);
-        // Most reloads leave the groups as they are. Then nothing is looked through at once.
+        self.rebuild_inhibitor(&old);
+        // Most reloads do not change the grouping, and then need no synchronous scan of the state.
         let before = (!self.config.tree.groups_as(&old.tree)).then(|| {
             let before = self.group_states(now, &old);
             self.regroup(now, &old);
             before
         });
-        self.follow_config(now, &old);
+        self.configure_components(now, &old);
         if let Some(before) = before {
-            self.inherit(now, &old, self.has_company());
-            self.keep_up(now, &old, true);
-            for id in self.groups_besides(now, &before) {
+            self.inherit(now, &old, self.has_peers());
+            self.continue_notifications(now, &old, true);
+            for id in self.groups_not_in(now, &before) {
                 self.note_group(now, id);
             }
         } else if self.config.hash != old.hash {
-            self.keep_up(now, &old, false);
+            self.continue_notifications(now, &old, false);
         }
         self.announce_config(now);
     }
 
-    /// Lets everything but alerts and groups go by the configuration of now.
-    pub(super) fn follow_config(&mut self, now: Now, old: &Config) {
-        // What integrations remember stays while they are the same.
+    /// Applies the active configuration to all components except alerts and groups.
+    pub(super) fn configure_components(&mut self, now: Now, old: &Config) {
+        // Integrations keep their cached state if the receivers are unchanged.
         let keeps_memory = self.config.receivers == old.receivers;
         self.notifier.deliveries_mut().configure(self.config.template_set(), keeps_memory);
         self.notifier.configure_fallbacks(now.instant, &self.config);
         self.configure_tracing();
         self.configure_recorder(now);
-        self.remember_config(now);
+        self.record_config(now);
     }
 
     /// Lets the new groups continue from the notifications under the `old` configuration. With
@@ -310,7 +310,7 @@ impl Node {
 
     /// Lets groups adopt the log entries of earlier configurations, and brings those of the `ended`
     /// alerts back whose resolution is still to be sent.
-    pub(super) fn adopt_entries(&mut self, now: Now, ended: &[AlertId], doubts_absent: bool) {
+    pub(super) fn adopt_entries(&mut self, now: Now, ended: &[AlertId], checks_absent: bool) {
         let Parts { cx, .. } = self.parts(now);
         let mut keys = GroupKeys::of(&cx.state);
         cx.log.adopt_moved(&cx.state, ended, &keys);
@@ -324,9 +324,9 @@ impl Node {
         for id in cx.log.adopt_regrouped(&cx.state, &keys) {
             self.place_with(now, id, |_, _, _| {});
         }
-        if doubts_absent {
+        if checks_absent {
             let Parts { cx, .. } = self.parts(now);
-            cx.log.doubt_absent(&cx.state, &keys);
+            cx.log.mark_absent_unconfirmed(&cx.state, &keys);
         }
         self.publish_log(now);
     }
@@ -345,7 +345,7 @@ impl Node {
 
     /// Continues the notifications under the new configuration, and flushes the groups for which it
     /// changes something.
-    pub(super) fn keep_up(&mut self, now: Now, old: &Config, is_regrouped: bool) {
+    pub(super) fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
         let Parts { mut cx, notifier, .. } = self.parts(now);
         notifier.reconfigure(&mut cx);
         cx.log.follow_integrations(now.wall, old, cx.state.config);
@@ -358,27 +358,26 @@ impl Node {
         };
         let changed =
             self.config.receivers.iter().filter(is_changed).map(|it| it.name.clone()).collect();
-        self.remember_reload(now, &changed);
+        self.record_reload(now, &changed);
         // New groups have their resolved alerts back already.
-        self.begin_chore(now, Chore::LookAfter { changed, next: 0, recalls: !is_regrouped });
+        self.begin_task(now, Task::Reconfigure { changed, next: 0, recalls: !is_regrouped });
     }
 
-    /// Says that a configuration is in force.
+    /// Reports the active configuration to the observers.
     pub(super) fn announce_config(&mut self, now: Now) {
         let config = self.config.clone();
-        self.report(now, &Happened::Configured(&config));
+        self.report(now, &Observation::Configured(&config));
     }
 
-    /// Finds out which alerts mute others, where the rules are not those of before.
-    pub(super) fn weigh_anew(&mut self, old: &Config) {
+    /// Rebuilds the inhibition index if the rules changed.
+    pub(super) fn rebuild_inhibitor(&mut self, old: &Config) {
         if self.config.inhibit_rules != old.inhibit_rules {
             let alerts = self.alerts.iter().map(|(id, entry)| (id, &entry.alert.labels));
             self.inhibitor.replace_rules(self.config.inhibit_rules.clone(), alerts);
         }
     }
 
-    /// Puts all alerts into the groups that the routes of now make. Returns the groups that do not
-    /// live on, ascending.
+    /// Regroups all alerts by the current routes. Returns the removed groups, ascending.
     pub(super) fn regroup(&mut self, now: Now, old: &Config) -> Vec<GroupId> {
         let mut ids = Vec::with_capacity(self.alerts.len());
         ids.extend(self.alerts.iter().map(|(id, _)| id));
@@ -414,7 +413,7 @@ impl Node {
     }
 }
 
-/// Returns the receiver, the old and the new key of a group that goes on under another route.
+/// Returns the receiver, the old key and the new key of a group that moves to another route.
 fn moved(groups: &Groups, tree: &Tree, next: &Next) -> Option<(Arc<str>, Arc<str>, Arc<str>)> {
     let route = tree.route(next.route);
     let old = groups.get(next.id?)?.key.clone();

@@ -1,5 +1,5 @@
-//! What a replay does to a node besides giving it inputs. History has the effects of posts, not
-//! each post, and the waits for peers and receivers, not their causes.
+//! The operations that a replay needs besides ordinary inputs. History contains the effects of
+//! posts, not each post, and the waits for peers and receivers, not their causes.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -9,11 +9,11 @@ use alloc::{
 
 use super::{
     Input, Node,
-    chores::Chore,
     downtime::{RUNNING_MARK, SHUTDOWN_MARK},
     notification_log::NotificationLog,
+    observers::name,
     resume::mark,
-    watch::name,
+    tasks::Task,
 };
 use crate::{
     alert::{Alert, AlertBatch, Mark, Restored},
@@ -57,7 +57,7 @@ impl Node {
         self.notifier.continue_warm_up(running.started_at);
         self.downtime.unrecorded_since = running.crashed_after;
         let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
-        self.disk.schedule_mut().set_next_rounds(rounds);
+        self.storage.schedule_mut().set_next_rounds(rounds);
         let retention = self.options.data_retention;
         self.nflog = NotificationLog::new(Log::new(retention), retention);
         self.nflog.restore(restart.saved.nflog.clone(), false);
@@ -144,7 +144,7 @@ impl Node {
         self.alerts.find(alert.labels.fingerprint(), alert.labels.as_bytes())
     }
 
-    /// Posts an alert with some times. If it fires, it then has its recorded start and no end.
+    /// Posts an alert with the given times. If it fires, it then has its recorded start and no end.
     pub(crate) fn replay_post(
         &mut self,
         now: Now,
@@ -195,7 +195,7 @@ impl Node {
     /// masked secrets, the replay has not reloaded yet.
     pub(crate) fn replay_reload(&mut self, now: Now, changed: &[Arc<str>], is_masked: bool) {
         if is_masked {
-            self.keep_up(now, &self.config.clone(), false);
+            self.continue_notifications(now, &self.config.clone(), false);
         }
         for (id, group) in self.groups.snapshot().iter() {
             if changed.contains(&self.config.tree.route(group.route).receiver) {
@@ -206,7 +206,7 @@ impl Node {
 
     /// Ends the wait for the cluster.
     pub(crate) fn replay_settled(&mut self, now: Now) {
-        self.begin_chore(now, Chore::Recall { next: 0, opens: true });
+        self.begin_task(now, Task::Recall { next: 0, settles: true });
     }
 
     /// Retries the notifications of a failure that is over. The real backoff was random.
@@ -220,7 +220,7 @@ impl Node {
         self.pump(now);
     }
 
-    /// Has all notes of history written now.
+    /// Writes all pending history notes now.
     pub(crate) fn flush_history(&mut self, now: Now) {
         self.write_history(now, true);
     }

@@ -1,4 +1,4 @@
-//! When each group flushes next, as the journal and checkpoints keep it for the next run.
+//! Group timers, as the journal and checkpoints store them for the next run.
 
 use alloc::{sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -17,11 +17,11 @@ use crate::{
     time::{Now, Timestamp},
 };
 
-/// The state to write, shared with the node that goes on. When groups flush next is reckoned where
-/// it is encoded.
+/// A snapshot of the state for a checkpoint. It shares memory with the running node. The groups'
+/// next flush times are computed during encoding.
 #[derive(Debug)]
 pub struct Checkpoint {
-    /// Everything else.
+    /// The state other than group timers and pending notifications.
     pub(super) image: Image,
     pub(super) log: NotificationLog,
     pub(super) groups: Snapshot<Group>,
@@ -40,38 +40,37 @@ impl Checkpoint {
     }
 }
 
-/// Returns what the next run needs of a group.
+/// Returns the persistent state of a group.
 pub(crate) fn state(now: Now, group: &Group, tree: &Tree) -> (GroupMark, GroupState) {
-    // A tick that is late counts as due, and one that is not over is due again: nobody knows how
-    // far it came.
+    // A late tick counts as due. An unfinished flush is due again, because its progress is unknown.
     let wait = group.next_flush.since(now.instant);
     let next_flush = if group.flight.is_some() { now.wall } else { now.wall + wait };
     let mark = mark(tree.route(group.route), &group.labels);
     (mark, GroupState { next_flush, flushes: group.flushes })
 }
 
-/// Names a group for the next run.
+/// Returns an identifier of a group that is stable across restarts.
 pub(super) fn mark(route: &Route, labels: &Labels) -> GroupMark {
     let parts = [route.key.as_bytes(), route.receiver.as_bytes(), labels.as_bytes()];
-    let mut sums = [0; 24];
-    for (sum, part) in sums.chunks_exact_mut(8).zip(parts) {
-        sum.copy_from_slice(&xxh64(part).to_le_bytes());
+    let mut hashes = [0; 24];
+    for (hash, part) in hashes.chunks_exact_mut(8).zip(parts) {
+        hash.copy_from_slice(&xxh64(part).to_le_bytes());
     }
-    GroupMark(xxh64(&sums))
+    GroupMark(xxh64(&hashes))
 }
 
 impl Node {
-    /// Notes when a group flushes next.
+    /// Journals when a group flushes next.
     pub(super) fn note_group(&mut self, now: Now, id: GroupId) {
         let Some(group) = self.groups.get(id) else { return };
         let (mark, state) = state(now, group, &self.config.tree);
-        self.disk.note(now.instant, &Record::Group(mark, state), Urgency::Later);
+        self.storage.note(now.instant, &Record::Group(mark, state), Urgency::Later);
     }
 
     /// Records in the journal that the process is running.
     pub(super) fn note_running(&mut self, now: Now) {
         let (mark, state) = self.downtime.mark(now.wall);
-        self.disk.note(now.instant, &Record::Group(mark, state), Urgency::Later);
+        self.storage.note(now.instant, &Record::Group(mark, state), Urgency::Later);
     }
 
     /// Extends the alerts that were firing when the process stopped running, at a start or after a
@@ -94,10 +93,10 @@ impl Node {
     /// Brings a checkpoint forward: the journal has the old ends of extended alerts, which would
     /// count as expired at the next start.
     pub(crate) fn save_extension(&mut self, now: Now) {
-        self.disk.hasten_checkpoint(now.instant + Duration::from_secs(1));
+        self.storage.hasten_checkpoint(now.instant + Duration::from_secs(1));
     }
 
-    /// Returns of every group of a configuration when it flushes next, ascending.
+    /// Returns the persistent state of every group under a configuration, ascending.
     pub(super) fn group_states(&self, now: Now, config: &Config) -> Vec<(GroupMark, GroupState)> {
         let mut states = Vec::with_capacity(self.groups.len());
         states.extend(self.groups.iter().map(|(_, group)| state(now, group, &config.tree)));
@@ -105,8 +104,8 @@ impl Node {
         states
     }
 
-    /// Returns the groups of which it is not known when they flush next; `known` is ascending.
-    pub(super) fn groups_besides(
+    /// Returns the groups whose persistent state is not in `known`, which must be ascending.
+    pub(super) fn groups_not_in(
         &self,
         now: Now,
         known: &[(GroupMark, GroupState)],
@@ -116,7 +115,7 @@ impl Node {
         self.groups.iter().filter(|(_, group)| !is_known(group)).map(|(id, _)| id).collect()
     }
 
-    /// Lets the groups go on where they were when the state was saved, and notes all of them.
+    /// Restores the saved timers of the groups, and journals all groups.
     pub(super) fn resume_groups(&mut self, now: Now, saved: Vec<(GroupMark, GroupState)>) {
         let mut states = Map::new();
         states.reserve(saved.len());
@@ -130,10 +129,10 @@ impl Node {
             if let Some(&GroupState { next_flush, flushes }) =
                 states.get(&mark(route, &group.labels))
             {
-                // A wall clock that was set back must not put a flush off for ever.
+                // A wall clock that was set back must not delay a flush indefinitely.
                 let longest = route.group_interval.max(route.group_wait);
                 let wait = next_flush.since(now.wall).min(longest);
-                // A tick that was missed is made up at once.
+                // A missed tick is flushed at once.
                 self.groups.restore(now.instant, id, now.instant + wait, flushes);
             } else {
                 self.groups.restore(now.instant, id, group.next_flush, 0);

@@ -2,7 +2,7 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::pipeline::{self, Flush, World};
+use super::pipeline::{self, Flush, Sources};
 use crate::{
     alert::{Entry, Mark, Store},
     config::Config,
@@ -38,13 +38,13 @@ impl State<'_> {
     ) -> Flush<'r> {
         let mut flush = Flush::new(route, tick, self.now.wall, alerts, closing);
         let (inhibitor, silences) = (self.inhibitor.index(), self.silences.table());
-        let world = World {
+        let sources = Sources {
             config: self.config,
             alerts: self.alerts,
             inhibitor: &inhibitor,
             silences: &silences,
         };
-        pipeline::run(&mut flush, world, self.scratch);
+        pipeline::run(&mut flush, sources, self.scratch);
         for &(id, mark) in &flush.marks {
             // Writing only what changed keeps readers' snapshots shared.
             if self.alerts.get(id).is_some_and(|entry| entry.mark != mark) {

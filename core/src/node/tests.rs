@@ -1,18 +1,18 @@
-//! The node as a whole, driven by hand on virtual time.
+//! Tests of the whole node, driven manually on virtual time.
 
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec, vec::Vec};
 use core::time::Duration;
 
-mod chores;
-mod drills;
 mod history;
 mod journal;
 mod light;
 mod muting;
 mod peers;
+mod receiver_tests;
 mod recorder;
 mod regroup;
 mod reload;
+mod tasks;
 mod tracing;
 
 use super::*;
@@ -46,21 +46,21 @@ inhibit_rules:
 /// The status of a receiver that never responds.
 const HANGS: u16 = 1;
 
-/// What a run left behind.
+/// The mock runtime: its settings and the outputs of a run.
 #[derive(Default)]
 struct Seen {
-    /// When something was sent, in milliseconds, and what.
+    /// The time, in milliseconds, and body of each request.
     sent: Vec<(u64, String)>,
     exchanges: Vec<Exchange>,
     replies: Vec<Reply>,
     saved: Option<Vec<u8>>,
     journals: alloc::collections::BTreeMap<String, Vec<u8>>,
     disk_error: Option<String>,
-    /// Whether appends are never answered.
+    /// Whether appends never complete.
     disk_hangs: bool,
-    /// What the disk was asked for while it hung.
+    /// The appends that were requested while the disk hung.
     hung: Vec<persist::Append>,
-    /// The appends that are written and wait for their sync, where syncs take time.
+    /// If syncs take time: the appends that are written and wait for their sync.
     syncs: Option<Vec<crate::id::AppendId>>,
     events: Vec<Event>,
     config: String,
@@ -68,13 +68,13 @@ struct Seen {
     stopped: bool,
     calls: Vec<crate::client::grpc::Call>,
     is_traced: bool,
-    /// What was recorded of events.
+    /// The bytes of all `Output::Record`s.
     recorded: Vec<u8>,
-    /// The same by files.
+    /// The same bytes by file.
     records: alloc::collections::BTreeMap<String, Vec<u8>>,
-    /// How much work was handed over.
+    /// The number of jobs that were passed to a worker.
     works: usize,
-    /// Whether history cannot be packed.
+    /// Whether history encoding jobs panic.
     packing_panics: bool,
 }
 
@@ -96,12 +96,12 @@ impl World for Seen {
                 if self.status == HANGS {
                     return None;
                 }
-                let answer = Answer { status: self.status, ..Answer::default() };
+                let response = Answer { status: self.status, ..Answer::default() };
                 let refused = || SendError {
                     kind: SendErrorKind::Connection,
                     message: "connection refused".into(),
                 };
-                Some(Input::Sent(id, if self.status == 0 { Err(refused()) } else { Ok(answer) }))
+                Some(Input::Sent(id, if self.status == 0 { Err(refused()) } else { Ok(response) }))
             }
             Output::Mail(id, session, deadline) => {
                 self.sent.push((now_ms, session.mail().to.join(",")));
@@ -254,7 +254,7 @@ fn an_alert_is_notified_after_group_wait_and_repeated_at_the_tick_after_repeat_i
 }
 
 #[test]
-fn a_resolved_alert_is_told_once_and_leaves() {
+fn a_resolved_alert_is_notified_once_and_leaves_its_group() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(3000);
@@ -270,7 +270,7 @@ fn a_resolved_alert_is_told_once_and_leaves() {
 }
 
 #[test]
-fn an_alert_that_resolves_before_the_first_flush_is_never_told() {
+fn an_alert_that_resolves_before_the_first_flush_is_never_notified() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(1000);
@@ -345,7 +345,7 @@ fn failures_are_retried_until_the_deadline_and_again_at_the_next_tick() {
     assert!(body.contains("\"first notification\""), "nothing was logged before");
     let sent = rig.sent_at().len();
     rig.until(23_000);
-    assert_eq!(rig.sent_at().len(), sent, "told once is told");
+    assert_eq!(rig.sent_at().len(), sent, "a delivered notification is not resent");
 }
 
 #[test]
@@ -388,7 +388,7 @@ fn a_wall_clock_that_jumps_moves_no_tick() {
         rig.post(&[("alertname", "A")], None);
         rig.until(4000);
         rig.jump(jump_ms);
-        // A refresh, as Prometheus would send it by its own, right clock.
+        // A refresh, as Prometheus would send it by its own, correct clock.
         rig.post(&[("alertname", "A")], None);
         rig.until(6900);
         assert_eq!(rig.sent_at(), [2000], "after a jump by {jump_ms} ms");
@@ -399,7 +399,7 @@ fn a_wall_clock_that_jumps_moves_no_tick() {
 }
 
 #[test]
-fn an_end_is_told_after_a_jump_back() {
+fn a_resolution_is_sent_after_the_clock_jumps_back() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(4000);
@@ -415,7 +415,7 @@ fn an_end_is_told_after_a_jump_back() {
 }
 
 #[test]
-fn groups_take_turns_to_find_out_whether_a_receiver_is_back() {
+fn groups_take_turns_probing_a_receiver_that_is_down() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "C")], None);
     rig.until(3000);

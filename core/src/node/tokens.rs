@@ -55,7 +55,7 @@ impl Node {
                 let err = alloc::format!("{TOKENS_FILE}: {error}");
                 return self.log(Event::RefreshTokensNotSaved { err });
             }
-            let id = self.disk.next_save_id();
+            let id = self.storage.next_save_id();
             self.tokens.saving = Some(id);
             self.outputs.push_back(Output::Save(id, TOKENS_FILE, bytes));
         }

@@ -1,9 +1,8 @@
-//! Traces: spans of flushes, notifications and the requests they are made with, and of the requests
-//! that clients make here; the context of each in what goes out; and batches of spans for a
-//! collector, over OTLP in either of its forms.
+//! Tracing: creates spans for flushes, notifications, their HTTP requests and incoming client
+//! requests, propagates the trace context, and exports batches of spans over OTLP (HTTP or gRPC).
 //!
-//! A batch goes out as a request of its own, one at a time, and again where the collector is too
-//! busy. What cannot be sent is dropped, which is said once.
+//! One batch is exported at a time, and retried if the collector is overloaded. Spans that cannot
+//! be exported are dropped, which is logged once.
 
 mod environment;
 mod span;
@@ -25,7 +24,7 @@ use self::{
     span::{Attribute, Kind, Parent, Span, encode, host},
     target::{Protocol, Target, target},
 };
-use super::{Node, Output, happened::Happened};
+use super::{Node, Output, observation::Observation};
 use crate::{
     client::{Answer, Environment, Exchange, Secret, SendError, grpc::Call},
     config::{Config, raw::tracing::Tracing},
@@ -40,37 +39,37 @@ use crate::{
     wire::protobuf::{Reader, Value},
 };
 
-/// The spans of a node.
+/// Creates and exports the spans of a node.
 #[derive(Debug)]
 pub(super) struct Tracer {
     rng: Rng,
-    /// Made of the configuration; `None` traces nothing.
+    /// Derived from the configuration; `None` disables tracing.
     target: Option<Target>,
     settings: Option<Tracing>,
-    /// What is under way.
+    /// The open spans.
     flushes: BTreeMap<FlightId, Span>,
     notifications: BTreeMap<DeliveryId, Span>,
     requests: BTreeMap<SendId, Span>,
     waiting: VecDeque<Span>,
     dropped: u64,
-    /// What describes this process.
+    /// The resource attributes of this process.
     resource: BTreeMap<String, String>,
     environment: Arc<Environment>,
-    /// The export under way.
+    /// The export in flight.
     export: Option<(SendId, Batch)>,
-    /// A batch that the collector was too busy for, and when it goes out again.
-    again: Option<(Instant, Batch)>,
-    /// When the spans that wait go out.
+    /// A batch that the collector was too busy for, and when it is retried.
+    retry: Option<(Instant, Batch)>,
+    /// When the queued spans are exported.
     due: Option<Instant>,
-    /// Whether the last export failed, which was said.
+    /// Whether the last export failed. The failure has been logged.
     is_failing: bool,
 }
 
-/// Spans that go out together.
+/// Spans that are exported together.
 #[derive(Debug)]
 struct Batch {
     spans: Vec<Span>,
-    /// How often they went out.
+    /// The number of export attempts.
     tries: u32,
 }
 
@@ -88,14 +87,14 @@ impl Tracer {
             resource: environment::resource(&environment),
             environment: Arc::new(environment),
             export: None,
-            again: None,
+            retry: None,
             due: None,
             is_failing: false,
         }
     }
 
-    /// Takes over the settings of a configuration. What waits goes to the new target. Tells whether
-    /// anything is traced, where that has changed.
+    /// Applies the tracing settings of a configuration. Queued spans go to the new target. Returns
+    /// whether tracing is enabled, if that has changed.
     fn configure(&mut self, config: &Config) -> Option<bool> {
         let was_on = self.target.is_some();
         if self.settings != config.tracing {
@@ -109,7 +108,7 @@ impl Tracer {
         (is_on != was_on).then_some(is_on)
     }
 
-    /// Begins a span, if anything is traced.
+    /// Starts a span, if tracing is enabled.
     fn begin(&mut self, at: Timestamp, kind: Kind, name: &str, of: Option<Parent>) -> Option<Span> {
         let target = self.target.as_ref()?;
         let (trace, parent, is_sampled) = match of {
@@ -144,7 +143,7 @@ impl Tracer {
         self.due.get_or_insert(now.instant + SPAN_WAIT);
     }
 
-    /// Begins the span of a request of a delivery, and tells the receiver its context.
+    /// Starts the span of a delivery's request, and adds the `traceparent` header.
     fn begin_request(
         &mut self,
         now: Now,
@@ -179,7 +178,7 @@ impl Tracer {
         self.requests.insert(id, span);
     }
 
-    /// Ends the span of a request; `None` if it was given up.
+    /// Ends the span of a request. `result` is `None` if it was cancelled.
     pub(super) fn end_request(
         &mut self,
         now: Now,
@@ -188,18 +187,18 @@ impl Tracer {
     ) {
         let Some(mut span) = self.requests.remove(&id) else { return };
         match result {
-            Some(Ok(answer)) => span.answered(answer.status, 400),
+            Some(Ok(response)) => span.set_status(response.status, 400),
             Some(Err(error)) => span.error = Some(error.message.clone()),
             None => span.error = Some("context canceled".into()),
         }
         self.end(now, span);
     }
 
-    /// Returns the next batch, if it is time for one.
+    /// Returns the export of the next batch, if one is due.
     fn next(&mut self, now: Now, ids: &mut Ids) -> Option<Output> {
         let is_due = self.due.is_some_and(|due| due <= now.instant);
         let is_full = self.waiting.len() >= SPANS_PER_EXPORT_MAX;
-        let is_time = match &self.again {
+        let is_time = match &self.retry {
             Some((at, _)) => *at <= now.instant,
             None => is_due || is_full,
         };
@@ -208,11 +207,11 @@ impl Tracer {
         }
         let Some(target) = &self.target else {
             self.waiting.clear();
-            self.again = None;
+            self.retry = None;
             self.due = None;
             return None;
         };
-        let mut batch = match self.again.take() {
+        let mut batch = match self.retry.take() {
             Some((_, batch)) => batch,
             None => {
                 let count = self.waiting.len().min(SPANS_PER_EXPORT_MAX);
@@ -237,15 +236,15 @@ impl Tracer {
         })
     }
 
-    /// Begins and ends the spans of what happens.
-    pub(super) fn hear(&mut self, now: Now, what: &Happened<'_>) {
-        match what {
-            Happened::TookOff { flight, notification, .. } => {
+    /// Starts or ends the spans for an observation.
+    pub(super) fn observe(&mut self, now: Now, observation: &Observation<'_>) {
+        match observation {
+            Observation::FlushStarted { flight, notification, .. } => {
                 self.begin_flush(now, *flight, notification);
             }
-            Happened::Canceled(id) => self.end_request(now, *id, None),
-            Happened::Finished(finished) => self.end_notification(now, finished),
-            Happened::Landed(Some(flight), _) => {
+            Observation::Canceled(id) => self.end_request(now, *id, None),
+            Observation::Finished(finished) => self.end_notification(now, finished),
+            Observation::FlushEnded(Some(flight), _) => {
                 if let Some(span) = self.flushes.remove(flight) {
                     self.end(now, span);
                 }
@@ -254,7 +253,7 @@ impl Tracer {
         }
     }
 
-    /// Begins the span of a flush that has something to tell.
+    /// Starts the span of a flush that has deliveries.
     fn begin_flush(&mut self, now: Now, id: FlightId, notification: &Notification) {
         let name = "dispatch.AggregationGroup.flush";
         let Some(mut span) = self.begin(now.wall, Kind::Internal, name, None) else { return };
@@ -274,7 +273,7 @@ impl Tracer {
         self.end(now, span);
     }
 
-    /// Takes note of a request of a client that was answered.
+    /// Records the span of a served client request.
     fn serve(&mut self, now: Now, served: &Served) {
         if self.target.is_none() {
             return;
@@ -287,77 +286,77 @@ impl Tracer {
             ("http.request.method", Attribute::text(&*served.method)),
             ("http.route", Attribute::text(&*served.route)),
         ];
-        span.answered(served.status, 500);
+        span.set_status(served.status, 500);
         self.end(now, span);
     }
 
-    /// Lets what waits go out now: nothing will join it.
+    /// Makes the queued spans due now, because no more will follow.
     pub(super) fn hasten(&mut self, now: Now) {
         if self.due.is_some() {
             self.due = Some(now.instant);
         }
     }
 
-    /// Forgets what waits, and returns the export under way.
+    /// Drops the queued spans, and returns the export in flight.
     pub(super) fn give_up(&mut self) -> Option<SendId> {
         self.waiting.clear();
-        (self.due, self.again) = (None, None);
+        (self.due, self.retry) = (None, None);
         self.export.take().map(|(id, _)| id)
     }
 
-    /// Tells whether anything is traced, or was when what is under way began.
+    /// Returns whether tracing is enabled, or was when a flush in progress started.
     pub(super) fn is_on(&self) -> bool {
         self.target.is_some() || !self.flushes.is_empty()
     }
 
-    /// Tells whether there is anything to export.
+    /// Returns whether there is anything to export.
     pub(super) const fn has_spans(&self) -> bool {
-        self.due.is_some() || self.again.is_some()
+        self.due.is_some() || self.retry.is_some()
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.waiting.is_empty() && self.export.is_none() && self.again.is_none()
+        self.waiting.is_empty() && self.export.is_none() && self.retry.is_none()
     }
 
     pub(super) fn deadline(&self) -> Option<Deadline> {
-        let again = self.again.as_ref().map(|(at, _)| *at);
-        let due = again.or(self.due).filter(|_| self.export.is_none());
+        let retry = self.retry.as_ref().map(|(at, _)| *at);
+        let due = retry.or(self.due).filter(|_| self.export.is_none());
         due.map(|at| Deadline { at, reason: Reason::Trace })
     }
 }
 
-/// Reads what a collector says of spans that it did not take, though it took the others.
-fn rejected(answer: &[u8]) -> Option<String> {
-    let mut reader = Reader::new(answer, 0);
+/// Returns the error message for a collector's partial success response, if it has one.
+fn rejected(response: &[u8]) -> Option<String> {
+    let mut reader = Reader::new(response, 0);
     let Ok(Some((1, Value::Bytes(mut partial)))) = reader.field() else { return None };
     let mut count = 0;
-    let mut why = "";
+    let mut reason = "";
     while let Ok(Some(field)) = partial.field() {
         match field {
             (1, Value::Number(number)) => count = number,
-            (2, Value::Bytes(text)) => why = text.as_text().unwrap_or_default(),
+            (2, Value::Bytes(text)) => reason = text.as_text().unwrap_or_default(),
             _ => {}
         }
     }
-    (count > 0 || !why.is_empty()).then(|| {
+    (count > 0 || !reason.is_empty()).then(|| {
         let spans = if count == 1 { "span" } else { "spans" };
-        format!("the collector rejected {count} {spans}: {why}")
+        format!("the collector rejected {count} {spans}: {reason}")
     })
 }
 
 impl Node {
-    /// Follows a new configuration. The runtime is told when that changes whether requests of
-    /// clients are traced.
+    /// Applies the tracing configuration, and notifies the runtime if that turns tracing of client
+    /// requests on or off.
     pub(super) fn configure_tracing(&mut self) {
         let config = self.config.clone();
-        if let Some(is_on) = self.watchers.tracer.configure(&config) {
+        if let Some(is_on) = self.observers.tracer.configure(&config) {
             self.outputs.push_back(Output::Trace(is_on));
         }
     }
 
     pub(super) fn on_served(&mut self, now: Now, served: &Served) {
-        if !self.ending.has_begun() {
-            self.watchers.tracer.serve(now, served);
+        if !self.shutdown.has_begun() {
+            self.observers.tracer.serve(now, served);
         }
     }
 
@@ -369,37 +368,37 @@ impl Node {
         mut exchange: Box<Exchange>,
         deadline: Instant,
     ) {
-        if self.watchers.tracer.target.is_some()
+        if self.observers.tracer.target.is_some()
             && let Some(delivery) = self.notifier.deliveries().delivery_of(id)
             && let Some(plan) = self.notifier.deliveries().plan(delivery)
         {
             let of = (delivery, &*plan.notification.group_key, plan.flight, plan.integration.name);
-            self.watchers.tracer.begin_request(now, id, &mut exchange, of);
+            self.observers.tracer.begin_request(now, id, &mut exchange, of);
         }
         self.outputs.push_back(Output::Send(id, exchange, deadline));
     }
 
-    /// Takes how an export of spans went. Tells whether it was the one under way.
+    /// Handles the result of a span export. Returns whether it was the export in flight.
     pub(super) fn on_exported(
         &mut self,
         now: Now,
         id: SendId,
         result: &Result<Answer, SendError>,
     ) -> bool {
-        let tracer = &mut self.watchers.tracer;
+        let tracer = &mut self.observers.tracer;
         let Some((_, batch)) = tracer.export.take_if(|(export, _)| *export == id) else {
             return false;
         };
         let error = match result {
-            Ok(answer) if (200..300).contains(&answer.status) => rejected(&answer.body),
-            Ok(answer) => {
-                // The collector asks for another attempt by these.
-                let is_busy = matches!(answer.status, 429 | 502 | 503 | 504);
-                if is_busy && batch.tries < SPAN_TRIES_MAX && !self.ending.has_begun() {
+            Ok(response) if (200..300).contains(&response.status) => rejected(&response.body),
+            Ok(response) => {
+                // These status codes ask for a retry.
+                let is_busy = matches!(response.status, 429 | 502 | 503 | 504);
+                if is_busy && batch.tries < SPAN_TRIES_MAX && !self.shutdown.has_begun() {
                     let pause = SPAN_WAIT * (1 << (batch.tries - 1));
-                    tracer.again = Some((now.instant + pause, batch));
+                    tracer.retry = Some((now.instant + pause, batch));
                 }
-                Some(format!("unexpected status code {}", answer.status))
+                Some(format!("unexpected status code {}", response.status))
             }
             Err(error) => Some(error.message.clone()),
         };
@@ -411,15 +410,15 @@ impl Node {
         true
     }
 
-    /// Sends the spans that wait, when it is time.
+    /// Exports the queued spans if they are due.
     pub(super) fn export_spans(&mut self, now: Now) {
-        if self.ending.is_draining() {
-            self.watchers.tracer.hasten(now);
+        if self.shutdown.is_draining() {
+            self.observers.tracer.hasten(now);
         }
-        let output = self.watchers.tracer.next(now, &mut self.ids);
+        let output = self.observers.tracer.next(now, &mut self.ids);
         self.outputs.extend(output);
     }
 }
 
-/// How long an export may take where the configuration does not say, as Alertmanager's library.
+/// The default export timeout, the same as in Alertmanager's tracing library.
 const TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,5 +1,5 @@
-//! What another configuration would have made of the past: one question at a time, worked out on
-//! other threads in parts, and kept until the next one.
+//! What-if jobs, which replay history with another configuration. One job runs at a time, in parts
+//! on workers, and its result is kept until the next job starts.
 
 use alloc::{
     boxed::Box,
@@ -20,12 +20,12 @@ use crate::{
     view::compared::{Comparison, Question},
 };
 
-/// The question that was asked last.
+/// The state of the latest what-if job.
 #[derive(Debug, Default)]
 pub(super) struct WhatIfs {
     number: u64,
     phase: Phase,
-    /// Who waits to hear whether it can be answered.
+    /// The call that waits for the first part, which shows whether the job is valid.
     caller: Option<CallId>,
     began: Option<Instant>,
 }
@@ -34,19 +34,19 @@ pub(super) struct WhatIfs {
 enum Phase {
     #[default]
     None,
-    /// A file of history is read, and others are still to be.
+    /// A history file is being read; the queue has the files that are not read yet.
     Reading(ReadId, Box<WhatIf>, VecDeque<(String, Arc<str>)>),
-    /// It is worked on; how much is done.
+    /// The job is running, with this completed fraction.
     Working(WorkId, f64),
     Ended(Result<Arc<Comparison>, String>),
 }
 
 impl WhatIfs {
-    fn is_under_way(&self) -> bool {
+    fn is_running(&self) -> bool {
         matches!(self.phase, Phase::Reading(..) | Phase::Working(..))
     }
 
-    /// Returns the question that was asked last.
+    /// Returns the status of the latest job.
     pub(super) fn last(&self) -> Option<Question> {
         self.state(self.number)
     }
@@ -78,7 +78,7 @@ impl Node {
             WhatIfAsk::Look(number) => Ok(self.what_ifs.state(number)),
             WhatIfAsk::Cancel(number) => {
                 let state = self.what_ifs.state(number);
-                if state.is_some() && self.what_ifs.is_under_way() {
+                if state.is_some() && self.what_ifs.is_running() {
                     self.what_ifs.phase =
                         Phase::Ended(Err("the what-if job was cancelled".to_string()));
                 }
@@ -94,14 +94,14 @@ impl Node {
         config: String,
         since: core::time::Duration,
     ) -> Result<(), String> {
-        if self.what_ifs.is_under_way() {
+        if self.what_ifs.is_running() {
             return Err(format!(
                 "a what-if job is already running: /api/v2/what-if/{}; cancel it or wait",
                 self.what_ifs.number
             ));
         }
         let since = now.wall - since;
-        let Some(history) = &self.watchers.history else {
+        let Some(history) = &self.observers.history else {
             return Err("history is disabled".to_string());
         };
         let files = history.files_since(since);
@@ -117,40 +117,40 @@ impl Node {
         let files: VecDeque<(String, Arc<str>)> =
             files.into_iter().map(|(name, path, _)| (name, path)).collect();
         let (options, until) = (self.options.clone(), now.wall);
-        let asked = WhatIf { files: Vec::new(), config, since, until, options };
+        let job = WhatIf { files: Vec::new(), config, since, until, options };
         self.what_ifs.number += 1;
         self.what_ifs.began = Some(now.instant);
-        self.read_for_what_if(Box::new(asked), files);
+        self.read_for_what_if(Box::new(job), files);
         Ok(())
     }
 
-    /// Reads the next file of history; after the last one the work begins.
-    fn read_for_what_if(&mut self, mut asked: Box<WhatIf>, files: VecDeque<(String, Arc<str>)>) {
+    /// Reads the next history file, and starts the job after the last one.
+    fn read_for_what_if(&mut self, mut job: Box<WhatIf>, files: VecDeque<(String, Arc<str>)>) {
         if let Some((_, path)) = files.front() {
             let id = ReadId::of(Asker::WhatIf, self.ids.read.next());
             self.outputs.push_back(Output::Read(id, path.clone()));
-            self.what_ifs.phase = Phase::Reading(id, asked, files);
+            self.what_ifs.phase = Phase::Reading(id, job, files);
         } else {
-            if self.watchers.history.as_ref().is_some_and(|history| history.is_recording()) {
-                mark_live(&mut asked.files, asked.until);
+            if self.observers.history.as_ref().is_some_and(|history| history.is_recording()) {
+                mark_live(&mut job.files, job.until);
             }
-            self.work_on_what_if(0.0, Work::WhatIf(asked));
+            self.work_on_what_if(0.0, Work::WhatIf(job));
         }
     }
 
     pub(super) fn on_history_read(&mut self, id: ReadId, content: Result<Vec<u8>, String>) -> bool {
         match core::mem::take(&mut self.what_ifs.phase) {
-            Phase::Reading(reading, mut asked, mut files) if reading == id => {
-                // One that has just been removed for its age is missed by nobody.
+            Phase::Reading(reading, mut job, mut files) if reading == id => {
+                // A file that retention has just removed can be skipped.
                 if let (Some((name, _)), Ok(bytes)) = (files.pop_front(), content) {
-                    asked.files.push((name, bytes));
+                    job.files.push((name, bytes));
                 }
-                self.read_for_what_if(asked, files);
+                self.read_for_what_if(job, files);
                 true
             }
             phase => {
                 self.what_ifs.phase = phase;
-                // It may have been cancelled meanwhile.
+                // The job may have been cancelled meanwhile.
                 true
             }
         }
@@ -162,11 +162,11 @@ impl Node {
         self.what_ifs.phase = Phase::Working(id, done);
     }
 
-    /// Goes on with a question, or has its answer.
+    /// Continues the job after one part, or stores its result.
     pub(super) fn on_part(&mut self, now: Now, id: WorkId, parted: Parted) {
         let is_awaited = matches!(self.what_ifs.phase, Phase::Working(working, _) if working == id);
         if !is_awaited {
-            // It was cancelled: what is left of it goes.
+            // The job was cancelled, so its remaining work is dropped.
             return;
         }
         let began = self.what_ifs.began.unwrap_or(now.instant);
@@ -176,12 +176,12 @@ impl Node {
                     "the what-if job timed out; choose a shorter period".to_string()
                 ));
             }
-            Parted::GoesOn(done, rest) => self.go_on_with_what_if(done, rest),
+            Parted::GoesOn(done, rest) => self.continue_what_if(done, rest),
             Parted::Ended(answer) => self.end_what_if(answer),
         }
         if let Some(call) = self.what_ifs.caller.take() {
             let reply = match &self.what_ifs.phase {
-                // What is wrong with the question is said at once.
+                // An invalid request is reported at once.
                 Phase::Ended(Err(error)) => Err(error.clone()),
                 _ => Ok(self.what_ifs.state(self.what_ifs.number)),
             };
@@ -189,7 +189,7 @@ impl Node {
         }
     }
 
-    fn go_on_with_what_if(&mut self, done: f64, rest: Box<dyn Part>) {
+    fn continue_what_if(&mut self, done: f64, rest: Box<dyn Part>) {
         self.work_on_what_if(done, Work::Part(rest));
     }
 
@@ -197,7 +197,7 @@ impl Node {
         self.what_ifs.phase = Phase::Ended(answer.map(Arc::new));
     }
 
-    /// Takes a panic of the work. Tells whether it was this one's.
+    /// Handles a panic on a worker. Returns whether it was in the what-if job.
     pub(super) fn on_part_lost(&mut self, now: Now, id: WorkId, error: &str) -> bool {
         let is_awaited = matches!(self.what_ifs.phase, Phase::Working(working, _) if working == id);
         if is_awaited {

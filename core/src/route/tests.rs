@@ -73,7 +73,8 @@ fn recorded(owner: Vec<Matcher>, testing: Vec<Matcher>, production_b: Vec<Matche
     Tree::new(draft("notify-def", vec![], children))
 }
 
-/// What the recorded answers show of a route; `idx` numbers another order and is left out.
+/// Returns a route in the format of the recorded responses, without `idx`, which uses another
+/// order.
 fn shown(route: &Route) -> Value {
     let (names, all) = match &route.group_by {
         GroupBy::All => (vec![], true),
@@ -110,7 +111,7 @@ fn matches(tree: &Tree, labels: &Labels) -> Vec<RouteId> {
 }
 
 #[test]
-fn routing_equals_the_recorded_answers() {
+fn routing_equals_the_recorded_responses() {
     let wrapped = |name, pattern| matcher(name, Op::Regex, pattern);
     let trees = [
         recorded(
@@ -228,15 +229,15 @@ fn a_deep_tree_is_resolved_without_recursion() {
     assert_eq!(&*tree.route(RouteId(2)).path, "{}/{}/0/{}/0");
 }
 
-/// The rule of the reference, word by word.
-fn by_the_book(tree: &Tree, id: RouteId, labels: &Labels) -> Vec<RouteId> {
+/// A literal implementation of Alertmanager's matching rule.
+fn reference_matches(tree: &Tree, id: RouteId, labels: &Labels) -> Vec<RouteId> {
     let route = tree.route(id);
     if !route.matchers.iter().all(|matcher| matcher.matches(labels)) {
         return vec![];
     }
     let mut all = vec![];
     for &child in &route.children {
-        let matched = by_the_book(tree, child, labels);
+        let matched = reference_matches(tree, child, labels);
         let stop = !matched.is_empty() && !tree.route(child).continues;
         all.extend(matched);
         if stop {
@@ -270,7 +271,7 @@ fn any_draft() -> impl Strategy<Value = Draft> {
 }
 
 proptest! {
-    // Each case compiles some hundred expressions.
+    // Each case compiles a few hundred regular expressions.
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
@@ -286,7 +287,7 @@ proptest! {
         prop_assert!(tree.iter().all(|r| tree.many.contains(&r.id) == is_many(r)));
         for set in sets {
             let labels = Labels::from_pairs(set);
-            prop_assert_eq!(matches(&tree, &labels), by_the_book(&tree, RouteId(0), &labels));
+            prop_assert_eq!(matches(&tree, &labels), reference_matches(&tree, RouteId(0), &labels));
         }
     }
 

@@ -1,7 +1,7 @@
-//! Notes of what happened, and the work that makes blocks of them.
+//! History notes, and the job that encodes them into blocks.
 //!
-//! The owner of the node only notes; to look up every text, to number it and to grow what keeps the
-//! numbers takes longer than to take in the alert itself.
+//! The event loop only collects notes, because interning their strings and growing the string table
+//! takes longer than ingesting the alert itself.
 
 use alloc::{boxed::Box, collections::BTreeSet, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -27,47 +27,47 @@ use crate::{
     time::{Instant, Now, Timestamp},
 };
 
-/// Something that happened, and when.
+/// A history event and its time.
 #[derive(Debug)]
 pub(super) struct Note {
     pub(super) at: Timestamp,
-    /// For how long a group's turn had been due that comes after it.
+    /// How long the flush that follows this event was already overdue.
     pub(super) late: Duration,
-    pub(super) what: Noted,
+    pub(super) kind: NoteKind,
 }
 
-/// What may happen. Alerts are known by their hashes in the notification log.
+/// The kinds of history events. Alerts are identified by their notification log hashes.
 #[derive(Debug)]
-pub(super) enum Noted {
-    /// The wall clock was set, by so many microseconds.
+pub(super) enum NoteKind {
+    /// The wall clock jumped by this many microseconds.
     ClockSet(i64),
-    /// This configuration is in force.
+    /// This configuration was applied.
     Config(Arc<Config>),
-    /// Something that is not an event.
+    /// Data for replays that is not shown as an event.
     Detail(Box<Detail>),
-    /// An alert has ended.
-    Ends { hash: u64, at: Timestamp, is_said: bool },
-    /// The end of an alert was said once more.
+    /// A flush or a post found that an alert has resolved.
+    Ends { hash: u64, at: Timestamp, is_explicit: bool },
+    /// An alert was posted as resolved again.
     EndsAgain { alert: Alert, hash: u64 },
     /// The firing ones among these alerts were extended after a pause.
     Extended(Snapshot<alert::Entry>, bool),
     /// An alert fires.
     Fires { alert: Alert, hash: u64 },
-    /// A member of the cluster came or went.
-    Member { name: Arc<str>, is_there: bool },
+    /// A cluster member joined or left.
+    Member { name: Arc<str>, has_joined: bool },
     /// Another member sent a notification.
     Peer(Box<PeerEntry>),
     /// A known alert was posted as resolved.
     Resolves { alert: Alert, hash: u64 },
-    /// A silence is as it is now.
+    /// The current version of a silence.
     Silence(Arc<Silence>),
-    /// The program ends, with these alerts.
+    /// The process stops, with these alerts.
     Stops(Snapshot<alert::Entry>),
-    /// Somebody was told, or could not be told.
-    Told(Box<Report>),
+    /// A notification was delivered or has failed.
+    Notification(Box<Report>),
 }
 
-/// How somebody was told.
+/// The result of a notification.
 #[derive(Debug)]
 pub(super) struct Report {
     pub(super) receiver: Arc<str>,
@@ -77,30 +77,30 @@ pub(super) struct Report {
     pub(super) error: String,
     pub(super) attempts: u32,
     pub(super) took: Duration,
-    /// What was to be told.
+    /// The alerts of the notification.
     pub(super) alerts: Arc<[Told]>,
-    /// Whether that includes alerts which have ended.
+    /// Whether the integration sends resolved alerts.
     pub(super) sends_resolved: bool,
-    /// Given if it failed, was retried or is late.
+    /// Set if the notification failed, was retried or was late.
     pub(super) outcome: Option<Outcome>,
     /// In a cluster, the [identity](peer::identity) of its log entry.
     pub(super) identity: Option<u64>,
 }
 
-/// What is known when a file begins.
+/// The initial state that a history file starts with.
 #[derive(Debug)]
-pub(super) struct Opening {
+pub(super) struct InitialState {
     pub(super) now: Now,
     pub(super) life: Life,
-    /// The flags that matter to who is told what.
+    /// The flags that affect notification decisions.
     pub(super) flags: String,
     pub(super) config: Arc<Config>,
     pub(super) members: Vec<Arc<str>>,
     pub(super) silences: Arc<silence::Table>,
-    /// `None` if they are too many.
+    /// `None` if there are too many alerts.
     pub(super) alerts: Option<Snapshot<alert::Entry>>,
-    /// What was told, and when groups flush next; `None` if it is too much.
-    pub(super) told: Option<(NotificationLog, Snapshot<Group>)>,
+    /// The notification log and the groups with their timers; `None` if the log is too large.
+    pub(super) log_and_groups: Option<(NotificationLog, Snapshot<Group>)>,
     /// The flushes that are scheduled between ticks, by ascending id.
     pub(super) extra_flushes: Vec<(GroupId, Instant)>,
     /// At a start, the alerts, log and timers that were read from the disk.
@@ -113,57 +113,60 @@ pub(super) struct Opening {
     pub(super) next_rounds: [Instant; 2],
 }
 
-/// Notes to make a block of, and perhaps a new file to begin after them.
+/// A job that encodes history notes into a block, and optionally starts a new file after it.
 #[derive(Debug)]
 pub struct Packing {
     pub(super) writer: Box<Writer>,
     pub(super) notes: Vec<Vec<Note>>,
-    pub(super) opening: Option<Opening>,
-    /// Whether this takes some microseconds only.
+    pub(super) initial_state: Option<InitialState>,
+    /// Whether the job takes only microseconds.
     pub(super) is_light: bool,
 }
 
-/// What is to be written.
+/// The encoded history data to write.
 #[derive(Debug)]
 pub struct Packed {
-    /// Writes the file that is the last one now.
+    /// The writer for the file that is now the last one.
     pub(super) writer: Box<Writer>,
-    /// What comes at the end of the file that was the last one; may be empty.
+    /// The bytes to append to the file that was the last one before the job; may be empty.
     pub(super) block: Vec<u8>,
-    /// The beginning of a new file, and when it began in microseconds.
+    /// The start time, in microseconds, and the first bytes of a new file.
     pub(super) file: Option<(i64, Vec<u8>)>,
 }
 
 impl Packing {
-    /// Tells whether this takes some microseconds only.
+    /// Returns whether the job takes only microseconds.
     pub(crate) const fn is_light(&self) -> bool {
         self.is_light
     }
 
-    /// Does it.
+    /// Encodes the notes and, for a new file, its initial state.
     pub(crate) fn run(self) -> Packed {
-        let Self { mut writer, notes, opening, .. } = self;
+        let Self { mut writer, notes, initial_state, .. } = self;
         for note in notes.into_iter().flatten() {
             write(&mut writer, note);
         }
-        if let Some(Opening { now, life: Life::GoesOn, alerts, is_after_gap: false, .. }) = &opening
+        if let Some(InitialState { now, life: Life::GoesOn, alerts, is_after_gap: false, .. }) =
+            &initial_state
         {
             alerts.iter().for_each(|alerts| write_expiries(&mut writer, now.wall, alerts));
         }
         let block = if writer.is_empty() { Vec::new() } else { writer.take() };
-        let Some(opening) = opening else { return Packed { writer, block, file: None } };
-        let began = opening.now.wall.as_micros();
-        let mut writer = Box::new(opening.write());
+        let Some(initial_state) = initial_state else {
+            return Packed { writer, block, file: None };
+        };
+        let began = initial_state.now.wall.as_micros();
+        let mut writer = Box::new(initial_state.write());
         let file = [header(began), writer.take()].concat();
         Packed { writer, block, file: Some((began, file)) }
     }
 }
 
-impl Noted {
-    /// Returns of how many alerts it tells, at least 1.
+impl NoteKind {
+    /// Returns the number of alerts in the note, at least 1.
     pub(super) fn weight(&self) -> usize {
         match self {
-            Self::Told(report) => report.alerts.len().max(1),
+            Self::Notification(report) => report.alerts.len().max(1),
             Self::Peer(it) => (it.entry.firing.len() + it.entry.resolved.len()).max(1),
             Self::Extended(alerts, _) | Self::Stops(alerts) => alerts.len().max(1),
             _ => 1,
@@ -172,29 +175,31 @@ impl Noted {
 }
 
 fn write(writer: &mut Writer, note: Note) {
-    let Note { at, late, what } = note;
+    let Note { at, late, kind } = note;
     writer.late(late);
-    match what {
-        Noted::ClockSet(by) => writer.clock_set(at, by),
-        Noted::Config(config) => writer.config(at, config.hash, &config.original),
-        Noted::Detail(detail) => writer.detail(at, &detail),
-        Noted::Ends { hash, at: ended_at, is_said } => writer.ends(at, hash, ended_at, is_said),
-        Noted::EndsAgain { alert, hash } => writer.ends_again(at, &alert, hash),
-        Noted::Extended(alerts, has_changed) => {
+    match kind {
+        NoteKind::ClockSet(by) => writer.clock_set(at, by),
+        NoteKind::Config(config) => writer.config(at, config.hash, &config.original),
+        NoteKind::Detail(detail) => writer.detail(at, &detail),
+        NoteKind::Ends { hash, at: ended_at, is_explicit } => {
+            writer.ends(at, hash, ended_at, is_explicit)
+        }
+        NoteKind::EndsAgain { alert, hash } => writer.ends_again(at, &alert, hash),
+        NoteKind::Extended(alerts, has_changed) => {
             let extended = alerts.iter().filter(|(_, it)| it.restored.is_unconfirmed);
             let extended = extended.map(|(_, it)| state_of(it)).collect();
             writer.detail(at, &Detail::Extended(extended, has_changed));
         }
-        Noted::Fires { alert, hash } => writer.fires(at, &alert, hash, false),
-        Noted::Member { name, is_there } => writer.member(at, &name, is_there),
-        Noted::Peer(entry) => entry.write(writer, at),
-        Noted::Resolves { alert, hash } => writer.resolves(at, &alert, hash),
-        Noted::Silence(silence) => writer.silence(at, &silence, Change::Set),
-        Noted::Stops(alerts) => {
+        NoteKind::Fires { alert, hash } => writer.fires(at, &alert, hash, false),
+        NoteKind::Member { name, has_joined } => writer.member(at, &name, has_joined),
+        NoteKind::Peer(entry) => entry.write(writer, at),
+        NoteKind::Resolves { alert, hash } => writer.resolves(at, &alert, hash),
+        NoteKind::Silence(silence) => writer.silence(at, &silence, Change::Set),
+        NoteKind::Stops(alerts) => {
             write_expiries(writer, at, &alerts);
             writer.run(at, Build::this().version, "", Life::Stops);
         }
-        Noted::Told(report) => write_told(writer, at, &report),
+        NoteKind::Notification(report) => write_notification(writer, at, &report),
     }
 }
 
@@ -210,13 +215,13 @@ fn state_of(entry: &alert::Entry) -> AlertState {
     AlertState { is_muted, ..AlertState::of(&entry.alert, entry.nflog_hash, entry.restored) }
 }
 
-fn write_told(writer: &mut Writer, at: Timestamp, report: &Report) {
-    let told = report.alerts.iter().filter(|told| report.sends_resolved || !told.resolved);
-    for told in told.clone() {
+fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
+    let sent = report.alerts.iter().filter(|sent| report.sends_resolved || !sent.resolved);
+    for sent in sent.clone() {
         // It may have resolved before this file began.
-        writer.alert(&told.alert, told.hash);
-        if !told.resolved {
-            writer.reworded(at, told.hash, &told.alert.annotations);
+        writer.alert(&sent.alert, sent.hash);
+        if !sent.resolved {
+            writer.reworded(at, sent.hash, &sent.alert.annotations);
         }
     }
     report.identity.inspect(|identity| _ = writer.is_new_notification(*identity));
@@ -230,10 +235,10 @@ fn write_told(writer: &mut Writer, at: Timestamp, report: &Report) {
         attempts: report.attempts,
         took_us: u64::try_from(report.took.as_micros()).unwrap_or(u64::MAX),
     };
-    writer.told(at, &words, told.map(|told| (told.hash, told.resolved)));
+    writer.told(at, &words, sent.map(|sent| (sent.hash, sent.resolved)));
 }
 
-impl Opening {
+impl InitialState {
     fn write(&self) -> Writer {
         let now = self.now.wall;
         let mut writer = Writer::default();
@@ -252,7 +257,7 @@ impl Opening {
         for (_, entry) in alerts.iter().filter(|(_, it)| !it.alert.is_resolved(now)) {
             writer.fires(now, &entry.alert, entry.nflog_hash, true);
         }
-        if let Some((nflog, groups)) = &self.told {
+        if let Some((nflog, groups)) = &self.log_and_groups {
             for (key, entry) in nflog.entries().iter() {
                 writer.log(now, key, entry);
                 if self.members.len() > 1 {
@@ -296,7 +301,8 @@ impl Opening {
             let (alerts, nflog) = (alerts.iter().map(state).collect(), nflog.clone());
             return Some(detail::State { alerts, nflog, process, awaits_cluster });
         }
-        let (now, alerts, (log, groups)) = (self.now, self.alerts.as_ref()?, self.told.as_ref()?);
+        let (now, alerts, (log, groups)) =
+            (self.now, self.alerts.as_ref()?, self.log_and_groups.as_ref()?);
         let keys = log.entries().iter().map(|(key, _)| key);
         let keys: BTreeSet<_> = keys.chain(log.all_pending().map(|(key, _)| key)).collect();
         let record = |key: &nflog::Key| (key.clone(), log.record(key).into_owned());

@@ -1,8 +1,8 @@
 //! The notifications of other cluster members, as far as their log entries prove them.
 //!
-//! An entry is also written without a notification: to renew it, to mark alerts as unsure, to copy
-//! it to another group key, and when alerts resolve under `send_resolved: false`. It also carries
-//! firing alerts over from earlier notifications.
+//! An entry is also written without a notification: to renew it, to mark alerts as unconfirmed, to
+//! copy it to another group key, and when alerts resolve under `send_resolved: false`. It also
+//! carries firing alerts over from earlier notifications.
 
 use alloc::{format, vec::Vec};
 

@@ -1,10 +1,10 @@
-//! What the node notes for history, where it happens.
+//! The methods through which the node records events in history.
 
 use alloc::{collections::BTreeSet, string::ToString as _, sync::Arc};
 use core::time::Duration;
 
 use super::{
-    packing::{Note, Noted, Report},
+    packing::{Note, NoteKind, Report},
     peer::{self, PeerEntry},
 };
 use crate::{
@@ -17,62 +17,62 @@ use crate::{
     limits::HISTORY_STATE_MAX,
     metrics::FailureReason,
     nflog,
-    node::{Node, notifier::Abandoned, watch},
+    node::{Node, notifier::Abandoned, observers},
     notify::{Integration, Told},
     silence,
     time::{Now, Stamp, Timestamp},
     trail::Who,
 };
 
-/// A notification that is delivered so long after it became due is recorded with its delay.
+/// A notification that is delivered this long after it became due is recorded with its delay.
 const DELAY_MIN: Duration = Duration::from_secs(30);
 
 /// A turn that is later than this is recorded as a pause of the process.
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 
-fn micros(span: Duration) -> u64 {
-    u64::try_from(span.as_micros()).unwrap_or(u64::MAX)
+fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
 fn retrying(receiver: &str, integration: &Integration, group_key: &str, ago: Duration) -> Detail {
-    let integration = watch::name(integration).to_string();
+    let integration = observers::name(integration).to_string();
     let target = Target { receiver: receiver.into(), integration, group_key: group_key.into() };
     Detail::Retrying(target, micros(ago))
 }
 
 impl Node {
-    /// Returns for how long a group's turn has been due that comes after what is taken now.
+    /// Returns how long the next flush, which follows the current input, is overdue.
     fn lateness(&self, now: Now) -> Duration {
         self.groups.next_at().map_or(Duration::ZERO, |at| now.instant.since(at))
     }
 
-    /// Notes that an alert was posted, and fires or has ended.
-    pub(in crate::node) fn remember_alert(&mut self, now: Now, id: AlertId) {
+    /// Records that an alert was posted as firing or resolved.
+    pub(in crate::node) fn record_alert(&mut self, now: Now, id: AlertId) {
         let late = self.lateness(now);
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         let Some(entry) = self.alerts.get(id) else { return };
         let (alert, hash) = (&entry.alert, entry.nflog_hash);
-        let what = if alert.is_resolved(now.wall) {
-            Noted::Resolves { alert: alert.clone(), hash }
+        let kind = if alert.is_resolved(now.wall) {
+            NoteKind::Resolves { alert: alert.clone(), hash }
         } else {
-            Noted::Fires { alert: alert.clone(), hash }
+            NoteKind::Fires { alert: alert.clone(), hash }
         };
-        history.note_late(now, late, what);
+        history.note_late(now, late, kind);
     }
 
-    /// Notes that a resolved alert has expired, before a post changes it. No flush may have
-    /// noticed.
-    pub(in crate::node) fn remember_expiry(&mut self, now: Now, id: Option<AlertId>) {
+    /// Records that a resolved alert has expired, before a post changes it. Possibly no flush has
+    /// seen the expiry.
+    pub(in crate::node) fn record_expiry(&mut self, now: Now, id: Option<AlertId>) {
         let has_expired = |id: &AlertId| {
             self.alerts.get(*id).is_some_and(|it| it.alert.ends_at.at > it.alert.updated_at)
         };
         if let Some(id) = id.filter(has_expired) {
-            self.remember_ends(now, &[(id, now.wall)]);
+            self.record_resolutions(now, &[(id, now.wall)]);
         }
     }
 
-    /// Notes a post of a firing alert, unless the alert still starts at `unless_start`.
-    pub(in crate::node) fn remember_post(
+    /// Records a post of a firing alert, unless the alert still starts at `unless_start`.
+    pub(in crate::node) fn record_post(
         &mut self,
         now: Now,
         id: AlertId,
@@ -84,45 +84,45 @@ impl Node {
         let given = |stamp: Option<Stamp>| stamp.map(|it| it.at);
         let times = (given(posted.starts_at), given(posted.ends_at));
         let post = Post { hash: entry.nflog_hash, times, starts_at: entry.alert.starts_at.at };
-        self.remember_detail(now, Detail::Posted(post));
+        self.record_detail(now, Detail::Posted(post));
     }
 
-    /// Notes something that is not an event.
-    pub(in crate::node) fn remember_detail(&mut self, now: Now, detail: Detail) {
-        if let Some(history) = &mut self.watchers.history {
+    /// Records data for replays that is not shown as an event.
+    pub(in crate::node) fn record_detail(&mut self, now: Now, detail: Detail) {
+        if let Some(history) = &mut self.observers.history {
             history.note_detail(now, detail);
         }
     }
 
-    /// Notes a pause if the node's deadline has passed. Call it before the node's time moves.
+    /// Records a pause if the node's deadline has passed. Call it before the node's time moves.
     #[inline]
-    pub(in crate::node) fn remember_pause(&mut self, now: Now) {
-        if now.instant <= self.now.instant + PAUSE_MIN || self.watchers.history.is_none() {
+    pub(in crate::node) fn record_pause(&mut self, now: Now) {
+        if now.instant <= self.now.instant + PAUSE_MIN || self.observers.history.is_none() {
             return;
         }
         let overdue = self.deadline().map(|it| now.instant.since(it.at.max(self.now.instant)));
         if let Some(overdue) = overdue.filter(|overdue| *overdue > PAUSE_MIN) {
-            self.remember_detail(now, Detail::Paused(micros(overdue)));
+            self.record_detail(now, Detail::Paused(micros(overdue)));
         }
     }
 
-    /// Notes the ends that alerts have after a pause.
-    pub(in crate::node) fn remember_extension(&mut self, now: Now, has_changed: bool) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records the extended end times of alerts after a pause.
+    pub(in crate::node) fn record_extension(&mut self, now: Now, has_changed: bool) {
+        let Some(history) = &mut self.observers.history else { return };
         if self.alerts.len() <= HISTORY_STATE_MAX {
-            history.note(now, Noted::Extended(self.alerts.snapshot(), has_changed));
+            history.note(now, NoteKind::Extended(self.alerts.snapshot(), has_changed));
         }
     }
 
-    /// Notes the receivers whose integrations a reload changed.
-    pub(in crate::node) fn remember_reload(&mut self, now: Now, changed: &BTreeSet<Arc<str>>) {
-        self.remember_detail(now, Detail::Reloaded(changed.iter().cloned().collect()));
+    /// Records the receivers whose integrations a reload changed.
+    pub(in crate::node) fn record_reload(&mut self, now: Now, changed: &BTreeSet<Arc<str>>) {
+        self.record_detail(now, Detail::Reloaded(changed.iter().cloned().collect()));
     }
 
-    /// Notes a first attempt that failed. The notification itself is recorded when it ends, which a
-    /// crash may prevent.
-    pub(in crate::node) fn remember_attempt(&mut self, now: Now, it: &Attempted) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records a first attempt that failed. The notification itself is recorded when it ends, which
+    /// a crash may prevent.
+    pub(in crate::node) fn record_attempt(&mut self, now: Now, it: &Attempted) {
+        let Some(history) = &mut self.observers.history else { return };
         history.last_attempt = it.took;
         if it.attempt == 1 && it.retried.is_some() {
             let detail = retrying(&it.receiver, &it.integration, &it.group_key, it.took);
@@ -130,9 +130,9 @@ impl Node {
         }
     }
 
-    /// Notes that a notification waits for its receiver.
-    pub(in crate::node) fn remember_throttled(&mut self, now: Now, id: DeliveryId) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records that a notification waits for its receiver.
+    pub(in crate::node) fn record_throttled(&mut self, now: Now, id: DeliveryId) {
+        let Some(history) = &mut self.observers.history else { return };
         if let Some(plan) = self.notifier.deliveries().plan(id) {
             let (key, ago) = (&plan.log_key, Duration::ZERO);
             history
@@ -140,21 +140,21 @@ impl Node {
         }
     }
 
-    /// Notes that the end of an alert was posted once more, where that makes a difference.
-    pub(in crate::node) fn remember_end_again(&mut self, now: Now, id: AlertId) {
+    /// Records that an alert was posted as resolved again, in a case where that has an effect.
+    pub(in crate::node) fn record_repeated_resolution(&mut self, now: Now, id: AlertId) {
         let late = self.lateness(now);
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         let Some(entry) = self.alerts.get(id) else { return };
         if entry.alert.is_resolved(now.wall) {
-            let what = Noted::EndsAgain { alert: entry.alert.clone(), hash: entry.nflog_hash };
-            history.note_late(now, late, what);
+            let kind = NoteKind::EndsAgain { alert: entry.alert.clone(), hash: entry.nflog_hash };
+            history.note_late(now, late, kind);
         }
     }
 
-    /// Notes the ends that were posted once more while their group was told: they stay in it, and
-    /// are told again.
-    pub(in crate::node) fn remember_kept(&mut self, now: Now, landed: &Landed) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records the alerts that were posted as resolved again during their group's flush. They stay
+    /// in the group and are notified again.
+    pub(in crate::node) fn record_retained(&mut self, now: Now, landed: &Landed) {
+        let Some(history) = &mut self.observers.history else { return };
         if !landed.flight.errors.is_empty() || landed.flight.held {
             return;
         }
@@ -162,32 +162,32 @@ impl Node {
             let Some(entry) = self.alerts.get(*id) else { continue };
             let alert = &entry.alert;
             if alert.updated_at != *posted_at && alert.is_resolved(now.wall) {
-                let what = Noted::EndsAgain { alert: alert.clone(), hash: entry.nflog_hash };
-                let note = Note { at: alert.updated_at, late: Duration::ZERO, what };
+                let kind = NoteKind::EndsAgain { alert: alert.clone(), hash: entry.nflog_hash };
+                let note = Note { at: alert.updated_at, late: Duration::ZERO, kind };
                 history.push(now.instant, note);
             }
         }
     }
 
-    /// Notes which alerts have ended, as a flush finds it.
-    pub(in crate::node) fn remember_ends(&mut self, now: Now, ended: &[(AlertId, Timestamp)]) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records the resolved alerts that a flush found.
+    pub(in crate::node) fn record_resolutions(&mut self, now: Now, ended: &[(AlertId, Timestamp)]) {
+        let Some(history) = &mut self.observers.history else { return };
         for (id, _) in ended {
             let Some(entry) = self.alerts.get(*id) else { continue };
             let alert = &entry.alert;
-            let is_said = alert.ends_at.at <= alert.updated_at;
-            let what = Noted::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_said };
-            history.note(now, what);
+            let is_explicit = alert.ends_at.at <= alert.updated_at;
+            let kind = NoteKind::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_explicit };
+            history.note(now, kind);
         }
     }
 
-    /// Notes what somebody was told, or could not be told.
-    pub(in crate::node) fn remember_told(&mut self, now: Now, finished: &Finished) {
-        let has_peers = self.has_company();
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records a delivered or failed notification.
+    pub(in crate::node) fn record_notification(&mut self, now: Now, finished: &Finished) {
+        let has_peers = self.has_peers();
+        let Some(history) = &mut self.observers.history else { return };
         let (reason, error) = match &finished.end {
             End::Delivered(reason) if finished.attempts > 0 => (reason.as_str(), ""),
-            // What gave way to something newer counts if it was tried: the receiver was away then.
+            // A superseded notification counts if it was attempted: the receiver was down then.
             End::Failed { cause, error, .. }
                 if *cause != FailureReason::ContextCanceled || finished.attempts > 0 =>
             {
@@ -221,15 +221,15 @@ impl Node {
             outcome,
             identity: entry.map(|entry| peer::identity(&plan.log_key, entry)),
         };
-        history.note(now, Noted::Told(report.into()));
+        history.note(now, NoteKind::Notification(report.into()));
     }
 
-    /// Records alerts that were given up, as a failed notification.
-    pub(in crate::node) fn remember_abandoned(&mut self, now: Now, abandoned: &Abandoned) {
-        let Some(history) = &mut self.watchers.history else { return };
+    /// Records abandoned alerts as a failed notification.
+    pub(in crate::node) fn record_abandoned(&mut self, now: Now, abandoned: &Abandoned) {
+        let Some(history) = &mut self.observers.history else { return };
         let report = Report {
             receiver: abandoned.key.receiver.clone(),
-            integration: watch::who_of(&abandoned.key).to_string(),
+            integration: observers::integration_id_of(&abandoned.key).to_string(),
             group_key: abandoned.key.group_key.clone(),
             reason: "",
             error: abandoned.error(),
@@ -244,57 +244,57 @@ impl Node {
             outcome: None,
             identity: None,
         };
-        history.note(now, Noted::Told(report.into()));
+        history.note(now, NoteKind::Notification(report.into()));
     }
 
-    /// Notes the notification that a peer's log entry proves, if any. The entry replaces one from
+    /// Records the notification that a peer's log entry proves, if any. The entry replaces one from
     /// `replaced_at`.
-    pub(in crate::node) fn remember_peer(
+    pub(in crate::node) fn record_peer(
         &mut self,
         now: Now,
         key: &nflog::Key,
         entry: nflog::Entry,
         replaced_at: Option<Timestamp>,
     ) {
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         // An older entry may be this member's own, from a disk that it has lost.
         let known_until = replaced_at.unwrap_or_default().max(self.started_at);
         if let Some(entry) = PeerEntry::new(&self.config, key, entry, known_until) {
-            history.note(now, Noted::Peer(entry.into()));
+            history.note(now, NoteKind::Peer(entry.into()));
         }
     }
 
-    /// Notes a silence as it is now.
-    pub(in crate::node) fn remember_silence(&mut self, now: Now, id: &silence::Id) {
+    /// Records the current version of a silence.
+    pub(in crate::node) fn record_silence(&mut self, now: Now, id: &silence::Id) {
         let late = self.lateness(now);
-        let Some(history) = &mut self.watchers.history else { return };
+        let Some(history) = &mut self.observers.history else { return };
         if let Some(silence) = self.silences.table().get(&id.0) {
-            history.note_late(now, late, Noted::Silence(silence.clone()));
+            history.note_late(now, late, NoteKind::Silence(silence.clone()));
         }
     }
 
-    /// Notes the configuration in force.
-    pub(in crate::node) fn remember_config(&mut self, now: Now) {
-        if let Some(history) = &mut self.watchers.history {
-            history.note(now, Noted::Config(self.config.clone()));
+    /// Records the active configuration.
+    pub(in crate::node) fn record_config(&mut self, now: Now) {
+        if let Some(history) = &mut self.observers.history {
+            history.note(now, NoteKind::Config(self.config.clone()));
         }
     }
 
-    /// Notes members of the cluster that came or went.
-    pub(in crate::node) fn remember_member(&mut self, now: Now, event: &Event) {
-        let Some(history) = &mut self.watchers.history else { return };
-        let (peer, is_there) = match event {
+    /// Records that a cluster member joined or left.
+    pub(in crate::node) fn record_member(&mut self, now: Now, event: &Event) {
+        let Some(history) = &mut self.observers.history else { return };
+        let (peer, has_joined) = match event {
             Event::PeerJoined { peer, .. } => (peer, true),
             Event::PeerLeft { peer, .. } => (peer, false),
             _ => return,
         };
-        history.note(now, Noted::Member { name: peer.clone(), is_there });
+        history.note(now, NoteKind::Member { name: peer.clone(), has_joined });
     }
 
-    /// Notes that the program ends.
-    pub(in crate::node) fn remember_end(&mut self, now: Now) {
-        if let Some(history) = &mut self.watchers.history {
-            history.note(now, Noted::Stops(self.alerts.snapshot()));
+    /// Records that the process stops.
+    pub(in crate::node) fn record_shutdown(&mut self, now: Now) {
+        if let Some(history) = &mut self.observers.history {
+            history.note(now, NoteKind::Stops(self.alerts.snapshot()));
         }
     }
 }

@@ -1,5 +1,5 @@
-//! What campana adds to the receiver data of a log entry: the pending notification on disk, and the
-//! evidence of resolutions for peers. Programs that do not know the names ignore them.
+//! campana's additions to the receiver data of a log entry: the pending notification on disk, and
+//! the evidence of resolutions for peers. Implementations that do not know the names ignore them.
 
 use alloc::{borrow::Cow, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -21,10 +21,10 @@ const PENDING: &str = "campana/pending";
 const RESOLUTIONS: &str = "campana/resolutions";
 
 /// The hashes among them that may never have been delivered as firing.
-const UNSURE_RESOLUTIONS: &str = "campana/resolutions-unsure";
+const UNCONFIRMED_RESOLUTIONS: &str = "campana/resolutions-unsure";
 
-/// How long, and how many, resolutions of earlier notifications are carried on. A peer that misses
-/// them may send a duplicate.
+/// The maximum age and number of resolutions that are carried over from earlier notifications. A
+/// peer that misses them may send a duplicate.
 const RESOLUTIONS_AGE_MAX: Duration = Duration::from_secs(30 * 60);
 const RESOLUTIONS_MAX: usize = 64;
 
@@ -56,14 +56,14 @@ pub(super) fn record<'a>(
 }
 
 /// Splits a stored record into its entry and its pending notification. An attempt that was in
-/// flight leaves its alerts unsure.
+/// flight leaves its alerts unconfirmed.
 pub(super) fn take_pending(record: &mut Entry, has_peers: bool) -> Option<Pending> {
     let numbers = numbers(&record.receiver_data, PENDING);
     let (since, owed) = numbers.split_first()?;
     let since = Timestamp::from_nanos(since.cast_signed());
     record.receiver_data.remove(PENDING);
     if belief::unsure(record).is_empty() {
-        // The entry is as it was.
+        // The entry is unchanged.
     } else if record.timestamp != NO_ENTRY {
         record.timestamp = next(record.timestamp);
     } else {
@@ -84,9 +84,12 @@ pub(super) fn take_pending(record: &mut Entry, has_peers: bool) -> Option<Pendin
 /// Returns `earlier` and the alerts whose state at the receiver a delivery would change.
 pub(super) fn changed_by(plan: &Plan, entry: Option<&Entry>, earlier: &[u64]) -> Arc<[u64]> {
     let Some(entry) = entry else { return with(&plan.hashes.firing, earlier) };
-    let unsure = belief::unsure(entry);
-    let new =
-        plan.hashes.firing.iter().filter(|it| !has(&entry.firing, **it) && !has(&unsure, **it));
+    let unconfirmed = belief::unsure(entry);
+    let new = plan
+        .hashes
+        .firing
+        .iter()
+        .filter(|it| !has(&entry.firing, **it) && !has(&unconfirmed, **it));
     let resolves = |hash: &&u64| plan.integration.send_resolved && has(&entry.firing, **hash);
     let changed: Vec<u64> =
         new.chain(plan.hashes.resolved.iter().filter(resolves)).copied().collect();
@@ -99,7 +102,7 @@ pub(in crate::node) struct Resolutions {
     /// Ascending by hash, each with the time of the newest fact behind the resolution.
     all: Vec<(u64, Timestamp)>,
     /// Those that may never have been delivered as firing, ascending.
-    unsure: Vec<u64>,
+    unconfirmed: Vec<u64>,
 }
 
 impl Resolutions {
@@ -109,9 +112,9 @@ impl Resolutions {
         let mut all: Vec<_> =
             pairs.map(|[hash, at]| (*hash, Timestamp::from_nanos(at.cast_signed()))).collect();
         all.sort_unstable();
-        let mut unsure = belief::numbers(&entry.receiver_data, UNSURE_RESOLUTIONS);
-        unsure.sort_unstable();
-        Self { all, unsure }
+        let mut unconfirmed = belief::numbers(&entry.receiver_data, UNCONFIRMED_RESOLUTIONS);
+        unconfirmed.sort_unstable();
+        Self { all, unconfirmed }
     }
 
     pub(in crate::node) fn get(&self, hash: u64) -> Option<Timestamp> {
@@ -119,9 +122,9 @@ impl Resolutions {
         Some(self.all[index].1)
     }
 
-    /// As [`get`](Self::get), for an alert that was certainly delivered as firing before.
+    /// Like [`get`](Self::get), for an alert that was certainly delivered as firing before.
     pub(in crate::node) fn after_delivery(&self, hash: u64) -> Option<Timestamp> {
-        self.get(hash).filter(|_| !has(&self.unsure, hash))
+        self.get(hash).filter(|_| !has(&self.unconfirmed, hash))
     }
 
     /// Writes the resolutions of a notification, and the recent ones of the entry before it.
@@ -132,9 +135,9 @@ impl Resolutions {
         data: &mut BTreeMap<String, Value>,
     ) {
         let Some(old) = old else { return remove_resolutions(data) };
-        let unsure = belief::unsure(old);
-        let is_open = |hash| belief::may_believe(old, &unsure, hash);
-        let Self { mut all, unsure: earlier } = Self::of(old);
+        let unconfirmed = belief::unsure(old);
+        let is_open = |hash| belief::may_believe(old, &unconfirmed, hash);
+        let Self { mut all, unconfirmed: earlier } = Self::of(old);
         all.retain(|&(hash, at)| {
             now.since(at) < RESOLUTIONS_AGE_MAX && !is_open(hash) && !has(&plan.hashes.firing, hash)
         });
@@ -146,16 +149,17 @@ impl Resolutions {
         let numbers: Vec<u64> =
             all.iter().flat_map(|(hash, at)| [*hash, at.as_nanos().cast_unsigned()]).collect();
         set_numbers(data, RESOLUTIONS, &numbers);
-        let is_unsure =
-            |hash: &u64| !has(&old.firing, *hash) && (has(&unsure, *hash) || has(&earlier, *hash));
-        let hashes: Vec<u64> = all.iter().map(|(hash, _)| *hash).filter(is_unsure).collect();
-        set_numbers(data, UNSURE_RESOLUTIONS, &hashes);
+        let is_unconfirmed = |hash: &u64| {
+            !has(&old.firing, *hash) && (has(&unconfirmed, *hash) || has(&earlier, *hash))
+        };
+        let hashes: Vec<u64> = all.iter().map(|(hash, _)| *hash).filter(is_unconfirmed).collect();
+        set_numbers(data, UNCONFIRMED_RESOLUTIONS, &hashes);
     }
 }
 
 pub(super) fn remove_resolutions(data: &mut BTreeMap<String, Value>) {
     data.remove(RESOLUTIONS);
-    data.remove(UNSURE_RESOLUTIONS);
+    data.remove(UNCONFIRMED_RESOLUTIONS);
 }
 
 /// Returns an ascending list with more hashes. It is shared if there are none.

@@ -2,7 +2,8 @@
 //!
 //! A rewritten route gives its groups other keys, and another `group_by` makes other groups of the
 //! same alerts. If a group only has another key, its entry is copied. Alerts that are in other
-//! groups become unsure there, since the receiver may consider them firing. Owed alerts stay owed.
+//! groups become unconfirmed there, since the receiver may consider them firing. Owed alerts stay
+//! owed.
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
@@ -38,7 +39,7 @@ impl GroupKeys {
         Self(keys)
     }
 
-    /// Adds the groups that were made since.
+    /// Adds the groups that were created in the meantime.
     pub(in crate::node) fn update(&mut self, state: &State<'_>) {
         if self.0.len() != state.groups.len() {
             *self = Self::of(state);
@@ -91,9 +92,9 @@ impl NotificationLog {
         alert_keys(config, entry).any(|key| self.may_be_firing(&key, entry.nflog_hash))
     }
 
-    /// Makes an alert unsure wherever it was last delivered as firing before `starts_at`, if the
-    /// log `may_have_gap` after that time.
-    pub(in crate::node) fn doubt_earlier_episode(
+    /// Marks an alert as unconfirmed wherever it was last delivered as firing before `starts_at`,
+    /// if the log `may_have_gap` after that time.
+    pub(in crate::node) fn mark_earlier_episode_unconfirmed(
         &mut self,
         now: Timestamp,
         config: &Config,
@@ -108,7 +109,7 @@ impl NotificationLog {
                     && may_have_gap(it.timestamp)
             };
             if self.get(&key).is_some_and(is_earlier) {
-                self.doubt(now, &key, &[alert.nflog_hash]);
+                self.mark_unconfirmed(now, &key, &[alert.nflog_hash]);
             }
         }
     }
@@ -128,8 +129,8 @@ impl NotificationLog {
         }
     }
 
-    /// Makes the alerts of new groups unsure whose last notification under the `old` configuration
-    /// said something else than the new group's entry.
+    /// Marks the alerts of new groups as unconfirmed if their last notified state under the `old`
+    /// configuration differs from the new group's entry.
     pub(in crate::node) fn carry_over_groups(&mut self, state: &State<'_>, old: &Config) {
         for (_, group) in state.groups.iter().filter(|(_, group)| group.flushes == 0) {
             let receiver = state.config.receiver(&state.config.tree.route(group.route).receiver);
@@ -143,7 +144,7 @@ impl NotificationLog {
                 };
                 let members = group.members.iter().map(|&id| state.alert(id));
                 let hashes: Vec<u64> = members.filter(differs).map(|it| it.nflog_hash).collect();
-                self.doubt(state.now.wall, &key, &hashes);
+                self.mark_unconfirmed(state.now.wall, &key, &hashes);
             }
         }
     }
@@ -207,11 +208,10 @@ impl NotificationLog {
                 .into_iter()
                 .flatten()
             {
-                let unsure = belief::unsure(entry);
-                if hashes()
-                    .iter()
-                    .any(|&it| belief::may_believe(entry, &unsure, it) || has(&entry.resolved, it))
-                {
+                let unconfirmed = belief::unsure(entry);
+                if hashes().iter().any(|&it| {
+                    belief::may_believe(entry, &unconfirmed, it) || has(&entry.resolved, it)
+                }) {
                     copies.push((
                         Key { group_key: group_key.clone(), ..(*from).clone() },
                         (*entry).clone(),
@@ -232,8 +232,8 @@ impl NotificationLog {
         }
     }
 
-    /// Makes alerts unsure in their current groups that are open in entries without a group, and
-    /// returns them.
+    /// Marks alerts that are open in entries without a group as unconfirmed in their current
+    /// groups, and returns them.
     pub(in crate::node) fn adopt_regrouped(
         &mut self,
         state: &State<'_>,
@@ -249,29 +249,34 @@ impl NotificationLog {
                 open.entry(hash).or_default().push((key, entry.timestamp));
             }
         }
-        let mut doubts = Vec::new();
+        let mut to_mark = Vec::new();
         for (id, entry) in state.alerts.iter().take_while(|_| !open.is_empty()) {
             for &(from, at) in open.get(&entry.nflog_hash).into_iter().flatten() {
-                // A later notification of the current group counts more.
-                let is_news = |to: &Key| {
+                // A later notification of the current group takes precedence.
+                let needs_mark = |to: &Key| {
                     self.get(to).is_none_or(|it| {
                         it.timestamp < at && !self.may_be_firing(to, entry.nflog_hash)
                     })
                 };
                 let keys = alert_keys(state.config, entry)
                     .filter(|to| is_same_integration(to, from) && to != from);
-                doubts.extend(keys.filter(is_news).map(|to| (id, to)));
+                to_mark.extend(keys.filter(needs_mark).map(|to| (id, to)));
             }
         }
-        for (id, key) in &doubts {
-            self.doubt(state.now.wall, key, &[state.alert(*id).nflog_hash]);
+        for (id, key) in &to_mark {
+            self.mark_unconfirmed(state.now.wall, key, &[state.alert(*id).nflog_hash]);
         }
-        doubts.into_iter().map(|(id, _)| id).collect()
+        to_mark.into_iter().map(|(id, _)| id).collect()
     }
 
-    /// Makes the firing alerts of entries unsure that are in no group of the key: they resolved
-    /// under another configuration. Groups that have flushed know better.
-    pub(in crate::node) fn doubt_absent(&mut self, state: &State<'_>, groups: &GroupKeys) {
+    /// Marks an entry's firing alerts as unconfirmed if they are in no group of its key: they
+    /// resolved under another configuration. Groups that have flushed are skipped, because their
+    /// entries are current.
+    pub(in crate::node) fn mark_absent_unconfirmed(
+        &mut self,
+        state: &State<'_>,
+        groups: &GroupKeys,
+    ) {
         let has_route = |key: &Key| {
             state.config.tree.iter().any(|route| {
                 let rest = key.group_key.strip_prefix(&*route.key);
@@ -291,12 +296,12 @@ impl NotificationLog {
             absent.extend((!hashes.is_empty()).then(|| (key.clone(), hashes)));
         }
         for (key, hashes) in absent {
-            self.doubt(state.now.wall, &key, &hashes);
+            self.mark_unconfirmed(state.now.wall, &key, &hashes);
         }
     }
 
     /// Moves owed alerts along with an integration that has another position in its receiver. The
-    /// entry of that position is another integration's, so they become unsure there.
+    /// entry of that position is another integration's, so they become unconfirmed there.
     pub(in crate::node) fn follow_integrations(
         &mut self,
         now: Timestamp,
@@ -328,7 +333,7 @@ impl NotificationLog {
         }
         moves.iter().for_each(|(from, ..)| self.set_owed(now, from, Arc::default(), None));
         for (_, to, owed) in moves {
-            self.doubt(now, &to, &owed);
+            self.mark_unconfirmed(now, &to, &owed);
             self.add_owed(now, &to, &owed);
         }
     }

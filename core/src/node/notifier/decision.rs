@@ -22,7 +22,7 @@ use crate::{
     time::Instant,
 };
 
-/// What happens to a notification.
+/// The decision about a notification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Verdict {
     Send(Reason),
@@ -118,14 +118,15 @@ impl Notifier {
         }
     }
 
-    /// Returns when it is this member's turn to send a notification that is pending `since` then.
-    pub(super) fn turn(&self, cx: &Context<'_>, since: Instant) -> Option<Instant> {
+    /// Returns when this member's position in the cluster lets it send a notification that has been
+    /// pending `since` then.
+    pub(super) fn position_due_at(&self, cx: &Context<'_>, since: Instant) -> Option<Instant> {
         let position = cx.cluster.map_or(0, |it| u32::try_from(it.position()).unwrap_or(u32::MAX));
         Some(since.max(self.ready_at?) + self.peer_timeout.saturating_mul(position))
     }
 
     fn cluster_wait(&self, cx: &Context<'_>, since: Instant) -> Option<(Wait, Option<Instant>)> {
-        match self.turn(cx, since) {
+        match self.position_due_at(cx, since) {
             None => Some((Wait::ClusterSync, None)),
             Some(at) => (at > cx.state.now.instant).then_some((Wait::PeerPosition, Some(at))),
         }
@@ -196,7 +197,7 @@ impl Notifier {
         let decision = match verdict {
             Verdict::Send(reason) => Decision::Notify(reason),
             Verdict::Skip(reason) => Decision::Skip(reason),
-            // The delivery ends, so that it holds no other alerts up. The group flushes again.
+            // The delivery ends, so that it does not delay other alerts. The group flushes again.
             Verdict::Wait(Wait::WarmUp, _) => {
                 let due_at = now.wall + self.warm_up_ends.since(now.instant);
                 Decision::Skip(SkipReason::RepeatNotDue { due_at })
@@ -210,8 +211,8 @@ impl Notifier {
             }
             Verdict::Wait(wait, until) => {
                 if wait == Wait::OwnLease {
-                    let claim = self.announce(cx, id);
-                    self.reports.extend(claim.map(|claim| Report::Claim(Box::new(claim))));
+                    let lease = self.announce(cx, id);
+                    self.reports.extend(lease.map(|lease| Report::GossipLease(Box::new(lease))));
                 }
                 return self.deliveries.wait(id, until);
             }
@@ -305,7 +306,9 @@ impl Notifier {
     ) -> Draft {
         let now = cx.state.now;
         let owed = cx.log.owed(&plan.log_key);
-        let turn = self.turn(cx, now.instant).map_or(Duration::ZERO, |at| at.since(now.instant));
+        let peer_wait = self
+            .position_due_at(cx, now.instant)
+            .map_or(Duration::ZERO, |at| at.since(now.instant));
         let rules = Rules {
             owed,
             resolving,
@@ -318,7 +321,7 @@ impl Notifier {
                 .deadline
                 .since(plan.due)
                 .min(super::flush_time_max(cx.state.config))
-                + turn
+                + peer_wait
                 + OWED_GRACE,
         };
         let mut draft = rules.apply(&mut cx.state, plan);

@@ -21,13 +21,13 @@ use crate::{
     time::{Now, Stamp, Timestamp},
 };
 
-/// How long a resolved alert stays owed after Alertmanager would have given it up.
+/// How long a resolved alert stays owed after Alertmanager would have dropped it.
 pub(super) const OWED_GRACE: Duration = Duration::from_secs(15 * 60);
 
 /// How often Prometheus posts an alert by default.
 pub(super) const RESEND_DELAY: Duration = Duration::from_secs(60);
 
-/// What decides about the alerts of one notification.
+/// The inputs that determine the alerts of one notification.
 pub(super) struct Rules<'a> {
     /// The alerts that are owed so far, ascending.
     pub(super) owed: &'a [u64],
@@ -47,7 +47,7 @@ pub(super) struct Rules<'a> {
     pub(super) gives_up_after: Duration,
 }
 
-/// What the rules found, besides the changes to the notification.
+/// The result of the rules, besides the changes to the notification.
 #[derive(Debug, Default)]
 pub(super) struct Draft {
     /// The alerts that are owed now, ascending.
@@ -64,7 +64,7 @@ pub(super) struct Draft {
     pub(super) may_repeat: bool,
 }
 
-/// What a log entry that a peer may have written says about single alerts.
+/// The evidence about individual alerts in a log entry that a peer may have written.
 struct Facts<'a> {
     now: Now,
     entry: &'a Entry,

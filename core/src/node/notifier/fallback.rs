@@ -13,7 +13,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{Context, NO_FLIGHT, Notifier, Submission, hashes};
+use super::{Context, NO_FLUSH, Notifier, Submission, hashes};
 use crate::{
     config::{Config, Receiver},
     id::AlertId,
@@ -29,11 +29,11 @@ use crate::{
 /// The prefix of the group keys of digests. No route has such a key.
 const PREFIX: &str = "{}/on_failure:";
 
-/// The least time between two searches for overdue alerts.
+/// The minimum time between two searches for overdue alerts.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long after a start a receiver has for alerts that are overdue from the last run.
-const FIRST_CHANCE: Duration = Duration::from_secs(2);
+const STARTUP_GRACE: Duration = Duration::from_secs(2);
 
 /// The digests, by the name of the receiver that they replace.
 #[derive(Debug, Default)]
@@ -145,7 +145,7 @@ impl Fallbacks {
 }
 
 impl Notifier {
-    /// Takes the `on_failure` settings of a configuration.
+    /// Applies the `on_failure` settings of a configuration.
     pub(in crate::node) fn configure_fallbacks(&mut self, now: Instant, config: &Config) {
         let mut old = core::mem::take(&mut self.fallbacks.0);
         for receiver in config.receivers.iter().filter(|it| it.used) {
@@ -195,7 +195,7 @@ impl Notifier {
             let alerts = self.fallbacks.alerts(cx, &group_key);
             let flush = Submission {
                 group: None,
-                flight: NO_FLIGHT,
+                flight: NO_FLUSH,
                 hashes: hashes(&alerts),
                 notification: Arc::new(Notification {
                     receiver: receiver.name.clone(),
@@ -293,12 +293,12 @@ impl Notifier {
         after: Duration,
     ) -> BTreeMap<u64, Instant> {
         let now = cx.state.now;
-        let turn = |since| self.turn(cx, since).unwrap_or(now.instant);
-        let peer_wait = turn(now.instant).since(now.instant);
-        // After a start, the receiver itself gets the first chance.
+        let send_time = |since| self.position_due_at(cx, since).unwrap_or(now.instant);
+        let peer_wait = send_time(now.instant).since(now.instant);
+        // After a start, the receiver itself is tried first.
         let warm_up = Some(self.warm_up_ends).filter(|_| !cx.state.config.inhibit_rules.is_empty());
-        let first_due =
-            turn(Instant::default()).max(warm_up.unwrap_or_default()) + after.min(FIRST_CHANCE);
+        let first_due = send_time(Instant::default()).max(warm_up.unwrap_or_default())
+            + after.min(STARTUP_GRACE);
         let mut all = BTreeMap::new();
         for (key, first) in cx.log.all_pending().filter(|(key, _)| key.receiver == receiver.name) {
             let keys =

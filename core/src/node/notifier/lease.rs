@@ -41,45 +41,45 @@ use crate::{
 /// The gossip key of leases.
 pub(in crate::node) const LEASES: &str = "campana/claims";
 
-/// With many received claims, each new one checks so many for expiry: all of them before a quarter
-/// more have come.
-const SWEPT_PER_CLAIM: usize = 4;
+/// When many leases are stored, each new one triggers an expiry check of this many, so that all are
+/// checked before their number has grown by a quarter.
+const SWEPT_PER_LEASE: usize = 4;
 
-/// A member's claim to a lease, as it is gossiped.
+/// The gossip message with which a member claims, renews or withdraws a lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::node) struct Claim {
+pub(in crate::node) struct LeaseMessage {
     key: Key,
     peer: String,
     /// How many leases the member had without success.
     failures: u32,
-    /// How long the claim counts after it was received; a duration, since clocks may differ. Zero
-    /// withdraws an earlier claim.
+    /// How long the lease is valid after it was received; a duration, since clocks may differ. Zero
+    /// withdraws an earlier lease.
     life: Duration,
-    /// The time of the log entry that the member is about to replace. A newer entry has overtaken
-    /// the claim.
+    /// The time of the log entry that the member is about to replace. A newer entry supersedes the
+    /// lease.
     replaces: Option<Timestamp>,
 }
 
-impl Claim {
+impl LeaseMessage {
     pub(in crate::node) const fn key(&self) -> &Key {
         &self.key
     }
 
-    /// Returns whether the claimed notification has been delivered.
+    /// Returns whether the leased notification has been delivered.
     pub(super) fn is_over(&self, log: &nflog::Log) -> bool {
         log.get(&self.key).and_then(belief::last_told) > self.replaces
     }
 
-    /// Decodes consecutive claims.
+    /// Decodes consecutive messages.
     pub(in crate::node) fn decode_all(mut data: &[u8]) -> Result<Vec<Self>, String> {
-        let mut claims = Vec::new();
+        let mut leases = Vec::new();
         while !data.is_empty() {
-            let (claim, rest) =
+            let (lease, rest) =
                 postcard::take_from_bytes::<Self>(data).map_err(|e| e.to_string())?;
-            claims.push(claim);
+            leases.push(lease);
             data = rest;
         }
-        Ok(claims)
+        Ok(leases)
     }
 }
 
@@ -88,7 +88,7 @@ impl Claim {
 struct Received {
     failures: u32,
     peer: Arc<str>,
-    /// When its first claim was received.
+    /// When its first message was received.
     since: Instant,
     until: Instant,
 }
@@ -212,7 +212,7 @@ impl Leases {
         let limit = *own.yields_until.get_or_insert(limit);
         let until = until.min(limit.max(peer_success.map_or(limit, |at| at + term)));
         if until > now {
-            // To yield is no failure.
+            // Yielding does not count as a failure.
             own.ends = None;
         }
         (until > now).then_some(until)
@@ -227,7 +227,7 @@ impl Leases {
         self.announcements.pop_due(now).map(|(_, id)| id)
     }
 
-    /// Returns the life of the claim to announce for a delivery, if it has a lease.
+    /// Returns the validity period to announce for a delivery, if it has a lease.
     pub(super) fn announce(
         &mut self,
         now: Instant,
@@ -248,20 +248,20 @@ impl Leases {
         Some(ends.since(now) + pause)
     }
 
-    /// Returns the claim to gossip. `entry` is the log entry of the key.
-    pub(super) fn claim(
+    /// Returns the lease message to gossip. `entry` is the log entry of the key.
+    pub(super) fn message(
         &self,
         key: &Key,
         name: &str,
         life: Duration,
         entry: Option<&nflog::Entry>,
-    ) -> Claim {
+    ) -> LeaseMessage {
         let failures = self.own.get(key).map_or(0, |own| own.failures);
         let replaces = entry.and_then(belief::last_told);
-        Claim { key: key.clone(), peer: name.into(), failures, life, replaces }
+        LeaseMessage { key: key.clone(), peer: name.into(), failures, life, replaces }
     }
 
-    /// Records how a delivery ended. Returns whether its claim has to be withdrawn.
+    /// Records how a delivery ended. Returns whether its lease has to be withdrawn.
     pub(super) fn end(&mut self, now: Instant, finished: &Finished) -> bool {
         let key = &finished.plan.log_key;
         self.announcements.clear(finished.id);
@@ -277,7 +277,7 @@ impl Leases {
         self.own.remove(key).is_some_and(|own| own.is_announced)
     }
 
-    /// Forgets the own leases of a key whose integration has changed.
+    /// Removes this node's leases for a key whose integration has changed.
     pub(super) fn forget(&mut self, key: &Key) {
         self.own.remove(key);
     }
@@ -290,23 +290,23 @@ impl Leases {
         }
     }
 
-    /// Records a peer's claim. Beyond the limits it is ignored, which costs a duplicate at most.
-    /// Returns the delivery that waited for it, if it is withdrawn.
-    pub(super) fn receive(&mut self, now: Instant, claim: Claim) -> Option<DeliveryId> {
+    /// Records a peer's lease. Beyond the limits it is ignored, which costs a duplicate at most.
+    /// Returns the delivery that waited for the lease, if it is withdrawn.
+    pub(super) fn receive(&mut self, now: Instant, lease: LeaseMessage) -> Option<DeliveryId> {
         if self.received.len() >= CLAIMS_MAX / 2 {
             self.sweep_some(now);
         }
-        if claim.life.is_zero() {
-            self.received.get_mut(&claim.key)?.retain(|old| *old.peer != *claim.peer);
+        if lease.life.is_zero() {
+            self.received.get_mut(&lease.key)?.retain(|old| *old.peer != *lease.peer);
             // It stays listed: the withdrawal may have overtaken the log entry.
-            return self.waiting.get(&claim.key).copied();
+            return self.waiting.get(&lease.key).copied();
         }
-        if self.received.len() >= CLAIMS_MAX && !self.received.contains_key(&claim.key) {
+        if self.received.len() >= CLAIMS_MAX && !self.received.contains_key(&lease.key) {
             return None;
         }
-        let Claim { key, peer, failures, life, .. } = claim;
+        let LeaseMessage { key, peer, failures, life, .. } = lease;
         let all = self.received.entry(key).or_default();
-        // A claim that ends soon must not hide the one that comes after it.
+        // A lease that ends soon must not hide the one that comes after it.
         all.retain(|old| old.until > now);
         let old = all.iter().position(|old| *old.peer == *peer).map(|index| all.swap_remove(index));
         let since = old.filter(|old| old.failures == failures).map_or(now, |old| old.since);
@@ -321,10 +321,10 @@ impl Leases {
         None
     }
 
-    /// Removes the expired claims among the next few, and starts over after the last one.
+    /// Removes the expired leases among the next few, and starts over after the last one.
     fn sweep_some(&mut self, now: Instant) {
         let after = self.swept.take().map_or(Bound::Unbounded, Bound::Excluded);
-        let next = self.received.range((after, Bound::Unbounded)).take(SWEPT_PER_CLAIM);
+        let next = self.received.range((after, Bound::Unbounded)).take(SWEPT_PER_LEASE);
         let next: Vec<_> =
             next.map(|(key, all)| (key.clone(), all.iter().all(|it| it.until <= now))).collect();
         for (key, has_expired) in next {

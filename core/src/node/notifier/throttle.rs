@@ -33,10 +33,10 @@ const BREAKER_PAUSE_MAX: Duration = Duration::from_secs(2);
 const EVIDENCE_LIFE: Duration = Duration::from_secs(10);
 /// Groups that must find an endpoint down, with no response in between, to open its breaker.
 const BREAKER_GROUPS: usize = 3;
-/// The longest that a breaker holds one retry: each is retried at least once a minute.
+/// The maximum time that a breaker holds one retry: each is retried at least once a minute.
 const BREAKER_HOLD_MAX: Duration = Duration::from_secs(55);
 
-/// Where a notification goes.
+/// The destination of a notification.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     endpoint: u64,
@@ -149,7 +149,7 @@ impl Throttles {
         }
     }
 
-    /// Forgets a delivery. If it was admitted and made no attempt, the next one is.
+    /// Removes a delivery. If it was admitted and made no attempt, the next one is admitted.
     pub(super) fn remove(&mut self, now: Instant, id: DeliveryId) {
         self.leave_queue(id);
         for scope in self.take_admissions(id) {

@@ -1,5 +1,5 @@
-//! The text of events: JSON in the form that protocol buffers have, as Alertmanager writes it.
-//! What is empty is left out, and numbers of 64 bits are texts.
+//! Event encoding: the JSON mapping of protocol buffers, as Alertmanager writes it. Empty fields
+//! are omitted, and 64-bit numbers are strings.
 
 use alloc::{format, string::String};
 use core::time::Duration;
@@ -17,32 +17,32 @@ use crate::{
 
 /// The formats of events.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Form {
+pub(super) enum Format {
     /// That of Alertmanager 0.33 and 0.34.
     #[default]
-    First,
+    V1,
     /// `events.v2`, since Alertmanager 0.35: labels are plain maps.
-    Second,
+    V2,
 }
 
-/// An event's text as it grows. What it is made of is left out where it is empty.
+/// A JSON writer for one event. It omits empty fields.
 #[derive(Debug)]
 pub(super) struct Json {
     inner: wire::Json,
-    form: Form,
+    format: Format,
 }
 
 impl Json {
-    pub(super) const fn new(form: Form) -> Self {
-        Self { inner: wire::Json::new(Escape::Nothing), form }
+    pub(super) const fn new(format: Format) -> Self {
+        Self { inner: wire::Json::new(Escape::Nothing), format }
     }
 
-    /// Returns what was written.
+    /// Returns the encoded event.
     pub(super) fn done(self) -> String {
         self.inner.text
     }
 
-    /// Writes what stands between braces.
+    /// Writes an object.
     pub(super) fn object(&mut self, write: impl FnOnce(&mut Self)) {
         self.inner.open('{');
         write(self);
@@ -55,7 +55,7 @@ impl Json {
         self.object(write);
     }
 
-    /// Writes a member that is a list of objects; without elements there is none.
+    /// Writes a member that is an array of objects, unless it is empty.
     pub(super) fn list<T>(
         &mut self,
         name: &str,
@@ -74,19 +74,19 @@ impl Json {
         self.inner.close(']');
     }
 
-    /// Writes a member that is a text, unless it is empty.
+    /// Writes a member that is a string, unless it is empty.
     pub(super) fn text(&mut self, name: &str, text: &str) {
         if !text.is_empty() {
             self.inner.text(name, text);
         }
     }
 
-    /// Writes a member that is a number of 32 bits.
-    pub(super) fn small(&mut self, name: &str, number: usize) {
+    /// Writes a member that is a 32-bit number.
+    pub(super) fn small_number(&mut self, name: &str, number: usize) {
         self.inner.number(name, number);
     }
 
-    /// Writes a member that is a number of 64 bits, unless it is zero.
+    /// Writes a member that is a 64-bit number, unless it is zero.
     pub(super) fn number(&mut self, name: &str, number: u64) {
         if number != 0 {
             self.inner.text(name, &format!("{number}"));
@@ -102,14 +102,14 @@ impl Json {
         self.inner.text(name, &format!("{text}{}Z", fraction(nanos)));
     }
 
-    /// Writes a member that is a span of time.
-    pub(super) fn span(&mut self, name: &str, span: Duration) {
-        let text = format!("{}{}s", span.as_secs(), fraction(span.subsec_nanos()));
+    /// Writes a member that is a duration.
+    pub(super) fn duration(&mut self, name: &str, duration: Duration) {
+        let text = format!("{}{}s", duration.as_secs(), fraction(duration.subsec_nanos()));
         self.inner.text(name, &text);
     }
 
     pub(super) fn labels(&mut self, name: &str, labels: &Labels) {
-        if self.form == Form::Second {
+        if self.format == Format::V2 {
             return self.map(name, labels.iter());
         }
         self.member(name, |json| {
@@ -120,7 +120,7 @@ impl Json {
         });
     }
 
-    /// Writes a member that is a map of texts; an empty one is left out.
+    /// Writes a member that is a map of strings, unless it is empty.
     fn map<'a>(&mut self, name: &str, pairs: impl IntoIterator<Item = (&'a str, &'a str)>) {
         let mut pairs = pairs.into_iter().peekable();
         if pairs.peek().is_some() {
@@ -162,11 +162,11 @@ impl Json {
         }
     }
 
-    /// Writes the members of an alert that a group holds.
-    pub(super) fn held(&mut self, hash: u64, write: impl FnOnce(&mut Self)) {
-        let name = match self.form {
-            Form::First => "hash",
-            Form::Second => "fingerprint",
+    /// Writes the members of an alert in a group.
+    pub(super) fn grouped_alert(&mut self, hash: u64, write: impl FnOnce(&mut Self)) {
+        let name = match self.format {
+            Format::V1 => "hash",
+            Format::V2 => "fingerprint",
         };
         self.number(name, hash);
         self.member("details", write);
@@ -183,7 +183,7 @@ impl Json {
     pub(super) fn silence(&mut self, silence: &Silence) {
         self.member("silence", |json| {
             json.text("id", &silence.id.0);
-            if json.form == Form::Second {
+            if json.format == Format::V2 {
                 let annotations = &silence.annotations;
                 json.map(
                     "annotations",
@@ -211,7 +211,7 @@ impl Json {
         });
     }
 
-    /// Writes a member that is a list of texts; without elements there is none.
+    /// Writes a member that is an array of strings, unless it is empty.
     pub(super) fn texts<'a>(&mut self, name: &str, texts: impl IntoIterator<Item = &'a str>) {
         let mut texts = texts.into_iter().peekable();
         if texts.peek().is_some() {
@@ -219,7 +219,7 @@ impl Json {
         }
     }
 
-    /// Writes the members of a group that every event about one has.
+    /// Writes the members that all events about a group share.
     pub(super) fn group(&mut self, key: &str, labels: &Labels, receiver: &str) {
         self.text("groupKey", key);
         self.labels("groupLabels", labels);
@@ -239,7 +239,7 @@ fn fraction(nanos: u32) -> String {
     format!(".{}", &format!("{nanos:09}")[..digits])
 }
 
-/// Returns the word for a reason.
+/// Returns the protobuf enum name of a notification reason.
 pub(super) const fn reason(reason: Reason) -> &'static str {
     match reason {
         Reason::FirstNotification => "NOTIFY_REASON_FIRST_NOTIFICATION",

@@ -1,4 +1,4 @@
-//! What is recorded, and when.
+//! The mapping from observations to recorded events.
 
 use alloc::{format, vec::Vec};
 
@@ -17,7 +17,7 @@ use crate::{
     metrics::Build,
     nflog::Reason,
     node::{
-        happened::{Around, Happened},
+        observation::{Observation, ObserverContext},
         pipeline::Flush,
     },
     notify::{Told, data},
@@ -36,8 +36,8 @@ const SILENCE_MUTED: Kind = kind("silence_muted_alert", "silenceMutedAlert");
 const INHIBITION_MUTED: Kind = kind("inhibition_muted_alert", "inhibitionMutedAlert");
 
 impl Recorder {
-    /// Records the start.
-    fn write_start(&mut self, around: &Around<'_>) {
+    /// Records the startup event.
+    fn write_start(&mut self, cx: &ObserverContext<'_>) {
         let build = Build::this();
         let go = build.language;
         let platform = build.platform();
@@ -46,80 +46,86 @@ impl Recorder {
         let tags = build.tags;
         let context =
             format!("(go={go}, platform={platform}, user={user}, date={date}, tags={tags})");
-        self.record(around, STARTUP, |json| {
+        self.record(cx, STARTUP, |json| {
             json.text("version", build.compatible);
             json.text("buildContext", &context);
         });
     }
 
-    /// Records what happened, where there is an event for it.
-    pub(in crate::node) fn hear(&mut self, around: &Around<'_>, what: &Happened<'_>) {
-        match what {
-            Happened::TookOff { flight, flush, .. } => self.remember_muted(around, *flight, flush),
-            Happened::Landed(Some(flight), _) => drop(self.muted.remove(flight)),
-            // From here on no event waits for others.
-            Happened::Ends => self.is_ending = true,
+    /// Records the event for an observation, if there is one.
+    pub(in crate::node) fn observe(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+    ) {
+        match observation {
+            Observation::FlushStarted { flight, flush, .. } => {
+                self.record_muted_hashes(cx, *flight, flush)
+            }
+            Observation::FlushEnded(Some(flight), _) => drop(self.muted.remove(flight)),
+            // From now on, events do not wait for a batch to fill.
+            Observation::Stopping => self.is_shutting_down = true,
             _ => {}
         }
         if !self.is_open() {
             return;
         }
-        match what {
-            Happened::Begins => self.write_start(around),
-            Happened::Ends => self.record(around, SHUTDOWN, |_| {}),
-            Happened::Created(id) => self.write_created(around, *id),
-            Happened::Grouped(id) => self.write_grouped(around, *id),
-            Happened::Muted { flush, .. } => self.write_muted(around, flush),
-            Happened::Finished(finished) => {
+        match observation {
+            Observation::Started => self.write_start(cx),
+            Observation::Stopping => self.record(cx, SHUTDOWN, |_| {}),
+            Observation::Created(id) => self.write_created(cx, *id),
+            Observation::Grouped(id) => self.write_grouped(cx, *id),
+            Observation::Muted { flush, .. } => self.write_muted(cx, flush),
+            Observation::Finished(finished) => {
                 if let End::Delivered(reason) = finished.end {
-                    self.write_notification(around, finished, reason);
+                    self.write_notification(cx, finished, reason);
                 }
             }
-            Happened::Landed(_, landed) => self.write_resolved(around, landed),
-            Happened::Silenced(id, SilenceChange::Create) => {
-                self.write_silence(around, SILENCE_CREATED, id);
+            Observation::FlushEnded(_, landed) => self.write_resolved(cx, landed),
+            Observation::SilenceChanged(id, SilenceChange::Create) => {
+                self.write_silence(cx, SILENCE_CREATED, id);
             }
-            Happened::Silenced(id, SilenceChange::Update) => {
-                self.write_silence(around, SILENCE_UPDATED, id);
+            Observation::SilenceChanged(id, SilenceChange::Update) => {
+                self.write_silence(cx, SILENCE_UPDATED, id);
             }
             _ => {}
         }
     }
 
-    /// Records that an alert came that was not known.
-    fn write_created(&mut self, around: &Around<'_>, id: AlertId) {
-        let Some(entry) = around.alerts.get(id).cloned() else { return };
-        let resolved = entry.alert.is_resolved(around.now.wall);
-        self.record(around, ALERT_CREATED, |json| {
+    /// Records a new alert.
+    fn write_created(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let Some(entry) = cx.alerts.get(id).cloned() else { return };
+        let resolved = entry.alert.is_resolved(cx.now.wall);
+        self.record(cx, ALERT_CREATED, |json| {
             json.member("alert", |json| json.alert(&entry.alert, entry.fingerprint, resolved));
         });
     }
 
     /// Records that an alert was posted to each of its groups.
-    fn write_grouped(&mut self, around: &Around<'_>, id: AlertId) {
-        let Some(entry) = around.alerts.get(id).cloned() else { return };
-        let config = around.config;
+    fn write_grouped(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let Some(entry) = cx.alerts.get(id).cloned() else { return };
+        let config = cx.config;
         for &route in &*entry.routes {
             let route = config.tree.route(route);
             let labels = route.group_labels(&entry.alert.labels);
             let key = route.group_key(&labels);
             let write = |json: &mut Json| json.group(&key, &labels, &route.receiver);
-            self.write_held(around, ALERT_GROUPED, &entry, write);
+            self.write_group_event(cx, ALERT_GROUPED, &entry, write);
         }
     }
 
-    /// Records something about an alert in a group.
-    fn write_held(
+    /// Records an event about an alert in a group.
+    fn write_group_event(
         &mut self,
-        around: &Around<'_>,
+        cx: &ObserverContext<'_>,
         kind: Kind,
         entry: &Entry,
         group: impl FnOnce(&mut Json),
     ) {
-        let resolved = entry.alert.is_resolved(around.now.wall);
-        self.record(around, kind, |json| {
+        let resolved = entry.alert.is_resolved(cx.now.wall);
+        self.record(cx, kind, |json| {
             json.member("alert", |json| {
-                json.held(entry.nflog_hash, |json| {
+                json.grouped_alert(entry.nflog_hash, |json| {
                     json.alert(&entry.alert, entry.fingerprint, resolved);
                 });
             });
@@ -127,37 +133,37 @@ impl Recorder {
         });
     }
 
-    /// Records that alerts left a group after their end was told.
-    fn write_resolved(&mut self, around: &Around<'_>, landed: &Landed) {
+    /// Records that alerts left a group after their resolution was sent.
+    fn write_resolved(&mut self, cx: &ObserverContext<'_>, landed: &Landed) {
         let group: Option<Group> = landed.gone.clone();
-        let Some(group) = group.or_else(|| around.groups.get(landed.flight.group).cloned()) else {
+        let Some(group) = group.or_else(|| cx.groups.get(landed.flight.group).cloned()) else {
             return;
         };
-        let receiver = around.config.tree.route(group.route).receiver.clone();
+        let receiver = cx.config.tree.route(group.route).receiver.clone();
         for &id in &landed.left {
-            let Some(entry) = around.alerts.get(id).cloned() else { continue };
+            let Some(entry) = cx.alerts.get(id).cloned() else { continue };
             let write = |json: &mut Json| json.group(&group.key, &group.labels, &receiver);
-            self.write_held(around, ALERT_RESOLVED, &entry, write);
+            self.write_group_event(cx, ALERT_RESOLVED, &entry, write);
         }
         if landed.gone.is_some() {
             self.names.remove(&landed.flight.group);
         }
     }
 
-    /// Records a silence that was put.
-    fn write_silence(&mut self, around: &Around<'_>, kind: Kind, id: &Id) {
-        let table = around.silences.table();
+    /// Records a silence that was created or updated.
+    fn write_silence(&mut self, cx: &ObserverContext<'_>, kind: Kind, id: &Id) {
+        let table = cx.silences.table();
         let Some(silence) = table.get(&id.0) else { return };
-        self.record(around, kind, |json| json.silence(silence));
+        self.record(cx, kind, |json| json.silence(silence));
     }
 
-    /// Records what muted the alerts of a flush: each inhibition, and each silence.
-    fn write_muted(&mut self, around: &Around<'_>, flush: &Flush<'_>) {
-        let index = around.inhibitor.index();
-        let silences = around.silences.table();
-        let alerts = around.alerts.snapshot();
+    /// Records each inhibition and each silence that muted an alert of a flush.
+    fn write_muted(&mut self, cx: &ObserverContext<'_>, flush: &Flush<'_>) {
+        let index = cx.inhibitor.index();
+        let silences = cx.silences.table();
+        let alerts = cx.alerts.snapshot();
         let is_live =
-            |id: AlertId| alerts.get(id.0).is_some_and(|it| !it.alert.is_resolved(around.now.wall));
+            |id: AlertId| alerts.get(id.0).is_some_and(|it| !it.alert.is_resolved(cx.now.wall));
         let mut scratch = inhibit::Scratch::default();
         let mut ids = Vec::new();
         let mut query = index.query(is_live, &mut scratch);
@@ -167,21 +173,16 @@ impl Recorder {
             let fingerprint = entry.fingerprint;
             if let Some(by) = query.inhibited_by(labels) {
                 let source = alerts.get(by.source.0).map_or(0, |it| it.fingerprint.0);
-                self.record(around, INHIBITION_MUTED, |json| {
+                self.record(cx, INHIBITION_MUTED, |json| {
                     json.rule(&index.rules()[by.rule as usize]);
                     json.muted(labels, fingerprint);
                     json.texts("inhibitingFingerprints", [&*format!("{source}")]);
                 });
                 continue;
             }
-            silences.silenced_by(
-                labels,
-                around.now.wall,
-                &mut silence::Scratch::default(),
-                &mut ids,
-            );
+            silences.silenced_by(labels, cx.now.wall, &mut silence::Scratch::default(), &mut ids);
             for silence in ids.iter().filter_map(|id| silences.get(&id.0)) {
-                self.record(around, SILENCE_MUTED, |json| {
+                self.record(cx, SILENCE_MUTED, |json| {
                     json.silence(silence);
                     json.muted(labels, fingerprint);
                 });
@@ -189,37 +190,42 @@ impl Recorder {
         }
     }
 
-    /// Remembers what a flush muted, for its notifications.
-    fn remember_muted(&mut self, around: &Around<'_>, id: FlightId, flush: &Flush<'_>) {
+    /// Stores the muted alerts of a flush, for the events of its notifications.
+    fn record_muted_hashes(&mut self, cx: &ObserverContext<'_>, id: FlightId, flush: &Flush<'_>) {
         let muted = flush.marks.iter().filter(|(_, mark)| *mark == Mark::Suppressed);
         let mut hashes: Vec<u64> =
-            muted.filter_map(|(id, _)| Some(around.alerts.get(*id)?.nflog_hash)).collect();
+            muted.filter_map(|(id, _)| Some(cx.alerts.get(*id)?.nflog_hash)).collect();
         hashes.sort_unstable();
         self.muted.insert(id, hashes.into());
     }
 
     /// Records a notification that was delivered.
-    fn write_notification(&mut self, around: &Around<'_>, finished: &Finished, reason: Reason) {
+    fn write_notification(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        finished: &Finished,
+        reason: Reason,
+    ) {
         let plan = &finished.plan;
-        let Some(id) = around.groups.flight(plan.flight).map(|flight| flight.group) else { return };
-        let Some(group) = around.groups.get(id).cloned() else { return };
+        let Some(id) = cx.groups.flight(plan.flight).map(|flight| flight.group) else { return };
+        let Some(group) = cx.groups.get(id).cloned() else { return };
         let known = self.names.get(&id).filter(|(key, _)| *key == group.key);
         let name = known.map(|(_, name)| *name).unwrap_or_else(|| self.nonces.next_uuid());
         self.names.insert(id, (group.key.clone(), name));
         let muted = self.muted.get(&plan.flight).cloned().unwrap_or_default();
-        let config = around.config;
+        let config = cx.config;
         let matchers = &config.tree.route(group.route).matchers;
         let notification = &plan.notification;
         let integration = &plan.integration;
         let with_resolved = integration.send_resolved;
         let mut alerts: Vec<&Told> =
-            notification.alerts.iter().filter(|told| with_resolved || !told.resolved).collect();
+            notification.alerts.iter().filter(|sent| with_resolved || !sent.resolved).collect();
         alerts.sort_by(|a, b| data::cmp_alerts(&a.alert.labels, &b.alert.labels));
         let hash = |json: &mut Json, hash: &u64| json.number("hash", *hash);
-        self.record(around, NOTIFICATION, |json| {
-            json.list("alerts", alerts, |json, told| {
-                json.held(told.hash, |json| {
-                    json.alert(&told.alert, told.fingerprint, told.resolved)
+        self.record(cx, NOTIFICATION, |json| {
+            json.list("alerts", alerts, |json, sent| {
+                json.grouped_alert(sent.hash, |json| {
+                    json.alert(&sent.alert, sent.fingerprint, sent.resolved)
                 });
             });
             json.list("firingAlerts", &*plan.hashes.firing, hash);
@@ -232,7 +238,7 @@ impl Recorder {
                 json.matchers("matchers", matchers.iter());
                 json.text("groupUuid", &format!("{name}"));
             });
-            json.span("repeatInterval", plan.repeat_interval);
+            json.duration("repeatInterval", plan.repeat_interval);
             json.text("reason", json::reason(reason));
             json.number("flushId", notification.flush);
             json.member("integration", |json| {

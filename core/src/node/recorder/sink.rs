@@ -1,20 +1,20 @@
-//! Where events go: files and the standard output.
+//! The file and standard output sinks of the event recorder.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
 use super::Line;
 use crate::{id::RecordId, node::Output};
 
-/// A file, or the standard output. One write is under way at a time.
+/// A file, or standard output. At most one write is in flight.
 #[derive(Debug)]
 pub(super) struct File {
-    /// What metrics and the log call it.
+    /// The output's name in metrics and logs.
     pub(super) label: Arc<str>,
     /// `None` for the standard output.
     pub(super) path: Option<Arc<str>>,
-    /// The write under way and what it writes.
+    /// The write in flight and its events.
     pub(super) busy: Option<(RecordId, Vec<Arc<Line>>)>,
-    /// Whether the last write failed, which was said.
+    /// Whether the last write failed. The failure has been logged.
     pub(super) is_failing: bool,
 }
 
@@ -24,12 +24,12 @@ impl File {
         Self { label: label.into(), path: path.map(Arc::from), busy: None, is_failing: false }
     }
 
-    /// Tells whether it is the one of a configuration.
-    pub(super) fn is_of(&self, name: &str, path: Option<&str>) -> bool {
+    /// Returns whether this is the configured output with that name and path.
+    pub(super) fn matches_config(&self, name: &str, path: Option<&str>) -> bool {
         self.path.as_deref() == path && *self.label == *label(name, path)
     }
 
-    /// Has lines written. None at all only make sure that the file is there.
+    /// Starts a write of `lines`. An empty write only creates the file.
     pub(super) fn write(&mut self, id: RecordId, lines: Vec<Arc<Line>>) -> Output {
         let mut bytes = Vec::with_capacity(lines.iter().map(|line| line.text.len() + 1).sum());
         for line in &lines {
@@ -41,7 +41,7 @@ impl File {
     }
 }
 
-/// Returns what metrics call an output: by its name, or by where it leads if it has none.
+/// Returns the metric label of an output: its name, or its path if it has no name.
 fn label(name: &str, path: Option<&str>) -> String {
     let kind = if path.is_some() { "file" } else { "stdout" };
     match (name, path) {

@@ -1,4 +1,5 @@
-//! URLs that events are posted to, by several workers, in order only within a batch.
+//! Webhook outputs of the event recorder. Several requests can be in flight, so events are ordered
+//! only within a batch.
 
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -22,8 +23,8 @@ use crate::{
     time::{Instant, Now, earliest},
 };
 
-/// What a URL needs of the node.
-pub(super) struct Hands<'a> {
+/// The parts of the node that a webhook borrows.
+pub(super) struct Context<'a> {
     pub(super) now: Now,
     pub(super) ids: &'a mut Ids,
     pub(super) nonces: &'a mut Rng,
@@ -31,19 +32,19 @@ pub(super) struct Hands<'a> {
     pub(super) events: &'a mut Vec<Event>,
 }
 
-/// A URL that takes events.
+/// A webhook output and its queue of events.
 #[derive(Debug)]
 pub(super) struct Webhook {
     target: Target,
     waiting: VecDeque<Arc<Line>>,
-    /// The length of what waits.
+    /// The total size of the queued events.
     bytes: usize,
-    /// Since when the first that waits does.
+    /// Since when the first queued event has been waiting.
     since: Instant,
     posts: Vec<Post>,
 }
 
-/// What all posts to a URL have in common.
+/// The settings and state that all requests of a webhook share.
 #[derive(Debug)]
 struct Target {
     label: Arc<str>,
@@ -54,27 +55,27 @@ struct Target {
     memory: Arc<Memory>,
 }
 
-/// A request on its way.
+/// A request in progress.
 #[derive(Debug)]
 struct Post {
     request: Request,
     conversation: Conversation,
-    /// How many attempts were begun.
+    /// The number of attempts started.
     tries: u32,
     state: State,
 }
 
-/// What a post waits for.
+/// The operation that a request waits for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     /// A file with a secret.
     Reading(ReadId),
-    /// An answer.
+    /// A response.
     Sending(SendId),
     /// The next attempt.
     Pausing(Instant),
-    /// Nothing.
-    Over,
+    /// Nothing; the request has finished.
+    Finished,
 }
 
 impl Webhook {
@@ -94,17 +95,17 @@ impl Webhook {
         Self { target, waiting: VecDeque::new(), bytes: 0, since, posts: Vec::new() }
     }
 
-    /// Returns what metrics and the log call it.
+    /// Returns the output's name in metrics and logs.
     pub(super) fn label(&self) -> &Arc<str> {
         &self.target.label
     }
 
-    /// Tells whether it is the one of a configuration.
-    pub(super) fn is_of(&self, output: &WebhookOutput) -> bool {
+    /// Returns whether this webhook has the given configuration.
+    pub(super) fn matches_config(&self, output: &WebhookOutput) -> bool {
         self.target.output == *output
     }
 
-    /// Takes an event; `false` says that there is no room for it.
+    /// Queues an event. Returns `false` if the queue is full.
     pub(super) fn push(&mut self, now: Instant, line: &Arc<Line>) -> bool {
         if self.waiting.len() >= EVENTS_PER_OUTPUT_MAX {
             return false;
@@ -121,41 +122,42 @@ impl Webhook {
         self.waiting.is_empty() && self.posts.is_empty()
     }
 
-    /// Begins what can begin, and goes on with what has paused. `at_end` nothing waits for others.
-    pub(super) fn work(&mut self, hands: &mut Hands<'_>, at_end: bool) {
-        let now = hands.now.instant;
+    /// Starts the retries and new requests that are due. During a shutdown, events do not wait for
+    /// a batch to fill.
+    pub(super) fn work(&mut self, cx: &mut Context<'_>, is_shutting_down: bool) {
+        let now = cx.now.instant;
         for post in &mut self.posts {
             if matches!(post.state, State::Pausing(at) if at <= now) {
-                self.target.try_again(post, hands);
+                self.target.retry(post, cx);
             }
         }
-        self.posts.retain(|post| post.state != State::Over);
+        self.posts.retain(|post| post.state != State::Finished);
         while self.posts.len() < self.workers()
-            && let Some(body) = self.take(now, at_end)
+            && let Some(body) = self.take(now, is_shutting_down)
         {
             let request = Request {
                 body,
                 timeout: Some(self.target.timeout()),
                 ..Request::new("POST", self.target.output.url.0.expose())
             };
-            let conversation = self.target.converse(hands);
-            let mut post = Post { request, conversation, tries: 1, state: State::Over };
-            self.target.go_on(&mut post, Fed::Start, hands);
+            let conversation = self.target.new_conversation(cx);
+            let mut post = Post { request, conversation, tries: 1, state: State::Finished };
+            self.target.advance(&mut post, Fed::Start, cx);
             self.posts.push(post);
         }
     }
 
-    /// Tells whether a post waits for that.
+    /// Returns whether a request is in this state.
     pub(super) fn awaits(&self, state: State) -> bool {
         self.posts.iter().any(|post| post.state == state)
     }
 
-    /// Feeds the post that waits for it.
-    pub(super) fn feed(&mut self, state: State, fed: Fed, hands: &mut Hands<'_>) {
+    /// Passes a result to the request that waits for it.
+    pub(super) fn feed(&mut self, state: State, fed: Fed, cx: &mut Context<'_>) {
         if let Some(post) = self.posts.iter_mut().find(|post| post.state == state) {
-            self.target.go_on(post, fed, hands);
+            self.target.advance(post, fed, cx);
         }
-        self.posts.retain(|post| post.state != State::Over);
+        self.posts.retain(|post| post.state != State::Finished);
     }
 
     pub(super) fn deadline(&self) -> Option<Instant> {
@@ -167,7 +169,7 @@ impl Webhook {
         earliest(pauses.min(), waits.then(|| self.since + self.target.batch_wait()))
     }
 
-    /// Gives up everything.
+    /// Drops the queued events and cancels all requests.
     pub(super) fn give_up(&mut self, outputs: &mut VecDeque<Output>) {
         self.waiting.clear();
         for post in self.posts.drain(..) {
@@ -178,22 +180,22 @@ impl Webhook {
     }
 
     fn workers(&self) -> usize {
-        or(self.target.output.workers, EVENT_WORKERS)
+        count_or(self.target.output.workers, EVENT_WORKERS)
     }
 
-    /// Takes the next body, if it is time for one.
-    fn take(&mut self, now: Instant, at_end: bool) -> Option<Vec<u8>> {
+    /// Takes the next request body, if one is due.
+    fn take(&mut self, now: Instant, is_shutting_down: bool) -> Option<Vec<u8>> {
         let output = &self.target.output;
         if !output.batch {
             let line = self.waiting.pop_front()?;
             self.bytes -= line.text.len();
             return Some(line.text.clone().into_bytes());
         }
-        let count = or(output.batch_max_events, EVENT_BATCH_MAX);
-        let bytes = or(output.batch_max_bytes, EVENT_BATCH_BYTES);
+        let count = count_or(output.batch_max_events, EVENT_BATCH_MAX);
+        let bytes = count_or(output.batch_max_bytes, EVENT_BATCH_BYTES);
         let is_full = self.waiting.len() >= count || self.bytes >= bytes;
         let is_due = now >= self.since + self.target.batch_wait();
-        if self.waiting.is_empty() || !(is_full || is_due || at_end) {
+        if self.waiting.is_empty() || !(is_full || is_due || is_shutting_down) {
             return None;
         }
         let mut body = Vec::from(*b"[");
@@ -217,22 +219,22 @@ impl Webhook {
 }
 
 impl Target {
-    /// Begins another attempt.
-    fn try_again(&mut self, post: &mut Post, hands: &mut Hands<'_>) {
+    /// Starts another attempt.
+    fn retry(&mut self, post: &mut Post, cx: &mut Context<'_>) {
         post.tries += 1;
-        post.conversation = self.converse(hands);
-        self.go_on(post, Fed::Start, hands);
+        post.conversation = self.new_conversation(cx);
+        self.advance(post, Fed::Start, cx);
     }
 
-    fn converse(&self, hands: &mut Hands<'_>) -> Conversation {
-        let now = hands.now.wall;
-        let nonce = hands.nonces.next_u64();
+    fn new_conversation(&self, cx: &mut Context<'_>) -> Conversation {
+        let now = cx.now.wall;
+        let nonce = cx.nonces.next_u64();
         Conversation::new(now, nonce, self.memory.clone(), Files::new([], &self.http))
     }
 
-    /// Takes a post as far as it goes for now.
-    fn go_on(&mut self, post: &mut Post, fed: Fed, hands: &mut Hands<'_>) {
-        let now = hands.now.instant;
+    /// Advances a request until it has to wait or has finished.
+    fn advance(&mut self, post: &mut Post, fed: Fed, cx: &mut Context<'_>) {
+        let now = cx.now.instant;
         let sender = Sender {
             name: "event recorder",
             http: &self.http,
@@ -245,53 +247,53 @@ impl Target {
         };
         let outcome = match next {
             Next::Read(path) => {
-                let id = ReadId::of(Asker::Recorder, hands.ids.read.next());
+                let id = ReadId::of(Asker::Recorder, cx.ids.read.next());
                 post.state = State::Reading(id);
-                return hands.outputs.push_back(Output::Read(id, path));
+                return cx.outputs.push_back(Output::Read(id, path));
             }
             Next::Send(exchange) => {
-                let id = SendId::of(Asker::Recorder, hands.ids.send.next());
+                let id = SendId::of(Asker::Recorder, cx.ids.send.next());
                 post.state = State::Sending(id);
                 let deadline = now + self.timeout();
-                return hands.outputs.push_back(Output::Send(id, Box::new(exchange), deadline));
+                return cx.outputs.push_back(Output::Send(id, Box::new(exchange), deadline));
             }
-            Next::Turn(answer) => judge(answer.map(|answer| answer.status)),
+            Next::Turn(response) => classify(response.map(|response| response.status)),
             Next::Done(outcome) => outcome,
         };
         if let Some(memory) = post.conversation.learned() {
             self.memory = Arc::new(memory.clone());
         }
-        post.state = State::Over;
+        post.state = State::Finished;
         let (Outcome::Retry { error: err, .. } | Outcome::Fail { error: err, .. }) = outcome else {
             return;
         };
         let output = self.label.clone();
         let attempt = u64::from(post.tries);
-        hands.events.push(Event::EventPostFailed { output: output.clone(), attempt, err });
-        if post.tries as usize >= or(self.output.max_retries, EVENT_POST_TRIES) {
-            return hands.events.push(Event::EventPostGivenUp { output, retries: attempt });
+        cx.events.push(Event::EventPostFailed { output: output.clone(), attempt, err });
+        if post.tries as usize >= count_or(self.output.max_retries, EVENT_POST_TRIES) {
+            return cx.events.push(Event::EventPostGivenUp { output, retries: attempt });
         }
-        let first = span(self.output.retry_backoff.0, EVENT_POST_WAIT);
+        let first = duration_or(self.output.retry_backoff.0, EVENT_POST_WAIT);
         let pause = first.saturating_mul(1 << (post.tries - 1).min(20)).min(EVENT_POST_WAIT_MAX);
         post.state = State::Pausing(now + pause);
     }
 
     fn timeout(&self) -> Duration {
-        span(self.output.timeout.0, EVENT_POST_TIMEOUT)
+        duration_or(self.output.timeout.0, EVENT_POST_TIMEOUT)
     }
 
-    /// Returns how long an event waits for others.
+    /// Returns how long an event waits for its batch to fill.
     fn batch_wait(&self) -> Duration {
         if self.output.batch {
-            span(self.output.batch_flush_interval.0, EVENT_BATCH_WAIT)
+            duration_or(self.output.batch_flush_interval.0, EVENT_BATCH_WAIT)
         } else {
             Duration::ZERO
         }
     }
 }
 
-/// Says what an answer means by its status. Every failure is tried again.
-fn judge(status: Option<u16>) -> Outcome {
+/// Classifies a response by its status code. Every failure is retried.
+fn classify(status: Option<u16>) -> Outcome {
     match status {
         Some(200..300) => Outcome::Delivered,
         Some(status) => fail(format!("event recorder returned HTTP {status}")),
@@ -299,16 +301,16 @@ fn judge(status: Option<u16>) -> Outcome {
     }
 }
 
-/// Returns a number that is set, else the usual one.
-fn or(set: i64, usual: usize) -> usize {
-    usize::try_from(set).ok().filter(|&set| set > 0).unwrap_or(usual)
+/// Returns the configured number, or the default if it is not positive.
+fn count_or(set: i64, default: usize) -> usize {
+    usize::try_from(set).ok().filter(|&set| set > 0).unwrap_or(default)
 }
 
-fn span(set: Duration, usual: Duration) -> Duration {
-    if set.is_zero() { usual } else { set }
+fn duration_or(set: Duration, default: Duration) -> Duration {
+    if set.is_zero() { default } else { set }
 }
 
-/// Returns what metrics call a URL: all of it that holds no secret.
+/// Returns the metric label of a URL, without the parts that may contain secrets.
 fn label(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let rest = rest.split(['?', '#']).next().unwrap_or_default();

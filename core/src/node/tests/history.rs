@@ -1,4 +1,4 @@
-//! What is remembered of a run.
+//! The history that a run records.
 
 use super::*;
 use crate::{
@@ -22,11 +22,11 @@ fn kinds(past: &Past) -> Vec<&'static str> {
 }
 
 #[test]
-fn a_life_is_remembered() {
+fn an_alerts_lifecycle_is_recorded() {
     let mut rig = with_history(Vec::new(), 0);
     rig.post(&[("alertname", "A"), ("team", "db")], None);
     rig.until(3000);
-    // Refreshes are not news.
+    // Refreshes are not recorded.
     for _ in 0..5 {
         rig.post(&[("alertname", "A"), ("team", "db")], None);
     }
@@ -35,8 +35,8 @@ fn a_life_is_remembered() {
     rig.until(20_000);
     let past = past(&rig);
     assert_eq!(past.problems, [""; 0]);
-    let told = ["start", "configuration", "firing", "notification", "resolved", "notification"];
-    assert_eq!(kinds(&past), told);
+    let notified = ["start", "configuration", "firing", "notification", "resolved", "notification"];
+    assert_eq!(kinds(&past), notified);
     let problems = past.problems(&Asked { limit: 9, ..Asked::default() });
     let [problem] = &problems[..] else { panic!("{problems:?}") };
     let (labels, _) = &past.alerts[problem.alert as usize];
@@ -46,7 +46,7 @@ fn a_life_is_remembered() {
 }
 
 #[test]
-fn a_new_file_begins_with_what_is_known_and_old_ones_go() {
+fn a_new_file_starts_with_the_current_state_and_old_files_are_removed() {
     let old = HistoryFile { number: 7, bytes: 100, began: 0 };
     let mut rig = with_history(vec![old], 0);
     rig.post(&[("alertname", "A")], Some(100 * 3_600_000));
@@ -62,7 +62,7 @@ fn a_new_file_begins_with_what_is_known_and_old_ones_go() {
 }
 
 #[test]
-fn a_file_that_begins_with_much_is_not_full_at_once() {
+fn a_file_with_a_large_initial_state_is_not_rotated_at_once() {
     let silences = (0..10u64).map(|n| {
         let matcher = Matcher::new("alertname", Op::Equal, "Quiet").expect("valid");
         crate::silence::Silence {
@@ -88,7 +88,7 @@ fn a_file_that_begins_with_much_is_not_full_at_once() {
 }
 
 #[test]
-fn some_time_after_a_computation_that_failed_a_new_file_begins() {
+fn a_new_file_starts_some_time_after_an_encoding_job_panicked() {
     let mut rig = with_history(Vec::new(), 0);
     let post = |rig: &mut Rig, name: &str| {
         for n in 0..20 {
@@ -108,7 +108,7 @@ fn some_time_after_a_computation_that_failed_a_new_file_begins() {
     assert_eq!(rig.world.records.len(), 2, "files");
     let last = Past::read(vec![("x".into(), last.clone())]);
     assert_eq!(last.problems, [""; 0]);
-    assert_eq!(last.alerts.len(), 60, "what was known then is in it, and what came after");
+    assert_eq!(last.alerts.len(), 60, "the file has the initial state and later alerts");
     let gaps = past(&rig).gaps(at(0).wall, at(620_000).wall);
     let [gap] = gaps[..] else { panic!("{gaps:?}") };
     assert_eq!(gap.cause, crate::history::GapCause::Unwritten);
@@ -116,7 +116,7 @@ fn some_time_after_a_computation_that_failed_a_new_file_begins() {
 }
 
 #[test]
-fn a_torn_end_loses_only_itself() {
+fn a_torn_write_loses_only_the_last_block() {
     let mut rig = with_history(Vec::new(), 0);
     rig.post(&[("alertname", "A")], None);
     rig.until(5000);
@@ -134,7 +134,7 @@ fn a_torn_end_loses_only_itself() {
 }
 
 #[test]
-fn a_problem_knows_its_silences() {
+fn an_episode_lists_its_silences() {
     let mut rig = with_history(Vec::new(), 0);
     rig.post(&[("alertname", "A")], None);
     rig.post(&[("alertname", "B")], None);
@@ -154,7 +154,7 @@ fn a_problem_knows_its_silences() {
 }
 
 #[test]
-fn any_value_and_a_clock_that_jumps_can_be_played_again() {
+fn arbitrary_label_values_and_clock_jumps_can_be_replayed() {
     let mut rig = with_history(Vec::new(), 0);
     let odd = "\"\\\n\u{1}\u{7f} =~, {{x}} \u{1f525}";
     // These stay valid over the jumps: history does not record when an alert would expire.
@@ -170,18 +170,19 @@ fn any_value_and_a_clock_that_jumps_can_be_played_again() {
     let past = past(&rig);
     assert_eq!(past.alerts[0].0.get("alertname"), Some(odd));
     let ends = rig.now.wall;
-    let course = crate::history::course(&past, Timestamp::ZERO, ends).expect("it has a beginning");
+    let course =
+        crate::history::course(&past, Timestamp::ZERO, ends).expect("the history has a start");
     let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
     let again = crate::foresee::past::replay(&course, None, &options, |_| {}).expect("valid");
-    let told = |past: &Past| {
+    let notified = |past: &Past| {
         let asked = Asked { kinds: vec!["notification".into()], limit: 99, ..Asked::default() };
         past.select(&asked).len()
     };
-    assert_eq!(told(&again), told(&past));
+    assert_eq!(notified(&again), notified(&past));
 }
 
 #[test]
-fn files_of_later_versions_are_named() {
+fn files_of_newer_versions_are_reported() {
     let mut file = crate::history::header(0);
     file[8] = 2;
     let past = Past::read(vec![("campana.history.00000001".into(), file)]);

@@ -1,4 +1,4 @@
-//! Crashes: what was confirmed is there again, and nothing is told twice.
+//! Crash recovery: acknowledged changes survive, and no notification is sent twice.
 
 use super::*;
 use crate::{
@@ -7,7 +7,7 @@ use crate::{
     persist::{Found, Sync, recover},
 };
 
-/// Ends the run without a warning, and starts another from what is on the disk.
+/// Ends the run abruptly, and starts another from the files on disk.
 fn crash(rig: Rig, config: &str, now_ms: u64) -> Rig {
     let saved = recover(files(&rig.world), false).expect("readable").saved;
     Rig::with(config, saved, now_ms)
@@ -42,7 +42,7 @@ fn draft(rig: &Rig, name: &str) -> Draft {
 }
 
 #[test]
-fn many_silences_are_confirmed_together_and_each_has_its_answer() {
+fn a_batch_of_silences_is_acknowledged_together_with_one_result_each() {
     let mut rig = Rig::new(CONFIG);
     let put = |rig: &mut Rig, drafts: Vec<Result<Draft, String>>| {
         rig.input(Input::Call(CallId(8), Call::PutSilences(drafts)));
@@ -60,8 +60,8 @@ fn many_silences_are_confirmed_together_and_each_has_its_answer() {
     let [Ok(a), Err(no), Ok(b), Err(ended)] = &*first else { panic!("{first:?}") };
     assert_eq!(&**no, "no");
     assert!(ended.contains("end time can't be in the past"), "{ended}");
-    assert_ne!(&*b.0, "?", "an id of another server is no id here");
-    // A known silence is changed, and one after the other where it comes twice.
+    assert_ne!(&*b.0, "?", "another server's id is not reused");
+    // A known silence is updated; if it occurs twice, the updates are applied in order.
     let twice = [Ok(from(&a.0, draft(&rig, "A"))), Ok(from(&a.0, draft(&rig, "D")))];
     let second = put(&mut rig, twice.to_vec());
     let [Ok(same), Ok(d)] = &*second else { panic!("{second:?}") };
@@ -75,13 +75,13 @@ fn many_silences_are_confirmed_together_and_each_has_its_answer() {
     rig.world.disk_hangs = true;
     let drafts = vec![Ok(draft(&rig, "E"))];
     rig.input(Input::Call(CallId(8), Call::PutSilences(drafts)));
-    assert!(rig.world.replies.is_empty(), "nothing is confirmed that is not on disk");
+    assert!(rig.world.replies.is_empty(), "only durable changes are acknowledged");
     rig.until(13_000);
     assert!(matches!(rig.world.replies.last(), Some(Reply::NotStored(_))));
 }
 
 #[test]
-fn a_crash_loses_nothing_that_was_confirmed_and_repeats_nothing() {
+fn a_crash_loses_nothing_acknowledged_and_repeats_nothing() {
     let mut rig = Rig::new(CONFIG);
     silence(&mut rig, "B");
     assert!(matches!(rig.world.replies.last(), Some(Reply::SilencePut(Ok(_)))));
@@ -91,13 +91,14 @@ fn a_crash_loses_nothing_that_was_confirmed_and_repeats_nothing() {
     assert!(rig.world.saved.is_none(), "no checkpoint so far");
 
     let mut rig = crash(rig, CONFIG, 4000);
-    assert!(rig.world.saved.is_some(), "what was read is written down at once");
+    assert!(rig.world.saved.is_some(), "the replayed journal is checkpointed at once");
     assert!(rig.world.journals.keys().all(|name| name.ends_with('2')), "{:?}", rig.world.journals);
     rig.post(&[("alertname", "A")], None);
     rig.post(&[("alertname", "B")], None);
     rig.until(16_900);
-    assert!(rig.sent_at().is_empty(), "A was told, B is silenced");
-    // The group's ticks go on at 2, 7, 12, 17 s; the first at least 12 s after the last word is 17.
+    assert!(rig.sent_at().is_empty(), "A was notified, B is silenced");
+    // The group ticks at 2, 7, 12, 17 s; the first one at least 12 s after the last notification is
+    // 17.
     rig.until(17_000);
     assert_eq!(rig.sent_at(), [17_000]);
 }
@@ -120,13 +121,13 @@ fn a_group_keeps_its_tick_over_a_crash() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(1500);
-    // Dead from 1.5 to 1.6 s: the tick at 2 s is not moved.
+    // Down from 1.5 to 1.6 s: the tick at 2 s does not move.
     let mut rig = crash(rig, CONFIG, 1600);
     rig.until(1900);
     assert!(rig.sent_at().is_empty());
     rig.until(3500);
     assert_eq!(rig.sent_at(), [2000]);
-    // Dead over the tick at 7 s: it is made up at once.
+    // Down during the tick at 7 s: the group flushes at once.
     rig.post(&[("alertname", "A"), ("job", "x")], None);
     let mut rig = crash(rig, CONFIG, 8000);
     rig.until(8001);
@@ -134,7 +135,7 @@ fn a_group_keeps_its_tick_over_a_crash() {
 }
 
 #[test]
-fn a_flush_that_a_crash_cut_off_is_made_again() {
+fn a_flush_interrupted_by_a_crash_is_repeated() {
     for with_checkpoint in [false, true] {
         let mut rig = Rig::new(CONFIG);
         rig.post(&[("alertname", "A")], None);
@@ -155,7 +156,7 @@ fn a_flush_that_a_crash_cut_off_is_made_again() {
 }
 
 #[test]
-fn an_end_that_was_heard_is_told_after_a_crash() {
+fn a_received_resolution_is_sent_after_a_crash() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(3000);
@@ -185,24 +186,24 @@ fn a_refresh_is_written_within_a_second() {
 }
 
 #[test]
-fn a_disk_that_fails_breaks_promises_and_no_notification() {
+fn a_failed_disk_fails_acknowledgements_but_not_notifications() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(1000);
     rig.world.disk_error = Some("no space left on device".into());
     silence(&mut rig, "B");
-    let Some(Reply::NotStored(text)) = rig.world.replies.last() else { panic!("a promise") };
+    let Some(Reply::NotStored(text)) = rig.world.replies.last() else { panic!("acknowledged") };
     assert!(text.contains("was applied") && text.contains("no space left"), "{text}");
     silence(&mut rig, "C");
     assert!(matches!(rig.world.replies.last(), Some(Reply::NotStored(_))), "at once");
     assert_eq!(rig.node.silences.counts(rig.now.wall).active, 2);
     rig.until(3000);
-    assert_eq!(rig.sent_at(), [2000], "notifications go on");
+    assert_eq!(rig.sent_at(), [2000], "notifications continue");
     let failures = |seen: &Seen| {
         let failed = |event: &&Event| matches!(event, Event::AppendFailed { .. });
         seen.events.iter().filter(failed).count()
     };
-    assert_eq!(failures(&rig.world), 1, "an outage is told once");
+    assert_eq!(failures(&rig.world), 1, "an outage is logged once");
     rig.world.disk_error = None;
     rig.until(15_000);
     assert!(rig.world.events.iter().any(|event| matches!(event, Event::AppendRecovered { .. })));
@@ -214,7 +215,7 @@ fn a_disk_that_fails_breaks_promises_and_no_notification() {
 }
 
 #[test]
-fn a_failed_disk_is_reported_only_to_posts_of_which_something_was_taken() {
+fn a_failed_disk_is_reported_only_to_posts_with_accepted_alerts() {
     let options = Options { storage_sync: Sync::Always, ..Options::default() };
     let mut rig = Rig::with_options(options, CONFIG, Saved::default(), 0);
     rig.world.disk_error = Some("no space left on device".into());
@@ -233,7 +234,7 @@ fn a_failed_disk_is_reported_only_to_posts_of_which_something_was_taken() {
 }
 
 #[test]
-fn a_disk_that_hangs_breaks_promises_too() {
+fn a_hung_disk_fails_acknowledgements_too() {
     let mut rig = Rig::new(CONFIG);
     rig.world.disk_hangs = true;
     silence(&mut rig, "B");
@@ -244,18 +245,18 @@ fn a_disk_that_hangs_breaks_promises_too() {
     assert!(matches!(rig.world.replies.last(), Some(Reply::NotStored(_))));
     rig.world.disk_hangs = false;
     rig.until(30_000);
-    assert!(rig.node.disk.error().is_none(), "a checkpoint brought it back");
+    assert!(rig.node.storage.error().is_none(), "the journal recovered after a checkpoint");
 }
 
 #[test]
-fn each_mode_waits_for_what_it_promises() {
+fn each_sync_mode_waits_for_the_writes_it_guarantees() {
     for (sync, silences_wait, alerts_wait) in [
         (Sync::Mixed, true, false),
         (Sync::Always, true, true),
         (Sync::Interval, true, false),
         (Sync::Never, true, false),
     ] {
-        // In every mode a change waits to be written, and a repetition only where that is promised.
+        // In every mode a change waits for its write, and a refresh only if the mode guarantees it.
         let options = Options { storage_sync: sync, ..Options::default() };
         let mut rig = Rig::with_options(options, CONFIG, Saved::default(), 0);
         rig.post(&[("alertname", "A")], None);
@@ -267,7 +268,7 @@ fn each_mode_waits_for_what_it_promises() {
         rig.post(&[("alertname", "B")], None);
         assert_eq!(rig.world.replies.len(), usize::from(!alerts_wait), "{sync:?}");
         rig.until(11_000);
-        assert_eq!(rig.world.replies.len(), 2, "a disk that hangs holds nobody up for ever");
+        assert_eq!(rig.world.replies.len(), 2, "posts time out on a hung disk");
         let mut rig = Rig::with_options(
             Options { storage_sync: sync, ..Options::default() },
             CONFIG,
@@ -293,8 +294,8 @@ fn no_step_of_a_checkpoint_loses_anything() {
     };
     let mut rig = Rig::with_options(options(), CONFIG, Saved::default(), 0);
     let mut names = Vec::new();
-    // Each step of the checkpoint at 1 s, 2 s, ... is one input; what is on the disk after any
-    // number of inputs must hold all silences that were confirmed by then.
+    // Each step of the checkpoint at 1 s, 2 s, ... is one input. After any number of inputs, the
+    // disk must contain all silences that were acknowledged by then.
     for n in 0..12u64 {
         let call = silencing(&rig, &alloc::format!("S{n}"));
         rig.inputs.push_back(call);
@@ -305,7 +306,7 @@ fn no_step_of_a_checkpoint_loses_anything() {
             let saved = recover(files(&rig.world), false).expect("readable").saved;
             assert!(saved.silences.len() >= confirmed, "round {n}, step {step}");
         }
-        let deadline = rig.node.deadline().expect("it goes on").at.as_nanos() / 1_000_000;
+        let deadline = rig.node.deadline().expect("a timer is pending").at.as_nanos() / 1_000_000;
         rig.set(at(deadline.max(rig.now_ms())).instant);
         rig.inputs.push_back(Input::Timeout);
     }
@@ -315,7 +316,7 @@ fn no_step_of_a_checkpoint_loses_anything() {
 }
 
 /// Returns a node whose disk is busy with the sync of one silence, while another one waits.
-fn beside_a_sync(may_overtake: bool) -> Rig {
+fn during_a_sync(may_overtake: bool) -> Rig {
     let mut rig = Rig::new(CONFIG);
     if may_overtake {
         rig.node.let_writes_overtake_syncs();
@@ -328,7 +329,7 @@ fn beside_a_sync(may_overtake: bool) -> Rig {
     rig
 }
 
-/// Ends the one sync that is under way, and returns the replies since the last one.
+/// Completes the one sync in flight, and returns the replies since the last call.
 fn end_sync(rig: &mut Rig, result: Result<(), String>) -> Vec<Reply> {
     let syncs = rig.world.syncs.replace(Vec::new()).expect("syncs take time");
     assert_eq!(syncs.len(), 1);
@@ -337,8 +338,8 @@ fn end_sync(rig: &mut Rig, result: Result<(), String>) -> Vec<Reply> {
 }
 
 #[test]
-fn a_repetition_does_not_wait_for_the_changes_of_others() {
-    let mut rig = beside_a_sync(false);
+fn a_refresh_does_not_wait_for_other_changes() {
+    let mut rig = during_a_sync(false);
     rig.post(&[("alertname", "Known")], None);
     assert!(matches!(rig.world.replies[..], [Reply::AlertsPosted(_)]));
     rig.post(&[("alertname", "New")], None);
@@ -347,7 +348,7 @@ fn a_repetition_does_not_wait_for_the_changes_of_others() {
 
 #[test]
 fn a_new_alert_overtakes_a_sync_and_a_silence_does_not() {
-    let mut rig = beside_a_sync(true);
+    let mut rig = during_a_sync(true);
     rig.post(&[("alertname", "New")], None);
     assert!(matches!(rig.world.replies[..], [Reply::AlertsPosted(_)]));
     rig.world.replies.clear();
@@ -361,7 +362,7 @@ fn a_new_alert_overtakes_a_sync_and_a_silence_does_not() {
 
 #[test]
 fn a_sync_that_fails_after_it_was_overtaken_confirms_nothing() {
-    let mut rig = beside_a_sync(true);
+    let mut rig = during_a_sync(true);
     rig.post(&[("alertname", "New")], None);
     rig.world.disk_error = Some("broken".into());
     let replies = end_sync(&mut rig, Err("broken".into()));
@@ -371,8 +372,8 @@ fn a_sync_that_fails_after_it_was_overtaken_confirms_nothing() {
     ));
 }
 
-/// Returns a node that knows one alert, and whose disk has stopped answering.
-fn beside_a_write(sync: Sync) -> Rig {
+/// Returns a node with one alert and a hung disk.
+fn with_hung_disk(sync: Sync) -> Rig {
     let options = Options { storage_sync: sync, ..Options::default() };
     let mut rig = Rig::with_options(options, CONFIG, Saved::default(), 0);
     rig.node.let_writes_overtake_syncs();
@@ -383,19 +384,19 @@ fn beside_a_write(sync: Sync) -> Rig {
     rig
 }
 
-/// Lets the disk do what it was asked for while it hung.
+/// Completes the appends that were requested while the disk hung.
 fn end_writes(rig: &mut Rig) {
     rig.world.disk_hangs = false;
     for append in core::mem::take(&mut rig.world.hung) {
-        let answer = rig.world.carry_out(rig.now, Output::Append(append));
-        rig.input(answer.expect("an append is answered"));
+        let result = rig.world.carry_out(rig.now, Output::Append(append));
+        rig.input(result.expect("an append has a result"));
     }
 }
 
 #[test]
 fn a_second_post_of_a_new_alert_waits_for_the_write_of_the_first() {
     for sync in [Sync::Mixed, Sync::Interval, Sync::Never] {
-        let mut rig = beside_a_write(sync);
+        let mut rig = with_hung_disk(sync);
         rig.world.replies.clear();
         rig.post(&[("alertname", "New")], None);
         rig.post(&[("alertname", "New")], None);
@@ -414,7 +415,7 @@ const MODES: [Sync; 4] = [Sync::Mixed, Sync::Always, Sync::Interval, Sync::Never
 #[test]
 fn a_slow_disk_delays_the_first_post_by_less_than_a_second_and_later_ones_hardly() {
     for sync in MODES {
-        let mut rig = beside_a_write(sync);
+        let mut rig = with_hung_disk(sync);
         rig.world.replies.clear();
         rig.post(&[("alertname", "New")], None);
         rig.until(2300);
@@ -435,7 +436,7 @@ fn a_slow_disk_delays_the_first_post_by_less_than_a_second_and_later_ones_hardly
             let replies = core::mem::take(&mut rig.world.replies);
             assert!(matches!(replies[..], [Reply::NotStored(_)]), "{sync:?} {ms}: {replies:?}");
         }
-        assert!(rig.node.disk.error().is_none(), "{sync:?}: slow, not failed");
+        assert!(rig.node.storage.error().is_none(), "{sync:?}: slow, not failed");
         assert!(rig.world.sent.iter().any(|sent| sent.1.contains("\"New\"")), "{sync:?}");
     }
 }
@@ -443,7 +444,7 @@ fn a_slow_disk_delays_the_first_post_by_less_than_a_second_and_later_ones_hardly
 #[test]
 fn posts_wait_for_the_disk_again_once_it_is_fast() {
     for sync in MODES {
-        let mut rig = beside_a_write(sync);
+        let mut rig = with_hung_disk(sync);
         rig.post(&[("alertname", "New")], None);
         rig.until(4000);
         end_writes(&mut rig);
@@ -462,7 +463,7 @@ fn posts_wait_for_the_disk_again_once_it_is_fast() {
 
 #[test]
 fn fast_writes_do_not_hide_slow_syncs_from_posts_that_need_a_sync() {
-    let mut rig = beside_a_write(Sync::Always);
+    let mut rig = with_hung_disk(Sync::Always);
     rig.world.disk_hangs = false;
     rig.world.syncs = Some(Vec::new());
     rig.post(&[("alertname", "New")], None);
@@ -477,7 +478,7 @@ fn fast_writes_do_not_hide_slow_syncs_from_posts_that_need_a_sync() {
 #[test]
 fn a_failed_disk_acknowledges_nothing_in_any_mode() {
     for sync in MODES {
-        let mut rig = beside_a_write(sync);
+        let mut rig = with_hung_disk(sync);
         rig.world.disk_hangs = false;
         rig.world.disk_error = Some("broken".into());
         rig.world.replies.clear();
@@ -491,9 +492,9 @@ fn a_failed_disk_acknowledges_nothing_in_any_mode() {
 }
 
 #[test]
-fn a_second_end_of_a_silence_waits_for_the_write_of_the_first() {
+fn a_second_expiry_of_a_silence_waits_for_the_write_of_the_first() {
     for sync in [Sync::Mixed, Sync::Always, Sync::Interval, Sync::Never] {
-        let mut rig = beside_a_write(sync);
+        let mut rig = with_hung_disk(sync);
         let Some(Reply::SilencePut(Ok(id))) = rig.world.replies.pop() else { panic!("a silence") };
         rig.world.replies.clear();
         for ms in [1510, 1520] {
@@ -508,8 +509,8 @@ fn a_second_end_of_a_silence_waits_for_the_write_of_the_first() {
 }
 
 #[test]
-fn a_notification_leaves_when_its_intent_is_written() {
-    let mut rig = beside_a_write(Sync::Mixed);
+fn a_notification_is_sent_once_its_intent_is_written() {
+    let mut rig = with_hung_disk(Sync::Mixed);
     rig.until(2030);
     assert!(rig.sent_at().is_empty());
     end_writes(&mut rig);
@@ -517,15 +518,15 @@ fn a_notification_leaves_when_its_intent_is_written() {
 }
 
 #[test]
-fn a_disk_that_hangs_holds_a_notification_up_for_a_tenth_of_a_second() {
-    let mut rig = beside_a_write(Sync::Mixed);
+fn a_hung_disk_delays_a_notification_by_a_tenth_of_a_second() {
+    let mut rig = with_hung_disk(Sync::Mixed);
     rig.until(3000);
     assert_eq!(rig.sent_at(), [2100]);
 }
 
 #[test]
-fn a_disk_that_fails_holds_a_notification_up_no_longer() {
-    let mut rig = beside_a_write(Sync::Mixed);
+fn a_disk_failure_releases_a_waiting_notification() {
+    let mut rig = with_hung_disk(Sync::Mixed);
     rig.until(2030);
     rig.world.disk_error = Some("broken".into());
     end_writes(&mut rig);
@@ -534,14 +535,14 @@ fn a_disk_that_fails_holds_a_notification_up_no_longer() {
 
 #[test]
 fn an_intent_overtakes_a_sync() {
-    let mut rig = beside_a_sync(true);
+    let mut rig = during_a_sync(true);
     rig.until(2000);
     assert_eq!(rig.sent_at(), [2000]);
     assert_eq!(recover(files(&rig.world), false).expect("readable").saved.nflog.len(), 1);
 }
 
 #[test]
-fn many_repetitions_are_written_before_their_second_is_over() {
+fn many_refreshes_are_written_without_the_one_second_delay() {
     let mut rig = Rig::new(CONFIG);
     let post = |rig: &mut Rig, n: usize| {
         rig.post(&[("alertname", "A"), ("n", &alloc::format!("{n}"))], None);

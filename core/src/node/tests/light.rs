@@ -1,12 +1,13 @@
-//! Which work the owner does itself.
+//! Which jobs run on the event loop and which on a worker.
 
 use super::*;
 use crate::limits::{
     FLUSHES_PER_CALL_MAX, LIGHT_ALERT_BYTES_MAX, LIGHT_ALERTS_MAX, LIGHT_WORK_PER_TURN_MAX,
 };
 
-/// Posts alerts with `label` and lets them be told; returns how much work was handed over for it.
-fn handed_over(rig: &mut Rig, alerts: usize, label: &str) -> usize {
+/// Posts alerts with `label` and runs until they are notified. Returns the number of jobs that were
+/// passed to a worker.
+fn worker_jobs(rig: &mut Rig, alerts: usize, label: &str) -> usize {
     let sent = rig.world.sent.len();
     for alert in 0..alerts {
         rig.post(&[("alertname", "A"), ("n", &format!("{alert}")), ("text", label)], None);
@@ -22,26 +23,26 @@ fn with_hook(settings: &str) -> Rig {
 }
 
 #[test]
-fn a_few_alerts_to_a_webhook_are_told_without_another_thread() {
-    assert_eq!(handed_over(&mut Rig::new(CONFIG), 1, ""), 0);
-    assert_eq!(handed_over(&mut Rig::new(CONFIG), LIGHT_ALERTS_MAX, ""), 0);
+fn a_small_webhook_notification_needs_no_worker() {
+    assert_eq!(worker_jobs(&mut Rig::new(CONFIG), 1, ""), 0);
+    assert_eq!(worker_jobs(&mut Rig::new(CONFIG), LIGHT_ALERTS_MAX, ""), 0);
 }
 
 #[test]
-fn what_may_take_long_is_handed_over() {
-    // Its rendering, and the reading of its answer.
-    assert_eq!(handed_over(&mut Rig::new(CONFIG), LIGHT_ALERTS_MAX + 1, ""), 2, "many alerts");
+fn potentially_slow_steps_run_on_a_worker() {
+    // One job renders the request, and one classifies the response.
+    assert_eq!(worker_jobs(&mut Rig::new(CONFIG), LIGHT_ALERTS_MAX + 1, ""), 2, "many alerts");
     let long = "x".repeat(LIGHT_ALERT_BYTES_MAX);
-    assert_eq!(handed_over(&mut Rig::new(CONFIG), 1, &long), 2, "long alerts");
+    assert_eq!(worker_jobs(&mut Rig::new(CONFIG), 1, &long), 2, "long alerts");
     let url = "url: 'http://127.0.0.1:1/{{ .Receiver }}'";
-    assert_eq!(handed_over(&mut with_hook(url), 1, ""), 2, "a template in the URL");
+    assert_eq!(worker_jobs(&mut with_hook(url), 1, ""), 2, "a template in the URL");
     let payload = "url: 'http://127.0.0.1:1/', payload: {a: '{{ .Receiver }}'}";
-    assert_eq!(handed_over(&mut with_hook(payload), 1, ""), 2, "a template in the body");
+    assert_eq!(worker_jobs(&mut with_hook(payload), 1, ""), 2, "a template in the body");
 }
 
 #[test]
 fn a_burst_does_not_keep_inputs_waiting() {
-    // Each integration always has a place, so that all are told at once.
+    // Each integration always has one slot, so all are notified at once.
     let receivers = FLUSHES_PER_CALL_MAX;
     let hooks = LIGHT_WORK_PER_TURN_MAX / receivers + 1;
     let mut config = String::from(
@@ -64,11 +65,11 @@ fn a_burst_does_not_keep_inputs_waiting() {
     }
     let before = rig.world.works;
     rig.until(4000);
-    let told = hooks * FLUSHES_PER_CALL_MAX;
-    assert_eq!(rig.world.sent.len(), told, "all are told");
+    let notified = hooks * FLUSHES_PER_CALL_MAX;
+    assert_eq!(rig.world.sent.len(), notified, "all are notified");
     assert_eq!(
         rig.world.works - before,
-        told - LIGHT_WORK_PER_TURN_MAX,
-        "what is left of one turn"
+        notified - LIGHT_WORK_PER_TURN_MAX,
+        "the jobs beyond one turn's budget"
     );
 }

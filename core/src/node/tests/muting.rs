@@ -1,4 +1,4 @@
-//! What becomes of muted alerts: when a silence ends, when they end themselves, and after a start.
+//! Muted alerts: when a silence expires, when they resolve, and after a start.
 
 use alloc::format;
 
@@ -24,7 +24,7 @@ pub(super) fn silence(rig: &mut Rig, name: &str, ends_ms: u64) -> crate::silence
 }
 
 #[test]
-fn the_end_of_a_silence_is_told_at_once() {
+fn an_alert_is_notified_as_soon_as_its_silence_expires() {
     let mut rig = Rig::new(CONFIG);
     silence(&mut rig, "A", 9500);
     rig.post(&[("alertname", "A")], None);
@@ -35,12 +35,12 @@ fn the_end_of_a_silence_is_told_at_once() {
     assert_eq!(rig.sent_at(), [2000, 9500], "ticks are at 2, 7, 12");
     // From there on A's ticks are 14.5, 19.5, 24.5; the first more than 12 s later is 24.5.
     rig.until(26_000);
-    let told = rig.world.sent.iter().filter(|(_, body)| body.contains("\"alertname\":\"A\""));
-    assert_eq!(told.map(|(ms, _)| *ms).collect::<Vec<_>>(), [9500, 24_500]);
+    let notified = rig.world.sent.iter().filter(|(_, body)| body.contains("\"alertname\":\"A\""));
+    assert_eq!(notified.map(|(ms, _)| *ms).collect::<Vec<_>>(), [9500, 24_500]);
 }
 
 #[test]
-fn a_silence_that_is_ended_by_hand_unmutes_at_once() {
+fn a_manually_expired_silence_unmutes_at_once() {
     let mut rig = Rig::new(CONFIG);
     let id = silence(&mut rig, "A", 3_600_000);
     rig.post(&[("alertname", "A")], None);
@@ -63,7 +63,7 @@ fn a_group_that_has_not_flushed_yet_still_waits() {
 }
 
 #[test]
-fn an_end_under_a_silence_is_told_where_the_receiver_wants_it() {
+fn a_silenced_resolution_is_sent_only_with_resolve_muted() {
     for (resolve_muted, want) in [(false, vec![2000]), (true, vec![2000, 7000])] {
         let config = CONFIG.replace("- name: hook", "- name: hook\n    resolve_muted: RM");
         let mut rig = Rig::new(&config.replace("RM", if resolve_muted { "true" } else { "false" }));
@@ -78,7 +78,7 @@ fn an_end_under_a_silence_is_told_where_the_receiver_wants_it() {
 }
 
 #[test]
-fn an_end_under_a_silence_that_was_never_told_to_fire_is_not_told() {
+fn a_silenced_resolution_is_not_sent_if_the_alert_was_never_notified() {
     let mut rig =
         Rig::new(&CONFIG.replace("- name: hook", "- name: hook\n    resolve_muted: true"));
     silence(&mut rig, "A", 3_600_000);
@@ -89,9 +89,9 @@ fn an_end_under_a_silence_that_was_never_told_to_fire_is_not_told() {
     assert!(rig.sent_at().is_empty());
 }
 
-/// A rig that starts long after its alerts, with one that it remembers.
-fn late_rig(remembered: Option<Alert>) -> Rig {
-    let alerts = remembered.into_iter().collect();
+/// Returns a rig that starts long after its alerts began, optionally with a restored alert.
+fn late_rig(restored: Option<Alert>) -> Rig {
+    let alerts = restored.into_iter().collect();
     Rig::with(CONFIG, Saved { alerts, ..Saved::default() }, 600_000)
 }
 
@@ -123,7 +123,7 @@ fn an_inhibited_alert_that_comes_first_after_a_start_does_not_page() {
 
 #[test]
 fn the_warm_up_holds_only_inhibitable_alerts_and_ignores_senders() {
-    let remembered = Alert {
+    let restored = Alert {
         labels: Labels::from_pairs([("alertname", "R")]),
         annotations: Labels::empty(),
         generator_url: "http://prom:9090/graph".into(),
@@ -132,7 +132,7 @@ fn the_warm_up_holds_only_inhibitable_alerts_and_ignores_senders() {
         updated_at: at(1).wall,
         timeout: false,
     };
-    let mut rig = late_rig(Some(remembered));
+    let mut rig = late_rig(Some(restored));
     rig.until(601_000);
     post_old(&mut rig, &WARN, "http://prom:9090/graph");
     rig.until(614_999);
@@ -143,7 +143,7 @@ fn the_warm_up_holds_only_inhibitable_alerts_and_ignores_senders() {
 
 #[test]
 fn a_restored_alert_that_was_never_delivered_is_not_held_back() {
-    let remembered = Alert {
+    let restored = Alert {
         labels: Labels::from_pairs([("alertname", "R")]),
         annotations: Labels::empty(),
         generator_url: "http://prom:9090/graph".into(),
@@ -152,7 +152,7 @@ fn a_restored_alert_that_was_never_delivered_is_not_held_back() {
         updated_at: at(590_000).wall,
         timeout: false,
     };
-    let mut rig = late_rig(Some(remembered));
+    let mut rig = late_rig(Some(restored));
     rig.until(610_000);
     assert_eq!(rig.sent_at(), [600_000]);
 }
@@ -165,7 +165,7 @@ fn young_alerts_do_not_wait_for_the_warm_up() {
     assert_eq!(rig.sent_at(), [602_000]);
 }
 
-/// Takes inputs that came at one moment in one turn, the group's tick among what is due.
+/// Handles simultaneous inputs in one turn, together with a group tick that is due.
 fn at_once(rig: &mut Rig, ms: u64, inputs: impl IntoIterator<Item = Input>) {
     rig.set(at(ms).instant);
     rig.inputs.extend(inputs);
@@ -182,7 +182,7 @@ fn posted(alerts: &[&[(&str, &str)]]) -> Input {
 }
 
 #[test]
-fn what_mutes_an_alert_may_come_after_it_in_the_same_moment() {
+fn a_silence_or_inhibitor_may_arrive_after_the_alert_in_the_same_turn() {
     let silenced = |rig: &mut Rig| silence(rig, "W", 3_600_000);
     // No wait: the tick is the moment of the post.
     for wait in ["0s", "2s"] {
@@ -196,12 +196,12 @@ fn what_mutes_an_alert_may_come_after_it_in_the_same_moment() {
         at_once(&mut rig, 100, [posted(&[&WARN, &CRIT])]);
         rig.until(4000);
         assert_eq!(names(&rig), (false, true), "{wait}");
-        // In two posts that are there together.
+        // In two posts that arrive together.
         let mut rig = Rig::new(&config);
         at_once(&mut rig, 100, [posted(&[&WARN]), posted(&[&CRIT])]);
         rig.until(4000);
         assert_eq!(names(&rig), (false, true), "{wait}");
-        // The silence comes behind the alert.
+        // The silence arrives after the alert.
         let mut rig = Rig::new(&config);
         rig.inputs.push_back(posted(&[&WARN]));
         silenced(&mut rig);
@@ -211,8 +211,8 @@ fn what_mutes_an_alert_may_come_after_it_in_the_same_moment() {
 }
 
 #[test]
-fn a_tick_sees_what_came_before_it_was_handled() {
-    // The source and the tick are there at the same moment, and also when the tick is late.
+fn a_tick_sees_the_inputs_that_arrived_before_it_was_handled() {
+    // The source alert arrives at the time of the tick, or before a late tick is handled.
     for ms in [2000, 2600] {
         let mut rig = Rig::new(CONFIG);
         rig.post(&WARN, None);
@@ -232,12 +232,12 @@ fn a_tick_sees_what_came_before_it_was_handled() {
 }
 
 #[test]
-fn a_silence_that_takes_the_place_of_another_leaves_no_gap() {
+fn a_silence_that_replaces_another_leaves_no_gap() {
     let mut rig = Rig::new(CONFIG);
     let id = silence(&mut rig, "W", 3_600_000);
     rig.post(&WARN, None);
     rig.until(8000);
-    // The old one ends, and the new one is there in the same moment.
+    // The old silence expires, and the new one is created at the same instant.
     rig.inputs.push_back(Input::Call(CallId(6), Call::ExpireSilence(id)));
     silence(&mut rig, "W", 3_600_000);
     rig.until(20_000);
@@ -245,7 +245,7 @@ fn a_silence_that_takes_the_place_of_another_leaves_no_gap() {
 }
 
 #[test]
-fn after_a_start_the_tick_of_the_warm_up_sees_all_that_came() {
+fn the_flush_at_the_end_of_the_warm_up_sees_all_inputs() {
     let mut rig = late_rig(None);
     post_old(&mut rig, &WARN, "http://prom/a");
     let mut late = late_rig(None);

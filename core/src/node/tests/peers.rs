@@ -1,21 +1,21 @@
-//! What peers tell of the notification log.
+//! Merging notification log entries from peers.
 
 use super::*;
 use crate::{cluster::Source, nflog, node::exchange::Records};
 
 #[test]
-fn a_record_past_its_time_outlives_an_earlier_one_of_a_peer() {
+fn an_expired_entry_outlives_an_older_entry_of_a_peer() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(40_000);
     rig.post(&[("alertname", "A")], Some(40_000));
     rig.until(45_000);
-    let (key, ours) = rig.node.nflog().iter().next().expect("told");
+    let (key, ours) = rig.node.nflog().iter().next().expect("delivered");
     let key = key.clone();
     let ours = ours.clone();
     assert_eq!((ours.firing.len(), ours.resolved.len()), (0, 1));
 
-    // Twice the repeat interval later the record is still there, and no peer gets it.
+    // Two repeat intervals later the entry still exists, but it is no longer gossiped.
     rig.until(80_000);
     assert!(ours.expires_at < rig.now.wall);
     let theirs = nflog::Entry {

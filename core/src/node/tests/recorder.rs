@@ -1,4 +1,4 @@
-//! Recorded events, against those that Alertmanager 0.33.1 recorded of the same course of things.
+//! Compares recorded events with those that Alertmanager 0.33.1 recorded for the same scenario.
 
 use alloc::string::ToString as _;
 
@@ -6,17 +6,17 @@ use super::*;
 
 const REAL: &str = include_str!("../../../testdata/events.jsonl");
 
-const COURSE: &str = include_str!("../../../testdata/events.yml");
+const SCENARIO: &str = include_str!("../../../testdata/events.yml");
 
 const FILE: &str = "  file_outputs: [{path: /e.jsonl}]\n";
 
 fn rig(outputs: &str) -> Rig {
     let mut options = Options { config_file: Some("c.yml".into()), ..Options::default() };
     options.features.event_recorder = true;
-    Rig::with_options(options, &format!("{COURSE}{outputs}"), Saved::default(), 0)
+    Rig::with_options(options, &format!("{SCENARIO}{outputs}"), Saved::default(), 0)
 }
 
-/// Replaces the texts that differ from run to run: times, random names, and what was built.
+/// Masks the strings that differ between runs: times, UUIDs and build information.
 fn normal(line: &str) -> String {
     let mut out = Vec::new();
     let mut key = "";
@@ -82,7 +82,7 @@ fn last_silence(rig: &Rig) -> Arc<str> {
     }
 }
 
-/// Plays the course of things that was recorded.
+/// Runs the recorded scenario.
 fn play(rig: &mut Rig) {
     rig.until(60_000);
     silence(rig, None, "me", "c", Timestamp::ZERO);
@@ -108,7 +108,7 @@ fn play(rig: &mut Rig) {
 }
 
 #[test]
-fn events_are_those_of_the_original() {
+fn events_match_those_of_alertmanager() {
     let mut rig = rig(FILE);
     play(&mut rig);
     let found = normals(&recorded(&rig));
@@ -116,8 +116,8 @@ fn events_are_those_of_the_original() {
     for (lines, others, what) in [(&found, &expected, "more"), (&expected, &found, "less")] {
         let mut others = others.clone();
         for line in lines {
-            let place = others.iter().position(|other| other == line);
-            others.remove(place.unwrap_or_else(|| panic!("{what}: {line}")));
+            let index = others.iter().position(|other| other == line);
+            others.remove(index.unwrap_or_else(|| panic!("{what}: {line}")));
         }
     }
 }
@@ -125,10 +125,10 @@ fn events_are_those_of_the_original() {
 #[test]
 fn without_the_feature_nothing_is_recorded_and_with_it_kafka_is_refused() {
     let options = Options::default();
-    let text = format!("{COURSE}{FILE}  kafka_outputs: [{{brokers: [b:1], topic: t}}]\n");
+    let text = format!("{SCENARIO}{FILE}  kafka_outputs: [{{brokers: [b:1], topic: t}}]\n");
     let config = load_config(text.as_bytes(), &options).expect("valid without the feature");
     assert!(config.event_recorder.is_none());
-    let mut rig = Rig::new(&format!("{COURSE}{FILE}"));
+    let mut rig = Rig::new(&format!("{SCENARIO}{FILE}"));
     play(&mut rig);
     assert!(rig.world.recorded.is_empty());
 
@@ -139,7 +139,7 @@ fn without_the_feature_nothing_is_recorded_and_with_it_kafka_is_refused() {
 }
 
 #[test]
-fn what_is_changed_in_place_is_an_update() {
+fn a_silence_changed_in_place_is_recorded_as_an_update() {
     let mut rig = rig(FILE);
     silence(&mut rig, None, "me", "c", Timestamp::ZERO);
     let id = last_silence(&rig);
@@ -153,11 +153,11 @@ fn what_is_changed_in_place_is_an_update() {
     assert!(update.starts_with(&head), "{update}");
     assert!(update.contains("\"comment\":\"<\\\"é\\u0001\u{2028}\""), "{update}");
     rig.input(Input::Call(CallId(3), Call::ExpireSilence(crate::silence::Id(id))));
-    assert_eq!(recorded(&rig), events, "an end is no update");
+    assert_eq!(recorded(&rig), events, "an expiry is not an update");
 }
 
 #[test]
-fn a_post_that_fails_is_tried_again_and_given_up() {
+fn a_failed_post_is_retried_and_then_dropped() {
     let mut rig = rig("  webhook_outputs: [{url: 'http://u:p@h:1/e?k=1#f', workers: 1}]\n");
     assert_eq!(rig.world.exchanges.len(), 1, "the start");
     rig.world.status = 500;
@@ -191,7 +191,7 @@ fn a_post_that_fails_is_tried_again_and_given_up() {
 }
 
 #[test]
-fn events_share_a_post_where_that_is_asked_for() {
+fn events_are_batched_if_configured() {
     let mut rig =
         rig("  webhook_outputs: [{url: 'http://h:1/', batch: true, batch_max_events: 3, \
          batch_flush_interval: 1s}]\n");
@@ -212,13 +212,13 @@ fn events_share_a_post_where_that_is_asked_for() {
 }
 
 #[test]
-fn a_file_that_fails_is_said_once_and_the_rest_goes_on() {
+fn a_failing_file_is_logged_once_and_recording_continues() {
     let mut rig = rig(FILE);
     rig.world.disk_error = Some("full".into());
     silence(&mut rig, None, "a", "c", Timestamp::ZERO);
     silence(&mut rig, None, "b", "c", Timestamp::ZERO);
-    let is_it = |event: &&Event| matches!(event, Event::EventsNotWritten { .. });
-    assert_eq!(rig.world.events.iter().filter(is_it).count(), 1);
+    let is_failure = |event: &&Event| matches!(event, Event::EventsNotWritten { .. });
+    assert_eq!(rig.world.events.iter().filter(is_failure).count(), 1);
     rig.world.disk_error = None;
     rig.world.recorded.clear();
     silence(&mut rig, None, "c", "c", Timestamp::ZERO);
@@ -228,17 +228,17 @@ fn a_file_that_fails_is_said_once_and_the_rest_goes_on() {
 #[test]
 fn outputs_follow_the_configuration() {
     let mut rig = rig(FILE);
-    rig.world.config = format!("{COURSE}  stdout_outputs: [{{}}]\n");
+    rig.world.config = format!("{SCENARIO}  stdout_outputs: [{{}}]\n");
     rig.input(Input::Hangup);
     silence(&mut rig, None, "a", "c", Timestamp::ZERO);
-    let files = &rig.node.watchers.recorder.as_ref().expect("it is on");
+    let files = &rig.node.observers.recorder.as_ref().expect("it is on");
     assert_eq!(files.labels(), ["stdout"]);
 }
 
 #[test]
 fn named_outputs_get_the_format_of_the_newest_alertmanager() {
     let mut rig = rig("  file_outputs: [{name: all, path: /e.jsonl}]\n");
-    assert_eq!(rig.node.watchers.recorder.as_ref().expect("it is on").labels(), ["file:all"]);
+    assert_eq!(rig.node.observers.recorder.as_ref().expect("it is on").labels(), ["file:all"]);
     play(&mut rig);
     let recorded = recorded(&rig);
     let events: Vec<serde_json::Value> =
@@ -256,7 +256,7 @@ fn named_outputs_get_the_format_of_the_newest_alertmanager() {
     assert_eq!(grouped["groupInfo"]["groupLabels"]["alertname"], "A");
     assert!(grouped["alert"]["fingerprint"].is_string() && grouped["alert"]["hash"].is_null());
     assert!(data("silenceMutedAlert")["mutedAlert"]["labels"]["alertname"].is_string());
-    assert!(!recorded.contains("\"annotations\":{}"), "what is empty is left out");
+    assert!(!recorded.contains("\"annotations\":{}"), "empty fields are omitted");
 }
 
 #[test]
@@ -268,12 +268,12 @@ fn names_of_outputs_are_checked() {
         ("stdout_outputs: [{name: 'a b'}]", "must contain only letters"),
         ("stdout_outputs: [{name: a}, {name: a}]", "name \"a\" is duplicated for type stdout"),
     ] {
-        let text = format!("{COURSE}  {outputs}\n");
+        let text = format!("{SCENARIO}  {outputs}\n");
         let error = load_config(text.as_bytes(), &options).expect_err(outputs).to_string();
         assert!(error.contains(part), "{error}");
     }
     let text = format!(
-        "{COURSE}  file_outputs: [{{name: a, path: /a}}]\n  stdout_outputs: [{{name: a}}]\n"
+        "{SCENARIO}  file_outputs: [{{name: a, path: /a}}]\n  stdout_outputs: [{{name: a}}]\n"
     );
-    load_config(text.as_bytes(), &options).expect("types have names of their own");
+    load_config(text.as_bytes(), &options).expect("names are scoped by output type");
 }

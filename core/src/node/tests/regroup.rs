@@ -1,11 +1,11 @@
-//! Reloads that concern many alerts are done bit by bit, and come to the same.
+//! Reloads that affect many alerts run in batches, with the same result as in one step.
 
 use proptest::{prelude::*, test_runner::RngSeed};
 
 use super::*;
 use crate::view::AlertFilter;
 
-/// Groups by the name alone, by team, by everything, and with an alert that mutes others.
+/// Grouping by alert name, by team, by all labels, and with an inhibition rule.
 const CONFIGS: [&str; 4] = [
     "{group_by: [alertname]}",
     "{group_by: [team], routes: [{receiver: db, matchers: [team=db]}]}",
@@ -29,43 +29,43 @@ receivers:
     )
 }
 
-/// What happens to a node in a run.
+/// One action in a generated scenario.
 #[derive(Clone, Debug)]
-enum Happening {
+enum Action {
     Post(u8, u8, bool),
     Wait(u16),
     Silence(u8),
     Reload(usize),
 }
 
-fn happenings() -> impl Strategy<Value = Vec<Happening>> {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
     let one = prop_oneof![
         4 => (0..4_u8, 0..3_u8, any::<bool>())
-            .prop_map(|(name, team, ends)| Happening::Post(name, team, ends)),
-        3 => (1..9000_u16).prop_map(Happening::Wait),
-        1 => (0..4_u8).prop_map(Happening::Silence),
-        2 => (0..CONFIGS.len()).prop_map(Happening::Reload),
+            .prop_map(|(name, team, ends)| Action::Post(name, team, ends)),
+        3 => (1..9000_u16).prop_map(Action::Wait),
+        1 => (0..4_u8).prop_map(Action::Silence),
+        2 => (0..CONFIGS.len()).prop_map(Action::Reload),
     ];
     prop::collection::vec(one, 1..24)
 }
 
-/// Returns what was told, and when, by a node that looks at so many things in one call.
-fn told(happenings: &[Happening], helping: usize) -> Vec<(u64, String)> {
+/// Returns the times and bodies of the notifications of a node with this batch size.
+fn notified(actions: &[Action], batch_size: usize) -> Vec<(u64, String)> {
     let mut rig = Rig::new(&config(0));
-    rig.node.set_helping(helping);
+    rig.node.set_helping(batch_size);
     let mut now = 0;
-    for happening in happenings {
-        match *happening {
-            Happening::Post(name, team, ends) => {
+    for action in actions {
+        match *action {
+            Action::Post(name, team, ends) => {
                 let name = format!("A{name}");
                 let team = ["db", "sql", "web"][usize::from(team)];
                 rig.post(&[("alertname", &name), ("team", team)], ends.then_some(now));
             }
-            Happening::Wait(ms) => now += u64::from(ms),
-            Happening::Silence(name) => {
+            Action::Wait(ms) => now += u64::from(ms),
+            Action::Silence(name) => {
                 muting::silence(&mut rig, &format!("A{name}"), now + 6000);
             }
-            Happening::Reload(number) => {
+            Action::Reload(number) => {
                 rig.world.config = config(number);
                 rig.input(Input::Call(CallId(9), Call::Reload { dry_run: false }));
             }
@@ -74,9 +74,9 @@ fn told(happenings: &[Happening], helping: usize) -> Vec<(u64, String)> {
     }
     rig.until(now + 400_000);
     assert!(rig.node.regrouping.is_none());
-    let mut told = rig.world.sent;
-    told.sort();
-    told
+    let mut notified = rig.world.sent;
+    notified.sort();
+    notified
 }
 
 proptest! {
@@ -86,16 +86,16 @@ proptest! {
         ..ProptestConfig::default()
     })]
 
-    /// Whatever happens, it does not matter in how many pieces a reload is done.
+    /// The batch size of a reload does not affect the notifications in any scenario.
     #[test]
-    fn a_reload_in_helpings_comes_to_the_same(happenings in happenings()) {
-        prop_assert_eq!(told(&happenings, 1), told(&happenings, 1024));
+    fn a_reload_in_batches_has_the_same_result(actions in actions()) {
+        prop_assert_eq!(notified(&actions, 1), notified(&actions, 1024));
     }
 }
 
-/// A node that is about to look at one thing in each call, with seven alerts that were told, and
-/// was just asked to change over to another configuration.
-fn changing(number: usize) -> Rig {
+/// Returns a node with a batch size of one and seven notified alerts, which has just started
+/// regrouping for another configuration.
+fn regrouping_rig(number: usize) -> Rig {
     let mut rig = Rig::new(&config(0));
     for name in 0..7 {
         rig.post(&[("alertname", &format!("A{name}")), ("team", "db")], None);
@@ -125,8 +125,8 @@ fn receivers(view: &View, labels: &Labels) -> Vec<Arc<str>> {
 }
 
 #[test]
-fn posts_and_readers_are_served_while_groups_are_made_anew() {
-    let mut rig = changing(2);
+fn posts_and_readers_are_served_during_a_regrouping() {
+    let mut rig = regrouping_rig(2);
     let sent = rig.world.sent.len();
     let mut turns = 0;
     while rig.node.regrouping.is_some() && turns < 1000 {
@@ -140,7 +140,7 @@ fn posts_and_readers_are_served_while_groups_are_made_anew() {
             rig.turn(usize::MAX);
         }
         turns += 1;
-        assert_eq!(rig.world.sent.len(), sent, "nothing is told in between");
+        assert_eq!(rig.world.sent.len(), sent, "nothing is sent during the regrouping");
         // Each alert is seen with the receivers of the configuration that is shown.
         let view = rig.node.view();
         let rows = view.list_alerts(&AlertFilter::default(), rig.now.wall, || ());
@@ -155,11 +155,12 @@ fn posts_and_readers_are_served_while_groups_are_made_anew() {
             assert_eq!(seen, receivers(&view, labels), "{labels} after {turns} turns");
         }
     }
-    assert!(turns > 20, "the work was cut");
+    assert!(turns > 20, "the work was split into batches");
     rig.until(8000);
-    // Of the seven nothing is new but what `sql` hears as well: each of the others is told once.
-    let told = |name: &str| rig.world.sent.iter().filter(|(_, body)| body.contains(name)).count();
-    assert_eq!((0..20).map(|n| told(&format!("\"B{n}\""))).collect::<Vec<_>>(), [1; 20]);
+    // Each alert that was posted during the regrouping is notified exactly once.
+    let notified =
+        |name: &str| rig.world.sent.iter().filter(|(_, body)| body.contains(name)).count();
+    assert_eq!((0..20).map(|n| notified(&format!("\"B{n}\""))).collect::<Vec<_>>(), [1; 20]);
     let groups = rig.node.groups.iter();
     let members: usize = groups.map(|(_, group)| group.members.len()).sum();
     let known = rig.node.alerts.iter().map(|(_, entry)| entry.groups as usize).sum::<usize>();
@@ -167,9 +168,9 @@ fn posts_and_readers_are_served_while_groups_are_made_anew() {
 }
 
 #[test]
-fn an_end_comes_at_any_moment_of_a_change() {
+fn a_shutdown_works_at_any_point_of_a_regrouping() {
     for turns in 0..40 {
-        let mut rig = changing(1);
+        let mut rig = regrouping_rig(1);
         post_soon(&mut rig, "B");
         for _ in 0..turns {
             rig.turn(usize::MAX);

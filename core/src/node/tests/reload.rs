@@ -1,4 +1,4 @@
-//! Reloads: what they leave alone, what moves along, and what a rehearsal says.
+//! Reloads: the state that they keep or move, and the reports of dry runs.
 
 use proptest::prelude::*;
 
@@ -30,7 +30,7 @@ fn reload(rig: &mut Rig, config: &str) {
 }
 
 #[test]
-fn the_answer_lists_the_warnings() {
+fn the_response_lists_the_warnings() {
     let mut rig = Rig::new(BY_TEAM);
     reload(&mut rig, "route: {receiver: a}\nreceivers:\n- name: a\n- name: b\n");
     let Some(Reply::ReloadedWithWarnings(warnings)) = rig.world.replies.last() else {
@@ -42,7 +42,7 @@ fn the_answer_lists_the_warnings() {
 }
 
 #[test]
-fn advice_on_a_configuration_is_logged_at_each_load() {
+fn lint_warnings_are_logged_at_each_load() {
     let mut rig = Rig::new(BY_TEAM);
     let logged = |rig: &Rig| {
         let is_advice = |event: &&Event| {
@@ -58,7 +58,7 @@ fn advice_on_a_configuration_is_logged_at_each_load() {
     }
 }
 
-fn rehearse(rig: &mut Rig, config: &str) -> serde_json::Value {
+fn dry_run(rig: &mut Rig, config: &str) -> serde_json::Value {
     rig.world.config = config.into();
     rig.input(Input::Call(CallId(9), Call::Reload { dry_run: true }));
     match rig.world.replies.last() {
@@ -68,12 +68,12 @@ fn rehearse(rig: &mut Rig, config: &str) -> serde_json::Value {
 }
 
 #[test]
-fn a_group_that_moves_to_another_route_is_not_told_again() {
+fn a_group_that_moves_to_another_route_is_not_notified_again() {
     let mut rig = Rig::new(BY_TEAM);
     rig.post(&[("alertname", "A"), ("team", "db")], None);
     rig.until(4000);
     let wider = BY_TEAM.replace("[team=db]", "['team=~db|sql']");
-    let report = rehearse(&mut rig, &wider);
+    let report = dry_run(&mut rig, &wider);
     assert_eq!(report["rekeyedCount"], 1, "{report}");
     assert_eq!(report["rekeyed"][0]["from"], "{}/{team=\"db\"}:{alertname=\"A\"}");
     assert_eq!(report["rekeyed"][0]["to"], "{}/{team=~\"db|sql\"}:{alertname=\"A\"}");
@@ -85,14 +85,14 @@ fn a_group_that_moves_to_another_route_is_not_told_again() {
     assert_eq!(rig.sent_at(), [2000]);
     rig.post(&[("alertname", "A"), ("team", "db")], Some(60_000));
     rig.until(70_000);
-    assert_eq!(rig.sent_at().len(), 2, "its end is told by way of the new route");
+    assert_eq!(rig.sent_at().len(), 2, "the resolution is sent through the new route");
 }
 
 #[test]
-fn what_is_in_flight_while_a_group_moves_is_not_told_again() {
-    for helping in [1024, 1] {
+fn a_notification_in_flight_while_its_group_moves_is_not_duplicated() {
+    for batch_size in [1024, 1] {
         let mut rig = Rig::new(BY_TEAM);
-        rig.node.set_helping(helping);
+        rig.node.set_helping(batch_size);
         rig.world.status = 503;
         rig.post(&[("alertname", "A"), ("team", "db")], None);
         rig.post(&[("alertname", "B"), ("team", "db")], None);
@@ -101,19 +101,19 @@ fn what_is_in_flight_while_a_group_moves_is_not_told_again() {
         rig.world.config = BY_TEAM.replace("[team=db]", "['team=~db|sql']");
         rig.input(Input::Call(CallId(9), Call::Reload { dry_run: false }));
         rig.until(60_000);
-        let told = rig.world.sent.len();
-        assert_eq!(told, 4, "of each one that failed and one that did not: {:?}", rig.sent_at());
+        let sent = rig.world.sent.len();
+        assert_eq!(sent, 4, "one failure and one success each: {:?}", rig.sent_at());
     }
 }
 
 #[test]
-fn a_rehearsal_says_what_would_be_sent_and_changes_nothing() {
+fn a_dry_run_reports_the_notifications_and_changes_nothing() {
     let mut rig = Rig::new(BY_TEAM);
     rig.post(&[("alertname", "A"), ("team", "db")], None);
     rig.post(&[("alertname", "B")], None);
     rig.until(4000);
     let other = BY_TEAM.replace("receiver: db\n", "receiver: hook\n");
-    let report = rehearse(&mut rig, &other);
+    let report = dry_run(&mut rig, &other);
     assert_eq!((&report["kept"], &report["createdCount"]), (&1.into(), &1.into()), "{report}");
     assert_eq!(report["dropped"][0]["receiver"], "db");
     assert_eq!(report["notifications"][0]["receiver"], "hook");
@@ -125,62 +125,62 @@ fn a_rehearsal_says_what_would_be_sent_and_changes_nothing() {
 
     let more =
         BY_TEAM.replace("url: 'http://127.0.0.1:1/'}", "url: 'http://a/'}, {url: 'http://b/'}");
-    let report = rehearse(&mut rig, &more);
+    let report = dry_run(&mut rig, &more);
     let integrations: Vec<&str> = report["notifications"]
         .as_array()
         .into_iter()
         .flatten()
         .filter_map(|caused| caused["integration"].as_str())
         .collect();
-    assert_eq!(integrations, ["webhook[1]"], "only who is new is told");
+    assert_eq!(integrations, ["webhook[1]"], "only the new integration is notified");
 
     rig.world.config = "route: {}".into();
     rig.input(Input::Call(CallId(9), Call::Reload { dry_run: true }));
     assert!(matches!(rig.world.replies.last(), Some(Reply::Rehearsed(Err(_)))));
 }
 
-/// What happens to a node in a run.
+/// One action in a generated scenario.
 #[derive(Clone, Debug)]
-enum Happening {
+enum Action {
     Post(u8, bool),
     Wait(u16),
     Reload,
 }
 
-fn happenings() -> impl Strategy<Value = Vec<Happening>> {
+fn actions() -> impl Strategy<Value = Vec<Action>> {
     let one = prop_oneof![
-        (0..6_u8, any::<bool>()).prop_map(|(name, ends)| Happening::Post(name, ends)),
-        (1..9000_u16).prop_map(Happening::Wait),
-        Just(Happening::Reload),
+        (0..6_u8, any::<bool>()).prop_map(|(name, ends)| Action::Post(name, ends)),
+        (1..9000_u16).prop_map(Action::Wait),
+        Just(Action::Reload),
     ];
     prop::collection::vec(one, 1..24)
 }
 
-fn run(happenings: &[Happening], reloads: bool) -> Vec<(u64, String)> {
+fn run(actions: &[Action], reloads: bool) -> Vec<(u64, String)> {
     let mut rig = Rig::new(BY_TEAM);
     let mut now = 0;
-    for happening in happenings {
-        match *happening {
-            Happening::Post(name, ends) => {
+    for action in actions {
+        match *action {
+            Action::Post(name, ends) => {
                 let name = alloc::format!("A{name}");
                 let team = if name.ends_with(['1', '3']) { "db" } else { "web" };
                 rig.post(&[("alertname", &name), ("team", team)], ends.then_some(now));
             }
-            Happening::Wait(ms) => {
+            Action::Wait(ms) => {
                 now += u64::from(ms);
                 rig.until(now);
             }
-            Happening::Reload if reloads => {
+            Action::Reload if reloads => {
                 let sent = rig.world.sent.len();
                 let before = rig.node.deadline();
                 reload(&mut rig, BY_TEAM);
                 assert_eq!((rig.world.sent.len(), rig.node.deadline()), (sent, before));
-                let report = rehearse(&mut rig, BY_TEAM);
+                let report = dry_run(&mut rig, BY_TEAM);
                 for what in ["rekeyed", "created", "dropped", "notifications"] {
                     assert_eq!(report[what], serde_json::json!([]), "{report}");
                 }
             }
-            Happening::Reload => {}
+            Action::Reload => {}
         }
     }
     rig.until(now + 20_000);
@@ -190,28 +190,28 @@ fn run(happenings: &[Happening], reloads: bool) -> Vec<(u64, String)> {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// Whatever happens, reloads of the same file have no effect.
+    /// Reloads of an unchanged file have no effect in any scenario.
     #[test]
-    fn reloads_of_the_same_file_have_no_effect(happenings in happenings()) {
-        prop_assert_eq!(run(&happenings, true), run(&happenings, false));
+    fn reloads_of_the_same_file_have_no_effect(actions in actions()) {
+        prop_assert_eq!(run(&actions, true), run(&actions, false));
     }
 }
 
 #[test]
-fn a_rehearsal_knows_who_hears_the_end_of_what_is_muted() {
+fn a_dry_run_predicts_the_resolutions_of_muted_alerts() {
     let mut rig = Rig::new(BY_TEAM);
     rig.post(&[("alertname", "A"), ("team", "web")], None);
     rig.until(4000);
     muting::silence(&mut rig, "A", 100_000_000);
     rig.post(&[("alertname", "A"), ("team", "web")], Some(5000));
     rig.until(20_000);
-    assert_eq!(rig.sent_at(), [2000], "the end is muted");
+    assert_eq!(rig.sent_at(), [2000], "the resolution is muted");
 
     let wanting = BY_TEAM.replace("name: hook\n", "name: hook\n    resolve_muted: true\n");
-    let report = rehearse(&mut rig, &wanting);
+    let report = dry_run(&mut rig, &wanting);
     assert_eq!(report["notificationsCount"], 1, "{report}");
     assert_eq!(report["notifications"][0]["reason"], "all alerts resolved");
     reload(&mut rig, &wanting);
     rig.until(30_000);
-    assert_eq!(rig.sent_at().len(), 2, "as it was said");
+    assert_eq!(rig.sent_at().len(), 2, "as the dry run predicted");
 }

@@ -1,4 +1,4 @@
-//! Spans of requests, and their way to a collector.
+//! Spans of requests, and their export to a collector.
 
 use super::*;
 use crate::wire::protobuf::{Reader, Value};
@@ -16,7 +16,7 @@ fn header(exchange: &Exchange, name: &str) -> Option<String> {
     found.map(|(_, value)| value.expose().into())
 }
 
-/// Returns the fields of a message with a number, as their bytes.
+/// Returns the bytes of all occurrences of a protobuf field.
 fn parts(bytes: &[u8], field: u32) -> Vec<Vec<u8>> {
     let mut reader = Reader::new(bytes, 0);
     let mut found = Vec::new();
@@ -58,7 +58,7 @@ fn a_request_carries_its_context_and_a_batch_of_spans_goes_to_the_collector() {
 }
 
 #[test]
-fn what_is_not_sampled_is_marked_and_not_exported() {
+fn an_unsampled_trace_is_marked_and_not_exported() {
     let mut rig = Rig::new(&config("sampling_fraction: 0"));
     rig.post(&[("alertname", "A")], None);
     rig.until(12_000);
@@ -73,7 +73,7 @@ fn what_is_not_sampled_is_marked_and_not_exported() {
 }
 
 #[test]
-fn a_collector_that_fails_is_said_once_and_stops_nothing() {
+fn a_failing_collector_is_logged_once_and_blocks_nothing() {
     let mut rig = Rig::new(&config("sampling_fraction: 1"));
     rig.world.status = 503;
     rig.post(&[("alertname", "A")], None);
@@ -84,12 +84,12 @@ fn a_collector_that_fails_is_said_once_and_stops_nothing() {
         let urls = rig.world.exchanges.iter().map(|exchange| exchange.url.expose());
         urls.filter(|url| url.ends_with("/v1/traces")).count()
     };
-    assert!(exports(&rig) > 1, "it goes on trying");
-    assert!(rig.world.exchanges.len() > exports(&rig) + 1, "receivers are told as ever");
+    assert!(exports(&rig) > 1, "exports are retried");
+    assert!(rig.world.exchanges.len() > exports(&rig) + 1, "receivers are still notified");
 }
 
 #[test]
-fn requests_of_clients_are_told_of_and_go_out_by_grpc() {
+fn client_requests_are_traced_and_exported_over_grpc() {
     let config = format!(
         "{CONFIG}tracing: {{endpoint: 'c:4317', tls_config: {{server_name: x}}, compression: gzip, \
          headers: {{X-Key: {{secrets: [s]}}}}}}\n"
@@ -107,7 +107,7 @@ fn requests_of_clients_are_told_of_and_go_out_by_grpc() {
     };
     let sampled = "00-0102030405060708090a0b0c0d0e0f10-1112131415161718-01";
     rig.input(Input::Served(served(sampled)));
-    // Neither is a context of use, so the share of traces decides: none.
+    // These contexts are unsampled or invalid, and the sampling fraction is zero.
     for other in [&sampled.replace("-01", "-00"), "00-1-2-01", ""] {
         rig.input(Input::Served(served(other)));
     }

@@ -1,4 +1,4 @@
-//! What the variables of OpenTelemetry say where the configuration says nothing.
+//! The `OTEL_*` environment variables, which apply to settings that the configuration omits.
 
 use alloc::{
     collections::BTreeMap,
@@ -13,7 +13,7 @@ use crate::{
     schema,
 };
 
-/// Finds a variable of exports, the one for traces before the one for everything.
+/// Looks up an exporter variable. The one for traces takes precedence over the general one.
 fn export<'a>(environment: &'a Environment, name: &str) -> Option<&'a str> {
     let names = [["OTEL_EXPORTER_OTLP_TRACES_", name], ["OTEL_EXPORTER_OTLP_", name]];
     let found = names.iter().find_map(|name| environment.get(&*name.concat()));
@@ -27,7 +27,7 @@ fn pairs(text: &str) -> impl Iterator<Item = (String, String)> {
         .map(|(name, value)| (name.trim().to_string(), crate::client::url::decode(value.trim())))
 }
 
-/// Returns the settings with what the environment adds.
+/// Returns the settings, completed from the environment.
 pub(super) fn complete(settings: &Tracing, environment: &Environment) -> Tracing {
     let mut settings = settings.clone();
     if settings.compression.is_empty() && export(environment, "COMPRESSION") == Some("gzip") {
@@ -50,7 +50,7 @@ pub(super) fn complete(settings: &Tracing, environment: &Environment) -> Tracing
     settings
 }
 
-/// Returns what describes this process: the service's name, and what else the environment says.
+/// Returns the resource attributes: the service name and those from the environment.
 pub(super) fn resource(environment: &Environment) -> BTreeMap<String, String> {
     let set = |name: &str| environment.get(name).map(Secret::expose);
     let mut all: BTreeMap<String, String> =

@@ -1,4 +1,4 @@
-//! Spans, and how a collector is told of them.
+//! Spans and their OTLP encoding.
 
 use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::time::Duration;
@@ -10,23 +10,23 @@ use crate::{
     wire::protobuf::{write_bytes, write_message, write_number, write_set_fixed},
 };
 
-/// A request of a client that was answered.
+/// A client request that the server has responded to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Served {
-    /// Its method.
+    /// The HTTP method.
     pub method: String,
-    /// Its path without the route prefix, with words for what differs from request to request.
+    /// The path without the route prefix, with placeholders for its variable segments.
     pub route: String,
-    /// The status of the answer.
+    /// The status code of the response.
     pub status: u16,
-    /// How long it took.
+    /// The duration of the request.
     pub took: Duration,
-    /// The header `traceparent`, if it had one.
+    /// The `traceparent` header, if the request had one.
     pub parent: Option<String>,
 }
 
 impl Served {
-    /// Takes note of an answer.
+    /// Creates the record from a request and its response.
     pub fn new(head: &Head<'_>, response: &Response, took: Duration) -> Self {
         Self {
             method: head.method.into(),
@@ -38,7 +38,7 @@ impl Served {
     }
 }
 
-/// What other spans need to know of one.
+/// The span context that child spans need.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Parent {
     pub(super) trace: [u8; 16],
@@ -47,7 +47,7 @@ pub(super) struct Parent {
 }
 
 impl Parent {
-    /// Reads the header `traceparent`; `None` if it is of no use.
+    /// Parses a `traceparent` header. Returns `None` if it is invalid.
     pub(super) fn parse(text: &str) -> Option<Self> {
         let mut parts = text.trim().split('-');
         let version = parts.next()?;
@@ -63,7 +63,7 @@ impl Parent {
     }
 }
 
-/// Reads digits in lower case.
+/// Parses lowercase hexadecimal digits.
 fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
     let (pairs, []) = text.as_bytes().as_chunks::<2>() else { return None };
     let mut out = [0; N];
@@ -81,7 +81,7 @@ fn bytes<const N: usize>(text: &str) -> Option<[u8; N]> {
     Some(out)
 }
 
-/// The kinds of spans, by their numbers.
+/// The span kinds, with their OTLP numbers.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Kind {
     Internal = 1,
@@ -89,7 +89,7 @@ pub(super) enum Kind {
     Client = 3,
 }
 
-/// What one span says.
+/// The data of one span.
 #[derive(Debug)]
 pub(super) struct Span {
     pub(super) own: Parent,
@@ -99,11 +99,11 @@ pub(super) struct Span {
     pub(super) began: Timestamp,
     pub(super) ended: Timestamp,
     pub(super) attributes: Vec<(&'static str, Attribute)>,
-    /// What went wrong; the text may be empty.
+    /// The error message of a failed span; may be empty.
     pub(super) error: Option<String>,
 }
 
-/// A value.
+/// An attribute value.
 #[derive(Debug)]
 pub(super) enum Attribute {
     Text(String),
@@ -117,15 +117,15 @@ impl Attribute {
 }
 
 impl Span {
-    /// Notes the answer to a request; from the status `bad` on it is a failure.
-    pub(super) fn answered(&mut self, status: u16, bad: u16) {
+    /// Records the status code of the response. A status of `error_from` or above is an error.
+    pub(super) fn set_status(&mut self, status: u16, error_from: u16) {
         let status_code = Attribute::Int(u64::from(status));
         self.attributes.push(("http.response.status_code", status_code));
-        self.error = (status >= bad).then(String::new);
+        self.error = (status >= error_from).then(String::new);
     }
 }
 
-/// Returns the host of a URL, with its port: all of it that holds no key.
+/// Returns the host and port of a URL, the only parts that cannot contain a secret.
 pub(super) fn host(url: &str) -> &str {
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
@@ -151,7 +151,7 @@ pub(super) fn encode(spans: &[Span], resource: &BTreeMap<String, String>) -> Vec
 }
 
 fn write_span(out: &mut Vec<u8>, span: &Span) {
-    /// A status that says that something went wrong.
+    /// The OTLP status code for an error.
     const ERROR: u64 = 2;
     let nanos = |at: Timestamp| u64::try_from(at.as_nanos()).unwrap_or_default();
     write_bytes(out, 1, &span.own.trace);

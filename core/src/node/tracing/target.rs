@@ -1,4 +1,4 @@
-//! Where spans go: a collector, as the configuration names it.
+//! The collector that spans are exported to.
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
@@ -12,26 +12,26 @@ use crate::{
 /// The method of the collector's service.
 const METHOD: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 
-/// The port of collectors for gRPC, where an endpoint cannot be read.
+/// The default gRPC port of collectors, used if the endpoint cannot be parsed.
 const PORT: u16 = 4317;
 
-/// Where spans go.
+/// The export and sampling settings.
 #[derive(Debug)]
 pub(super) struct Target {
     pub(super) protocol: Protocol,
     pub(super) timeout: Duration,
-    /// Traces are kept whose id, in a part of it, is below.
+    /// A trace is sampled if 63 bits of its id, read as a number, are below this bound.
     pub(super) bound: u64,
 }
 
-/// How spans go there.
+/// The export protocol.
 #[derive(Debug)]
 pub(super) enum Protocol {
     Grpc(grpc::Settings),
     Http(Exchange),
 }
 
-/// Makes what an export needs.
+/// Builds the export target from the settings.
 pub(super) fn target(settings: &Tracing) -> Target {
     let fraction = settings.sampling_fraction.clamp(0.0, 1.0);
     let timeout = settings.timeout.0;
@@ -79,7 +79,7 @@ fn http(settings: &Tracing) -> Exchange {
 fn grpc(settings: &Tracing) -> grpc::Settings {
     let way = Way::new(&format!("https://{}", settings.endpoint), None);
     let (host, port) = way.map_or_else(
-        // Whoever connects there says what is wrong.
+        // The connection attempt will report the invalid endpoint.
         |_| (settings.endpoint.clone(), PORT),
         |way| (way.host, way.port),
     );

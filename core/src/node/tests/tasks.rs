@@ -1,11 +1,11 @@
-//! Work on everything that is known comes in helpings, and others have their turn in between.
+//! Incremental tasks run in batches, and inputs are handled in between.
 
 use super::{muting::silence, *};
 use crate::nflog;
 
 const NAMES: [&str; 7] = ["A", "B", "C", "D", "E", "F", "G"];
 
-/// A node that looks at one thing in each call, and was told of some alerts.
+/// Returns a node with a batch size of one and a few posted alerts.
 fn rig(config: &str) -> Rig {
     let mut rig = Rig::new(config);
     rig.node.set_helping(1);
@@ -15,14 +15,14 @@ fn rig(config: &str) -> Rig {
     rig
 }
 
-/// Plays one turn, with an input if there is one.
+/// Runs one turn, with an optional input.
 fn turn(rig: &mut Rig, input: Option<Input>) {
     rig.inputs.extend(input);
     rig.turn(usize::MAX);
 }
 
 #[test]
-fn posts_are_answered_while_the_end_of_a_silence_is_worked_on() {
+fn posts_are_served_while_a_silence_expiry_is_processed() {
     let mut rig = rig(CONFIG);
     let all = silence(&mut rig, ".*", 3_600_000);
     assert!(rig.node.silences.table().get(&all.0).is_some());
@@ -33,28 +33,29 @@ fn posts_are_answered_while_the_end_of_a_silence_is_worked_on() {
         turn(&mut rig, Some(Input::Call(CallId(6), Call::ExpireSilence(id))));
     }
     let mut turns = 0;
-    while !rig.node.chores.is_empty() {
+    while !rig.node.tasks.is_empty() {
         let mut batch = AlertBatch::new();
         let labels = Labels::from_pairs([("alertname", "A")]);
         batch.push_labels(&labels, &Labels::empty(), "", (None, None));
         let before = rig.world.replies.len();
         turn(&mut rig, Some(Input::Call(CallId(7), Call::PostAlerts(batch))));
-        // The journal has it after one more turn at the latest.
+        // The post is journaled after one more turn at the latest.
         turn(&mut rig, None);
         assert!(rig.world.replies.len() > before, "answered after {turns} turns");
         turns += 1;
     }
-    assert!(turns > 2, "the work was cut");
+    assert!(turns > 2, "the work was split into batches");
     rig.settle();
     rig.until(4000);
     for name in NAMES {
-        let told = rig.world.sent.iter().filter(|(_, body)| body.contains(&format!("\"{name}\"")));
-        assert_eq!(told.map(|(ms, _)| *ms).collect::<Vec<_>>(), [4000], "{name}");
+        let notified =
+            rig.world.sent.iter().filter(|(_, body)| body.contains(&format!("\"{name}\"")));
+        assert_eq!(notified.map(|(ms, _)| *ms).collect::<Vec<_>>(), [4000], "{name}");
     }
 }
 
 #[test]
-fn everything_that_is_over_is_forgotten_in_helpings() {
+fn garbage_collection_completes_in_batches() {
     let mut rig = rig(CONFIG);
     rig.until(3000);
     for name in NAMES {
@@ -65,15 +66,15 @@ fn everything_that_is_over_is_forgotten_in_helpings() {
     rig.until(3_600_000);
     assert!(rig.node.alerts.is_empty());
     assert!(rig.node.nflog().is_empty());
-    assert!(rig.world.saved.is_some(), "a checkpoint comes after the last helping");
+    assert!(rig.world.saved.is_some(), "a checkpoint comes after the last batch");
 }
 
 #[test]
-fn what_a_receiver_believes_of_a_group_that_is_there_outlives_its_time() {
+fn an_expired_log_entry_is_kept_while_its_group_exists() {
     let mut rig = Rig::new(CONFIG);
     rig.post(&[("alertname", "A")], None);
     rig.until(3000);
-    let (key, entry) = rig.node.nflog().iter().next().expect("told");
+    let (key, entry) = rig.node.nflog().iter().next().expect("delivered");
     let other = nflog::Key { group_key: "{}:{alertname=\"Gone\"}".into(), ..key.clone() };
     let (key, old) = (key.clone(), nflog::Entry { expires_at: at(2000).wall, ..entry.clone() });
     let mut log = Log::new(Duration::from_secs(60));
@@ -86,7 +87,7 @@ fn what_a_receiver_believes_of_a_group_that_is_there_outlives_its_time() {
 }
 
 #[test]
-fn silences_that_end_together_are_looked_at_in_helpings() {
+fn silences_that_expire_together_are_processed_in_batches() {
     let mut rig = rig(CONFIG);
     for name in NAMES {
         silence(&mut rig, name, 6500);

@@ -1,5 +1,5 @@
-//! Test notifications: made up, and told on the road of real ones. Groups, the notification log and
-//! peers know nothing of them.
+//! Receiver tests: synthetic notifications that take the same delivery path as real ones. They do
+//! not affect groups, the notification log or peers.
 
 use alloc::{
     collections::BTreeMap,
@@ -9,7 +9,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Node, Output, notifier::NO_FLIGHT, watch};
+use super::{Node, Output, notifier::NO_FLUSH, observers};
 use crate::{
     alert::Alert,
     api::{Drill, Drilled, NoDrill, Reply, Tried},
@@ -22,36 +22,36 @@ use crate::{
     time::{Now, Stamp, Timestamp},
 };
 
-/// The tests under way, and who waits for them.
+/// The running receiver tests, by the call that waits for each.
 #[derive(Debug, Default)]
-pub(super) struct Drills {
-    under_way: BTreeMap<CallId, UnderWay>,
-    deliveries: BTreeMap<DeliveryId, Part>,
+pub(super) struct ReceiverTests {
+    running: BTreeMap<CallId, RunningTest>,
+    deliveries: BTreeMap<DeliveryId, TestDelivery>,
 }
 
-/// What a delivery is of a test.
+/// The role of one delivery in a receiver test.
 #[derive(Clone, Copy, Debug)]
-struct Part {
+struct TestDelivery {
     call: CallId,
-    /// Which of the receiver's integrations.
+    /// The index of the integration in its receiver.
     index: usize,
-    /// Whether it tells the end of the alert.
-    is_over: bool,
+    /// Whether this is the resolved notification.
+    is_resolved: bool,
 }
 
 #[derive(Debug)]
-struct UnderWay {
-    /// As it fires.
+struct RunningTest {
+    /// The firing notification.
     notification: Notification,
     integrations: Vec<Arc<Integration>>,
-    /// How the alert was told, and its end, by integration.
-    tried: Vec<[Option<Tried>; 2]>,
-    /// How many deliveries are still to end.
+    /// The outcomes of the firing and the resolved notification, per integration.
+    outcomes: Vec<[Option<Tried>; 2]>,
+    /// The number of unfinished deliveries.
     left: usize,
 }
 
-impl Drills {
-    /// Tells whether a delivery is a test.
+impl ReceiverTests {
+    /// Returns whether a delivery belongs to a receiver test.
     pub(super) fn has(&self, id: DeliveryId) -> bool {
         self.deliveries.contains_key(&id)
     }
@@ -60,70 +60,73 @@ impl Drills {
         self.deliveries.is_empty()
     }
 
-    /// Keeps what the service answered to a test.
-    pub(super) fn hear(&mut self, id: DeliveryId, answer: Option<String>) {
-        let Some(part) = self.deliveries.get(&id) else { return };
-        let Some(drill) = self.under_way.get_mut(&part.call) else { return };
-        drill.tried(*part).get_or_insert_default().answer = answer;
+    /// Stores the service's response to a test notification.
+    pub(super) fn record_response(&mut self, id: DeliveryId, answer: Option<String>) {
+        let Some(delivery) = self.deliveries.get(&id) else { return };
+        let Some(test) = self.running.get_mut(&delivery.call) else { return };
+        test.outcome_mut(*delivery).get_or_insert_default().answer = answer;
     }
 
-    /// Notes how a test ended. Returns what is still to be told: the end of the alert, to an
-    /// integration that has heard of the alert and wants to hear of its end.
+    /// Records the outcome of a test delivery. Returns its call and, if the firing notification was
+    /// delivered to an integration with `send_resolved`, the index of that integration.
     fn end(&mut self, finished: &Finished) -> Option<(CallId, Option<usize>)> {
-        let part = self.deliveries.remove(&finished.id)?;
-        let drill = self.under_way.get_mut(&part.call)?;
-        drill.left -= 1;
+        let delivery = self.deliveries.remove(&finished.id)?;
+        let test = self.running.get_mut(&delivery.call)?;
+        test.left -= 1;
         let error = match &finished.end {
             End::Delivered(_) => None,
             End::Failed { error, .. } => Some(error.clone()),
             End::Skipped(reason) => Some(reason.to_string()),
         };
-        let has_heard = !part.is_over && error.is_none();
-        let wants_end = has_heard && drill.integrations[part.index].send_resolved;
-        let tried = drill.tried(part).get_or_insert_default();
-        tried.took = finished.took;
-        tried.attempts = finished.attempts.max(1);
-        tried.error = error;
-        Some((part.call, wants_end.then_some(part.index)))
+        let was_delivered = !delivery.is_resolved && error.is_none();
+        let sends_resolved = was_delivered && test.integrations[delivery.index].send_resolved;
+        let outcome = test.outcome_mut(delivery).get_or_insert_default();
+        outcome.took = finished.took;
+        outcome.attempts = finished.attempts.max(1);
+        outcome.error = error;
+        Some((delivery.call, sends_resolved.then_some(delivery.index)))
     }
 
-    /// Returns the result of a test that is over.
+    /// Removes a finished test and returns its results.
     fn take(&mut self, call: CallId) -> Option<Vec<Drilled>> {
-        if self.under_way.get(&call).is_none_or(|drill| drill.left > 0) {
+        if self.running.get(&call).is_none_or(|test| test.left > 0) {
             return None;
         }
-        let drill = self.under_way.remove(&call)?;
-        let results = drill.integrations.iter().zip(drill.tried).map(|(it, [firing, resolved])| {
-            Drilled { integration: watch::name(it), firing: firing.unwrap_or_default(), resolved }
-        });
+        let test = self.running.remove(&call)?;
+        let results =
+            test.integrations.iter().zip(test.outcomes).map(|(it, [firing, resolved])| Drilled {
+                integration: observers::name(it),
+                firing: firing.unwrap_or_default(),
+                resolved,
+            });
         Some(results.collect())
     }
 }
 
-impl UnderWay {
-    /// Returns the place for how a part went.
-    fn tried(&mut self, part: Part) -> &mut Option<Tried> {
-        &mut self.tried[part.index][usize::from(part.is_over)]
+impl RunningTest {
+    /// Returns the slot for a delivery's outcome.
+    fn outcome_mut(&mut self, delivery: TestDelivery) -> &mut Option<Tried> {
+        &mut self.outcomes[delivery.index][usize::from(delivery.is_resolved)]
     }
 }
 
 impl Node {
-    pub(super) fn begin_drill(&mut self, now: Now, call: CallId, drill: &Drill) {
+    pub(super) fn begin_receiver_test(&mut self, now: Now, call: CallId, request: &Drill) {
         let config = self.config.clone();
-        let refuse = |why| Output::Reply(call, Reply::Drilled(Err(why)));
-        let Some(receiver) = config.receiver(&drill.receiver) else {
+        let refuse = |reason| Output::Reply(call, Reply::Drilled(Err(reason)));
+        let Some(receiver) = config.receiver(&request.receiver) else {
             let known = config.receivers.iter().map(|receiver| receiver.name.clone()).collect();
             return self.outputs.push_back(refuse(NoDrill::Unknown(known)));
         };
-        if self.drills.under_way.len() >= DRILLS_MAX {
+        if self.receiver_tests.running.len() >= DRILLS_MAX {
             return self.outputs.push_back(refuse(NoDrill::Busy));
         }
-        let alert = alert(now, drill);
+        let alert = alert(now, request);
         let group_labels =
             Labels::from_pairs(alert.alert.labels.get("alertname").map(|name| ("alertname", name)));
         let notification = Notification {
             receiver: receiver.name.clone(),
-            // No other test has it, so that services take none for another.
+            // Unique, so that services do not deduplicate one test against another.
             group_key: format!("test/{}:{group_labels}", now.wall.as_nanos()).into(),
             group_labels,
             route_labels: Labels::empty(),
@@ -133,22 +136,22 @@ impl Node {
             flush: 1,
         };
         let integrations = receiver.integrations.clone();
-        let tried = integrations.iter().map(|_| [None, None]).collect();
+        let outcomes = integrations.iter().map(|_| [None, None]).collect();
         let count = integrations.len();
-        let under_way = UnderWay { notification, integrations, tried, left: 0 };
-        self.drills.under_way.insert(call, under_way);
+        let running = RunningTest { notification, integrations, outcomes, left: 0 };
+        self.receiver_tests.running.insert(call, running);
         for index in 0..count {
             self.open_test(now, call, index, false);
         }
         self.pump(now);
-        self.answer_drill(call);
+        self.reply_to_test(call);
     }
 
-    fn open_test(&mut self, now: Now, call: CallId, index: usize, is_over: bool) {
-        let Some(drill) = self.drills.under_way.get_mut(&call) else { return };
-        let integration = drill.integrations[index].clone();
-        let mut notification = drill.notification.clone();
-        if is_over {
+    fn open_test(&mut self, now: Now, call: CallId, index: usize, is_resolved: bool) {
+        let Some(test) = self.receiver_tests.running.get_mut(&call) else { return };
+        let integration = test.integrations[index].clone();
+        let mut notification = test.notification.clone();
+        if is_resolved {
             let mut alert = notification.alerts[0].clone();
             alert.resolved = true;
             alert.alert.ends_at = Stamp::utc(now.wall);
@@ -157,7 +160,7 @@ impl Node {
         }
         let log_key = integration.log_key(&notification.group_key, &notification.receiver);
         let plan = Plan {
-            flight: NO_FLIGHT,
+            flight: NO_FLUSH,
             notification: Arc::new(notification),
             integration,
             as_of: now.wall,
@@ -171,42 +174,42 @@ impl Node {
             log_key,
             hashes: Hashes::default(),
         };
-        drill.left += 1;
+        test.left += 1;
         let id = self.notifier.deliveries_mut().open(now.instant, plan);
-        self.drills.deliveries.insert(id, Part { call, index, is_over });
+        self.receiver_tests.deliveries.insert(id, TestDelivery { call, index, is_resolved });
     }
 
-    /// Decides about a test: it is always wanted.
-    pub(super) fn decide_drill(&mut self, now: Now, id: DeliveryId) {
+    /// Decides to send a test notification; it is never deduplicated.
+    pub(super) fn decide_receiver_test(&mut self, now: Now, id: DeliveryId) {
         let basis = Basis { wall: now.wall, entry: None };
         let decision = nflog::Decision::Notify(nflog::Reason::Unknown);
         self.notifier.deliveries_mut().decided(now.instant, id, basis, decision, BTreeMap::new());
     }
 
     pub(super) fn end_test(&mut self, now: Now, finished: &Finished) {
-        let Some((call, wants_end)) = self.drills.end(finished) else { return };
-        if let Some(index) = wants_end
-            && !self.ending.has_begun()
+        let Some((call, sends_resolved)) = self.receiver_tests.end(finished) else { return };
+        if let Some(index) = sends_resolved
+            && !self.shutdown.has_begun()
         {
             self.open_test(now, call, index, true);
         }
-        self.answer_drill(call);
+        self.reply_to_test(call);
     }
 
-    fn answer_drill(&mut self, call: CallId) {
-        if let Some(results) = self.drills.take(call) {
+    fn reply_to_test(&mut self, call: CallId) {
+        if let Some(results) = self.receiver_tests.take(call) {
             self.outputs.push_back(Output::Reply(call, Reply::Drilled(Ok(results))));
         }
     }
 }
 
-/// Makes the alert of a test, which says for itself that it is one.
-fn alert(now: Now, drill: &Drill) -> Told {
+/// Creates the alert of a receiver test. Its labels and annotations identify it as a test.
+fn alert(now: Now, request: &Drill) -> Told {
     let mut labels: BTreeMap<&str, &str> = [("alertname", "CampanaTest"), ("test", "true")].into();
-    labels.extend(drill.labels.iter());
+    labels.extend(request.labels.iter());
     let labels = Labels::from_pairs(labels);
     let (fingerprint, hash) = (labels.fingerprint(), labels.nflog_hash());
-    let receiver = &drill.receiver;
+    let receiver = &request.receiver;
     let summary = format!("This is a test of the receiver {receiver:?}. No action is needed.");
     let alert = Alert {
         labels,

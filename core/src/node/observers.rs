@@ -1,9 +1,8 @@
-//! What happened is said once, and everybody who watches makes of it what they need: the log and
-//! the counters here, the trail of decisions, the event recorder, and the spans of traces.
+//! Observers: each domain event is reported once, and consumed by the log, the metrics, the
+//! decision log, receiver health, the event recorder and the tracer.
 //!
-//! Nothing is built for a watcher that is not there. What becomes of a thing that happens is known
-//! where it is said, so the functions here are compiled into those places: a flush would cost six
-//! hundred instructions more otherwise.
+//! Nothing is built for a disabled observer. The variant of an observation is known at each call
+//! site, so the functions here are inlined; otherwise a flush would cost 600 more instructions.
 
 use alloc::{
     boxed::Box,
@@ -16,11 +15,11 @@ use alloc::{
 
 use super::{
     Node, Output,
-    disk::Promised,
-    happened::{Around, Happened},
     history::History,
     notifier::{self, Abandoned},
+    observation::{Observation, ObserverContext},
     recorder::Recorder,
+    storage::Ack,
     tracing::Tracer,
 };
 use crate::{
@@ -43,25 +42,25 @@ use crate::{
 /// How many abandoned alerts one log line names.
 const LOGGED_ALERTS_MAX: usize = 10;
 
-/// Who keeps what they were told, or passes it on.
+/// The components that store or export observations.
 #[derive(Debug)]
-pub(super) struct Watchers {
+pub(super) struct Observers {
     pub(super) metrics: Metrics,
-    pub(super) trail: Trail,
+    pub(super) decisions: Trail,
     pub(super) health: Healths,
     pub(super) tracer: Tracer,
     pub(super) recorder: Option<Box<Recorder>>,
     pub(super) history: Option<Box<History>>,
 }
 
-impl Watchers {
+impl Observers {
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let recorder = self.recorder.as_ref().and_then(|recorder| recorder.deadline());
         let history = self.history.as_ref().and_then(|history| history.deadline());
         earliest_of([self.tracer.deadline(), recorder, history])
     }
 
-    /// Tells whether everything has gone out.
+    /// Returns whether all events, history and spans are written.
     pub(super) fn is_idle(&self) -> bool {
         let recorder = self.recorder.as_ref();
         let history = self.history.as_ref();
@@ -72,10 +71,10 @@ impl Watchers {
 }
 
 impl Node {
-    /// Says what happened to everybody who watches.
+    /// Reports an observation to all observers.
     #[inline(always)]
-    pub(super) fn report(&mut self, now: Now, what: &Happened<'_>) {
-        let around = Around {
+    pub(super) fn report(&mut self, now: Now, observation: &Observation<'_>) {
+        let cx = ObserverContext {
             now,
             options: &self.options,
             config: &self.config,
@@ -86,18 +85,18 @@ impl Node {
             deliveries: self.notifier.deliveries(),
             cluster: self.cluster.as_ref(),
         };
-        if let Some(told) = self.watchers.hear(&around, what, &mut self.outputs) {
-            self.promise(Promised::Told(told));
+        if let Some(event) = self.observers.observe(&cx, observation, &mut self.outputs) {
+            self.acknowledge_when_durable(Ack::Log(event));
         }
     }
 
-    /// Has an event printed, unless the flags say that nobody wants to see it.
+    /// Logs an event, unless it is below the log level.
     pub(super) fn log(&mut self, event: Event) {
         print(&mut self.outputs, self.options.log_level, event);
     }
 
     pub(super) fn ignore(&mut self, what: &str, id: u64) {
-        self.report(self.now, &Happened::Ignored { what, id });
+        self.report(self.now, &Observation::Ignored { what, id });
     }
 }
 
@@ -107,28 +106,28 @@ fn print(outputs: &mut VecDeque<Output>, level: Level, event: Event) {
     }
 }
 
-impl Watchers {
-    /// Takes what happened. Returns what is to be printed once it is on disk.
+impl Observers {
+    /// Handles an observation. Returns an event to log once the change is on disk.
     #[inline(always)]
-    fn hear(
+    fn observe(
         &mut self,
-        around: &Around<'_>,
-        what: &Happened<'_>,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
         outputs: &mut VecDeque<Output>,
     ) -> Option<Event> {
-        self.count(around, what);
-        self.remember(around, what);
-        let change = self.mind(around, what);
+        self.update_metrics(cx, observation);
+        self.record_decision(cx, observation);
+        let change = self.update_health(cx, observation);
         if let Some(recorder) = &mut self.recorder {
-            recorder.hear(around, what);
+            recorder.observe(cx, observation);
         }
         if self.tracer.is_on() {
-            self.tracer.hear(around.now, what);
+            self.tracer.observe(cx.now, observation);
         }
-        let mut log = |event| print(outputs, around.options.log_level, event);
+        let mut log = |event| print(outputs, cx.options.log_level, event);
         change.into_iter().for_each(&mut log);
-        match what {
-            Happened::Finished(it) if matches!(it.end, End::Delivered(_)) && it.attempts > 0 => {
+        match observation {
+            Observation::Finished(it) if matches!(it.end, End::Delivered(_)) && it.attempts > 0 => {
                 return Some(Event::NotifySuccess {
                     receiver: it.plan.notification.receiver.clone(),
                     integration: name(&it.plan.integration),
@@ -138,18 +137,18 @@ impl Watchers {
                     duration: it.took,
                 });
             }
-            Happened::Landed(_, landed) => print_landed(around, landed, log),
-            Happened::Configured(config) => print_config(around, config, log),
-            what => event(around, what).into_iter().for_each(&mut log),
+            Observation::FlushEnded(_, landed) => log_flush_end(cx, landed, log),
+            Observation::Configured(config) => log_config(cx, config, log),
+            observation => event(cx, observation).into_iter().for_each(&mut log),
         }
         None
     }
 
     #[inline(always)]
-    fn count(&mut self, around: &Around<'_>, what: &Happened<'_>) {
+    fn update_metrics(&mut self, cx: &ObserverContext<'_>, observation: &Observation<'_>) {
         let metrics = &mut self.metrics;
-        match what {
-            Happened::Posted { firing, ended, errors } => {
+        match observation {
+            Observation::Posted { firing, ended, errors } => {
                 let (count, invalid) = (firing + ended, errors.len() as u64);
                 metrics.record_received_many(*firing, *ended);
                 metrics.record_subscriber_writes(count - invalid);
@@ -158,8 +157,8 @@ impl Watchers {
                     metrics.record_invalid(invalid);
                 }
             }
-            Happened::Limited { alertname, .. } => metrics.record_limited(alertname),
-            Happened::Muted { flush } => {
+            Observation::Limited { alertname, .. } => metrics.record_limited(alertname),
+            Observation::Muted { flush } => {
                 let mut looked_up = flush.alerts.len();
                 for (reason, count) in &flush.muted {
                     metrics.notifications.record_suppressed(*reason, *count as u64);
@@ -167,47 +166,47 @@ impl Watchers {
                         looked_up += count;
                     }
                 }
-                // Each alert that got so far was looked up among the silences, which come last.
+                // Each alert that reached the last stage was looked up among the silences.
                 metrics.silences.store.record_queries(looked_up as u64);
             }
-            // A look-up takes no time that a deterministic machine could tell.
-            Happened::LookedUp { is_known } => metrics.nflog.record_query(0.0, *is_known),
-            Happened::Decided(id, nflog::Decision::Notify(_)) => {
-                if let Some(plan) = around.deliveries.plan(*id) {
+            // A deterministic state machine cannot measure the duration of a lookup.
+            Observation::LookedUp { is_known } => metrics.nflog.record_query(0.0, *is_known),
+            Observation::Decided(id, nflog::Decision::Notify(_)) => {
+                if let Some(plan) = cx.deliveries.plan(*id) {
                     let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
                     metrics.notifications.record_notification(name, receiver);
                 }
             }
-            Happened::Abandoned(Abandoned { key, alerts, .. }) => {
+            Observation::Abandoned(Abandoned { key, alerts, .. }) => {
                 metrics.notifications.record_abandoned(
                     &key.integration,
                     &key.receiver,
                     alerts.len() as u64,
                 );
             }
-            Happened::TextsReplaced(it) => {
+            Observation::TemplatesFailed(it) => {
                 metrics.notifications.record_replaced(it.integration.name, &it.receiver);
             }
-            Happened::Remarked(it) => {
+            Observation::ServiceWarned(it) => {
                 let count = it.texts.len() as u64;
                 metrics.notifications.record_remarks(it.integration.name, &it.receiver, count);
             }
-            Happened::Attempted(it) => metrics.notifications.record_attempt(
+            Observation::Attempted(it) => metrics.notifications.record_attempt(
                 it.integration.name,
                 &it.receiver,
                 it.took.as_secs_f64(),
                 !it.failed,
             ),
-            Happened::Finished(Finished { plan, end: End::Failed { cause, .. }, .. }) => {
+            Observation::Finished(Finished { plan, end: End::Failed { cause, .. }, .. }) => {
                 let (name, receiver) = (plan.integration.name, &plan.notification.receiver);
                 metrics.notifications.record_failed(name, receiver, *cause);
             }
-            Happened::Configured(config) => {
+            Observation::Configured(config) => {
                 let used = || config.receivers.iter().filter(|receiver| receiver.used);
                 let integrations = used().map(|receiver| receiver.integrations.len());
                 metrics.record_reload(
                     config.hash,
-                    around.now.wall,
+                    cx.now.wall,
                     used().count() as u64,
                     integrations.sum::<usize>() as u64,
                     config.inhibit_rules.len() as u64,
@@ -216,35 +215,35 @@ impl Watchers {
                     receiver.integrations.iter().map(|it| (it.name, &*receiver.name))
                 }));
             }
-            Happened::Refused(_) => metrics.record_reload_failed(),
-            Happened::Appended(append) => {
+            Observation::ReloadFailed(_) => metrics.record_reload_failed(),
+            Observation::Appended(append) => {
                 metrics.journal.record_append(append.bytes.len() as u64, append.sync);
             }
-            Happened::JournalIsBack => metrics.journal.record_recovery(),
-            Happened::Encoded(bytes) => {
+            Observation::JournalRecovered => metrics.journal.record_recovery(),
+            Observation::CheckpointEncoded(bytes) => {
                 metrics.silences.store.record_snapshot(0.0, *bytes as u64);
                 metrics.nflog.record_snapshot(0.0, *bytes as u64);
             }
-            Happened::Saved(result) => {
+            Observation::CheckpointSaved(result) => {
                 metrics.silences.store.record_maintenance(result.is_ok());
                 metrics.nflog.record_maintenance(result.is_ok());
             }
-            Happened::Ignored { .. } => metrics.record_ignored_input(),
+            Observation::Ignored { .. } => metrics.record_ignored_input(),
             _ => {}
         }
     }
 
-    /// Remembers decisions for explanations.
+    /// Adds a decision to the decision log.
     #[inline(always)]
-    fn remember(&mut self, around: &Around<'_>, what: &Happened<'_>) {
-        let (group_key, receiver, decision) = match what {
-            Happened::Flushed { group_key, receiver, alerts, left } => {
+    fn record_decision(&mut self, cx: &ObserverContext<'_>, observation: &Observation<'_>) {
+        let (group_key, receiver, decision) = match observation {
+            Observation::Flushed { group_key, receiver, alerts, left } => {
                 let what = What::Flushed { alerts: *alerts as u32, left: *left as u32 };
                 (*group_key, *receiver, what)
             }
-            Happened::Decided(id, decision) => {
-                let Some(plan) = around.deliveries.plan(*id) else { return };
-                let integration = who(&plan.integration);
+            Observation::Decided(id, decision) => {
+                let Some(plan) = cx.deliveries.plan(*id) else { return };
+                let integration = integration_id(&plan.integration);
                 let what = match decision {
                     nflog::Decision::Notify(reason) => {
                         What::Told { integration, reason: reason.as_str() }
@@ -253,25 +252,26 @@ impl Watchers {
                 };
                 (&plan.notification.group_key, &plan.notification.receiver, what)
             }
-            Happened::Delayed(id, wait) => {
-                let Some(plan) = around.deliveries.plan(*id) else { return };
+            Observation::Delayed(id, wait) => {
+                let Some(plan) = cx.deliveries.plan(*id) else { return };
                 let what = What::Retried {
-                    integration: who(&plan.integration),
+                    integration: integration_id(&plan.integration),
                     error: wait.as_str().into(),
                 };
                 (&plan.notification.group_key, &plan.notification.receiver, what)
             }
-            Happened::Abandoned(it) => {
-                let what = What::Failed { integration: who_of(&it.key), error: it.error() };
+            Observation::Abandoned(it) => {
+                let what =
+                    What::Failed { integration: integration_id_of(&it.key), error: it.error() };
                 (&it.key.group_key, &it.key.receiver, what)
             }
-            Happened::Attempted(it) => {
+            Observation::Attempted(it) => {
                 let Some(error) = it.retried.clone() else { return };
-                let what = What::Retried { integration: who(&it.integration), error };
+                let what = What::Retried { integration: integration_id(&it.integration), error };
                 (&it.group_key, &it.receiver, what)
             }
-            Happened::Finished(finished) => {
-                let integration = who(&finished.plan.integration);
+            Observation::Finished(finished) => {
+                let integration = integration_id(&finished.plan.integration);
                 let what = match &finished.end {
                     End::Delivered(_) => {
                         What::Delivered { integration, attempts: finished.attempts }
@@ -285,27 +285,31 @@ impl Watchers {
             _ => return,
         };
         let (group_key, receiver) = (group_key.clone(), receiver.clone());
-        let at = around.now.wall;
-        let is_wait = matches!(what, Happened::Delayed(..));
-        self.trail.push(Record { at, group_key, receiver, what: decision }, is_wait);
+        let at = cx.now.wall;
+        let is_wait = matches!(observation, Observation::Delayed(..));
+        self.decisions.push(Record { at, group_key, receiver, what: decision }, is_wait);
     }
 }
 
-impl Watchers {
-    /// Keeps up with how the receivers are. Returns what is new about that.
+impl Observers {
+    /// Updates the health of receivers. Returns the log event for a change, if any.
     #[inline(always)]
-    fn mind(&mut self, around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
-        match what {
-            Happened::Decided(id, nflog::Decision::Notify(_)) => {
-                let plan = around.deliveries.plan(*id)?;
+    fn update_health(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+    ) -> Option<Event> {
+        match observation {
+            Observation::Decided(id, nflog::Decision::Notify(_)) => {
+                let plan = cx.deliveries.plan(*id)?;
                 let slot = slot(&plan.notification.receiver, &plan.integration);
-                let since = around.now.wall - around.now.instant.since(plan.since);
+                let since = cx.now.wall - cx.now.instant.since(plan.since);
                 self.health.wanted(&slot, &plan.notification.group_key, since);
                 None
             }
-            Happened::Attempted(it) => {
+            Observation::Attempted(it) => {
                 let slot = slot(&it.receiver, &it.integration);
-                let now = around.now.wall;
+                let now = cx.now.wall;
                 let change = match &it.error {
                     Some(error) => self.health.failed(&slot, now, error, it.pause, false),
                     None if it.failed => None,
@@ -313,7 +317,7 @@ impl Watchers {
                 };
                 change.map(|change| health_changed(&slot, change))
             }
-            Happened::Finished(Finished { plan, end, .. }) => match end {
+            Observation::Finished(Finished { plan, end, .. }) => match end {
                 End::Skipped(SkipReason::ClaimedByPeer | SkipReason::Reconfigured)
                 | End::Failed { cause: FailureReason::ContextCanceled, .. } => None,
                 End::Delivered(_) | End::Skipped(_) => {
@@ -326,22 +330,23 @@ impl Watchers {
                 End::Failed { error, .. } => {
                     let slot = slot(&plan.notification.receiver, &plan.integration);
                     let error = Arc::from(&**error);
-                    let change = self.health.failed(&slot, around.now.wall, &error, None, true);
+                    let change = self.health.failed(&slot, cx.now.wall, &error, None, true);
                     change.map(|change| health_changed(&slot, change))
                 }
             },
-            Happened::Settled(key) => {
-                let slot = Slot { receiver: key.receiver.clone(), integration: who_of(key) };
+            Observation::Settled(key) => {
+                let slot =
+                    Slot { receiver: key.receiver.clone(), integration: integration_id_of(key) };
                 self.health.settled(&slot, &key.group_key);
                 None
             }
-            Happened::Configured(config) => {
+            Observation::Configured(config) => {
                 let used = config.receivers.iter().filter(|receiver| receiver.used);
                 let slots = used.flat_map(|receiver| {
                     receiver.integrations.iter().map(|it| slot(&receiver.name, it))
                 });
-                let is_there = |key: &str| around.groups.has_key(key) || notifier::is_digest(key);
-                self.health.configure(slots, is_there);
+                let exists = |key: &str| cx.groups.has_key(key) || notifier::is_digest(key);
+                self.health.configure(slots, exists);
                 None
             }
             _ => None,
@@ -350,7 +355,7 @@ impl Watchers {
 }
 
 fn slot(receiver: &Arc<str>, integration: &Integration) -> Slot {
-    Slot { receiver: receiver.clone(), integration: who(integration) }
+    Slot { receiver: receiver.clone(), integration: integration_id(integration) }
 }
 
 fn health_changed(slot: &Slot, change: health::Change) -> Event {
@@ -364,22 +369,22 @@ fn health_changed(slot: &Slot, change: health::Change) -> Event {
     }
 }
 
-/// Returns the event that a log has of something.
+/// Returns the log event for an observation, if it has one.
 #[inline(always)]
-fn event(around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
-    Some(match what {
-        Happened::Posted { errors, .. } if !errors.is_empty() => {
+fn event(cx: &ObserverContext<'_>, observation: &Observation<'_>) -> Option<Event> {
+    Some(match observation {
+        Observation::Posted { errors, .. } if !errors.is_empty() => {
             Event::AlertsInvalid { count: errors.len() as u64, err: errors.join("\n") }
         }
-        Happened::Limited { alertname, max } => {
+        Observation::Limited { alertname, max } => {
             let err = format!("the limit of alerts with this name ({max}) is reached");
             Event::AlertLimited { alertname: (*alertname).into(), err }
         }
-        // Built for each flush, and rarely wanted.
-        Happened::Flushed { group_key, alerts, .. } if around.options.log_level <= Level::Debug => {
+        // This would be built for each flush, and is rarely logged.
+        Observation::Flushed { group_key, alerts, .. } if cx.options.log_level <= Level::Debug => {
             Event::GroupFlushing { group_key: (*group_key).clone(), alerts: *alerts as u64 }
         }
-        Happened::TextsReplaced(Replaced { receiver, integration, group_key, texts }) => {
+        Observation::TemplatesFailed(Replaced { receiver, integration, group_key, texts }) => {
             let texts = texts.iter().map(|it| format!("{}: {}", it.field, it.error).into());
             Event::TemplatesFailed {
                 receiver: receiver.clone(),
@@ -388,7 +393,7 @@ fn event(around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
                 err: texts.collect(),
             }
         }
-        Happened::Remarked(Remarks { receiver, integration, group_key, texts }) => {
+        Observation::ServiceWarned(Remarks { receiver, integration, group_key, texts }) => {
             Event::NotifyRemark {
                 receiver: receiver.clone(),
                 integration: name(integration),
@@ -396,15 +401,15 @@ fn event(around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
                 remarks: texts.iter().map(|text| text.as_str().into()).collect(),
             }
         }
-        Happened::Attempted(it) => Event::NotifyAttemptFailed {
+        Observation::Attempted(it) => Event::NotifyAttemptFailed {
             receiver: it.receiver.clone(),
             integration: name(&it.integration),
             group_key: it.group_key.clone(),
             attempts: it.attempt,
             err: it.retried.clone()?,
         },
-        Happened::Delayed(id, wait) if around.options.log_level <= Level::Debug => {
-            let plan = around.deliveries.plan(*id)?;
+        Observation::Delayed(id, wait) if cx.options.log_level <= Level::Debug => {
+            let plan = cx.deliveries.plan(*id)?;
             Event::NotifyDelayed {
                 receiver: plan.notification.receiver.clone(),
                 integration: name(&plan.integration),
@@ -412,9 +417,9 @@ fn event(around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
                 reason: wait.as_str().into(),
             }
         }
-        Happened::Abandoned(Abandoned { key, alerts, reason }) => Event::NotifyAbandoned {
+        Observation::Abandoned(Abandoned { key, alerts, reason }) => Event::NotifyAbandoned {
             receiver: key.receiver.clone(),
-            integration: who_of(key).to_string().into(),
+            integration: integration_id_of(key).to_string().into(),
             group_key: key.group_key.clone(),
             alerts: alerts
                 .iter()
@@ -424,22 +429,22 @@ fn event(around: &Around<'_>, what: &Happened<'_>) -> Option<Event> {
             num_alerts: alerts.len() as u64,
             reason: (*reason).into(),
         },
-        Happened::Silenced(id, change) if around.options.log_silences => {
-            let table = around.silences.table();
+        Observation::SilenceChanged(id, change) if cx.options.log_silences => {
+            let table = cx.silences.table();
             silence_changed(table.get(&id.0)?, *change)
         }
-        Happened::Refused(err) => {
-            let file = around.options.config_file.clone().unwrap_or_default();
+        Observation::ReloadFailed(err) => {
+            let file = cx.options.config_file.clone().unwrap_or_default();
             Event::ConfigurationFailed { file, err: (*err).into() }
         }
-        Happened::JournalFailed(err) => {
+        Observation::JournalFailed(err) => {
             Event::AppendFailed { part: Part::Journal, err: (*err).into() }
         }
-        Happened::JournalIsBack => Event::AppendRecovered { part: Part::Journal },
-        Happened::Saved(Err(err)) => {
+        Observation::JournalRecovered => Event::AppendRecovered { part: Part::Journal },
+        Observation::CheckpointSaved(Err(err)) => {
             Event::MaintenanceFailed { part: Part::Silences, err: err.clone() }
         }
-        Happened::Ignored { what, id } => Event::InputIgnored { what: (*what).into(), id: *id },
+        Observation::Ignored { what, id } => Event::InputIgnored { what: (*what).into(), id: *id },
         _ => return None,
     })
 }
@@ -458,8 +463,8 @@ fn silence_changed(silence: &Silence, change: SilenceChange) -> Event {
     }
 }
 
-fn print_landed(around: &Around<'_>, landed: &Landed, mut log: impl FnMut(Event)) {
-    let group = landed.gone.as_ref().or_else(|| around.groups.get(landed.flight.group));
+fn log_flush_end(cx: &ObserverContext<'_>, landed: &Landed, mut log: impl FnMut(Event)) {
+    let group = landed.gone.as_ref().or_else(|| cx.groups.get(landed.flight.group));
     let Some(group) = group else { return };
     if landed.gone.is_some() {
         log(Event::GroupRemoved { group_key: group.key.clone() });
@@ -470,8 +475,8 @@ fn print_landed(around: &Around<'_>, landed: &Landed, mut log: impl FnMut(Event)
     }
 }
 
-fn print_config(around: &Around<'_>, config: &Config, mut log: impl FnMut(Event)) {
-    let file = around.options.config_file.clone();
+fn log_config(cx: &ObserverContext<'_>, config: &Config, mut log: impl FnMut(Event)) {
+    let file = cx.options.config_file.clone();
     let named = file.as_deref().unwrap_or(config::EMBEDDED);
     for warning in &config.warnings {
         log(Event::ConfigurationWarning { warning: format!("{named}:{warning}") });
@@ -485,17 +490,17 @@ fn print_config(around: &Around<'_>, config: &Config, mut log: impl FnMut(Event)
     });
 }
 
-const fn who(integration: &Integration) -> Who {
+const fn integration_id(integration: &Integration) -> Who {
     Who { name: integration.name, index: integration.index }
 }
 
 /// Returns the integration of a log key.
-pub(super) fn who_of(key: &nflog::Key) -> Who {
+pub(super) fn integration_id_of(key: &nflog::Key) -> Who {
     let name = INTEGRATIONS.into_iter().find(|name| **name == *key.integration);
     Who { name: name.unwrap_or("log"), index: key.index }
 }
 
-/// Returns an integration's name and place, as `webhook[0]`.
+/// Returns an integration's name and index, such as `webhook[0]`.
 pub(super) fn name(integration: &Integration) -> Arc<str> {
-    who(integration).to_string().into()
+    integration_id(integration).to_string().into()
 }

@@ -1,4 +1,4 @@
-//! What can happen, as whoever decides says it and everybody who [watches](super::watch) hears it.
+//! Observations: the domain events that the node reports to its [observers](super::observers).
 
 use alloc::{string::String, sync::Arc};
 
@@ -26,8 +26,8 @@ use crate::{
     time::Now,
 };
 
-/// What watchers see of the node.
-pub(super) struct Around<'a> {
+/// The read-only state of the node that observers can use.
+pub(super) struct ObserverContext<'a> {
     pub(super) now: Now,
     pub(super) options: &'a Options,
     pub(super) config: &'a Config,
@@ -39,84 +39,84 @@ pub(super) struct Around<'a> {
     pub(super) cluster: Option<&'a Cluster>,
 }
 
-/// What happened.
-pub(super) enum Happened<'a> {
-    /// Alerts were posted. The errors say why some could not be used.
+/// A domain event.
+pub(super) enum Observation<'a> {
+    /// Alerts were posted. The errors describe the invalid ones.
     Posted {
         firing: u64,
         ended: u64,
         errors: &'a [String],
     },
-    /// An alert was posted that was not known.
+    /// A new alert was posted.
     Created(AlertId),
     /// An alert was posted to its groups.
     Grouped(AlertId),
-    /// An alert was refused, since there are too many of its name.
+    /// An alert was rejected by the limit per alert name.
     Limited {
         alertname: &'a str,
         max: usize,
     },
-    /// It was a group's turn: it has so many alerts, and so many were left after muting.
+    /// A group flushed with `alerts` members, of which `left` were not muted.
     Flushed {
         group_key: &'a Arc<str>,
         receiver: &'a Arc<str>,
         alerts: usize,
         left: usize,
     },
-    /// Alerts of a group were looked at, and some of them muted.
+    /// The alerts of a group went through the muting stages.
     Muted {
         flush: &'a Flush<'a>,
     },
-    /// A flush has something to tell.
-    TookOff {
+    /// A flush started its deliveries.
+    FlushStarted {
         flight: FlightId,
         flush: &'a Flush<'a>,
         notification: &'a Notification,
     },
-    /// The notification log was asked about a delivery.
+    /// The notification log was consulted for a delivery.
     LookedUp {
         is_known: bool,
     },
-    /// It was decided whether an integration is told.
+    /// The node decided whether to notify an integration.
     Decided(DeliveryId, nflog::Decision),
     /// A due notification has to wait.
     Delayed(DeliveryId, Wait),
-    /// A notification that had failed is not needed any more.
+    /// A failed notification is no longer needed.
     Settled(&'a nflog::Key),
-    /// Owed alerts were given up.
+    /// Owed alerts were abandoned.
     Abandoned(&'a Abandoned),
-    /// A notification leaves without some of its texts.
-    TextsReplaced(&'a Replaced),
-    /// A service says something that the operator should know.
-    Remarked(&'a Remarks),
+    /// A notification is sent with fallback text, because templates failed.
+    TemplatesFailed(&'a Replaced),
+    /// A service returned warnings for the operator.
+    ServiceWarned(&'a Remarks),
     /// An attempt has ended.
     Attempted(&'a Attempted),
-    /// A request was given up.
+    /// A request was cancelled.
     Canceled(SendId),
-    /// A notification has ended, or was not wanted.
+    /// A delivery has ended or was skipped.
     Finished(&'a Finished),
-    /// A flush has ended; one with something to tell has a number.
-    Landed(Option<FlightId>, &'a Landed),
+    /// A flush has ended. It has an id if it had deliveries.
+    FlushEnded(Option<FlightId>, &'a Landed),
     /// A silence changed.
-    Silenced(&'a Id, SilenceChange),
-    /// A configuration came into force.
+    SilenceChanged(&'a Id, SilenceChange),
+    /// A configuration was applied.
     Configured(&'a Config),
-    /// A configuration was refused.
-    Refused(&'a str),
-    /// Bytes go to the journal.
+    /// A configuration was rejected.
+    ReloadFailed(&'a str),
+    /// A journal append was issued.
     Appended(&'a Append),
-    /// The journal cannot be written, or can be again.
+    /// The journal cannot be written.
     JournalFailed(&'a str),
-    JournalIsBack,
-    /// So many bytes of a checkpoint are to be written.
-    Encoded(usize),
-    /// A checkpoint was written, or not.
-    Saved(&'a Result<(), String>),
-    /// The node began.
-    Begins,
-    /// The node ends; what is said now is the last.
-    Ends,
-    /// An answer came that nobody waits for.
+    JournalRecovered,
+    /// A checkpoint of this many bytes was encoded.
+    CheckpointEncoded(usize),
+    /// A checkpoint write succeeded or failed.
+    CheckpointSaved(&'a Result<(), String>),
+    /// The node started.
+    Started,
+    /// The node is stopping. This is the last event that the recorder writes.
+    Stopping,
+    /// A result arrived for an unknown or cancelled request.
     Ignored {
         what: &'a str,
         id: u64,

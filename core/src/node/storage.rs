@@ -1,12 +1,13 @@
-//! What goes to disk: changes as they happen, checkpoints now and then, and what waits for either.
+//! Storage: journal appends, periodic checkpoints, and the acknowledgements that wait for them.
 //!
-//! What a reply promises is on disk before the reply leaves. A notification that was taken is told
-//! to this node's memory, to the disk and to the peers at the same time, and to the operator once
-//! it is on disk: it is a fact, and the more places know it, the less likely it is told again. A
-//! disk that hangs thus keeps no peer from learning that the receiver knows.
+//! A change is durable before the reply that acknowledges it is sent. A delivered notification is
+//! recorded in memory, journaled and gossiped at the same time, and logged once it is on disk: it
+//! has already happened, and each copy of the record makes a duplicate less likely. A hung disk
+//! therefore does not keep peers from learning about the delivery.
 //!
-//! What a notification is about to say, its intent, is written before it leaves, unless that takes
-//! longer than [`INTENT_PATIENCE`] or the runtime does not let writes overtake syncs.
+//! A notification's intent (the alerts that it is about to change at the receiver) is written
+//! before it is sent, unless that takes longer than [`INTENT_PATIENCE`] or the runtime does not let
+//! writes overtake syncs.
 //!
 //! A post of alerts waits for [`POST_DISK_WAIT`] at most, and then reports that its alerts are not
 //! stored yet. The disk counts as slow from then on, until an append is fast again.
@@ -15,7 +16,7 @@ use alloc::{
     borrow::Cow, boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec,
 };
 
-use super::{Node, Output, Work, happened::Happened};
+use super::{Node, Output, Work, observation::Observation};
 use crate::{
     alert::{Change, Store},
     api::Reply,
@@ -30,27 +31,27 @@ use crate::{
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
 
-/// The journal, the checkpoint under way, and who waits for them.
+/// The journal, the checkpoint in progress, and their waiters.
 #[derive(Debug)]
-pub(super) struct Disk {
+pub(super) struct Storage {
     journal: Journal,
     schedule: Schedule,
-    /// What waits until an append is on disk, in the order of their numbers.
-    until_synced: VecDeque<(u64, Promised)>,
-    /// What waits until one is written.
-    until_written: VecDeque<(u64, Promised)>,
+    /// Acknowledgements that wait for an append to be synced, ordered by append number.
+    until_synced: VecDeque<(u64, Ack)>,
+    /// Acknowledgements that wait for an append to be written.
+    until_written: VecDeque<(u64, Ack)>,
     /// The posts of alerts that wait for an append, oldest first.
     posts: VecDeque<WaitingPost>,
     /// Whether a post has timed out waiting for the disk, and no append has been fast since.
     is_slow: bool,
-    /// Whether an append may be begun while the one before it is synced.
+    /// Whether an append may start while the previous one is being synced.
     may_overtake: bool,
-    /// Where it may not: whether an intent was noted that the journal has not been asked to write.
+    /// Without overtaking: whether there is an intent whose append has not been requested yet.
     has_intents: bool,
     /// The first steps of notifications whose intents are not written yet.
     steps: VecDeque<(IntentWrite, WorkId, Box<StepWork>)>,
     save_ids: Counter,
-    /// The first journal file that the checkpoint under way does not cover.
+    /// The first journal file that the checkpoint in progress does not cover.
     covered_to: u64,
     /// When the last checkpoint was written.
     saved_at: Option<Timestamp>,
@@ -64,37 +65,37 @@ struct WaitingPost {
     since: Instant,
     /// Whether `since` excludes the time that the node took for the post itself.
     is_timed: bool,
-    reply: Promised,
+    reply: Ack,
 }
 
-/// What happens once a change is on disk.
+/// An acknowledgement that is held back until a change is on disk.
 #[derive(Debug)]
-pub(super) enum Promised {
-    /// A reply leaves. The text says what holds already, for the case that the disk fails.
+pub(super) enum Ack {
+    /// Sends a reply. The string describes the applied change, for the error if the disk fails.
     Reply(CallId, Reply, &'static str),
-    /// A notification counts as told.
-    Told(Event),
+    /// Logs a delivered notification.
+    Log(Event),
 }
 
-impl Promised {
-    /// Returns what happens instead when the disk fails.
-    fn broken(self, err: &str) -> Self {
+impl Ack {
+    /// Returns the acknowledgement to use instead if the disk fails.
+    fn into_failure(self, err: &str) -> Self {
         match self {
-            Self::Reply(call, reply, holds) if promises(&reply) => {
+            Self::Reply(call, reply, applied) if reports_change(&reply) => {
                 let text = format!(
-                    "{holds}, but the change could not be written to disk and will be lost if this \
-                     server stops before the disk recovers: {err}"
+                    "{applied}, but the change could not be written to disk and will be lost if \
+                     this server stops before the disk recovers: {err}"
                 );
-                Self::Reply(call, Reply::NotStored(text), holds)
+                Self::Reply(call, Reply::NotStored(text), applied)
             }
-            // Nothing changed, or the receiver was told all the same.
-            kept => kept,
+            // Nothing changed, or the notification was delivered regardless.
+            other => other,
         }
     }
 }
 
-/// Tells whether a reply says that something changed.
-fn promises(reply: &Reply) -> bool {
+/// Returns whether a reply acknowledges a change.
+fn reports_change(reply: &Reply) -> bool {
     match reply {
         Reply::SilencePut(result) => result.is_ok(),
         Reply::SilencesPut(results) => results.iter().any(Result::is_ok),
@@ -110,11 +111,11 @@ fn promises(reply: &Reply) -> bool {
     }
 }
 
-impl Disk {
+impl Storage {
     pub(super) fn new(now: Instant, options: &Options, saved: &Saved) -> Self {
         let mut schedule =
             Schedule::new(now, options.maintenance_interval, options.alerts_gc_interval);
-        // Where a journal had to be read, a checkpoint makes the next start short.
+        // If a journal had to be replayed, an early checkpoint shortens the next start.
         if saved.is_replayed {
             schedule.hasten(now);
         }
@@ -142,7 +143,7 @@ impl Disk {
         self.journal.note_alert(now, id, change);
     }
 
-    /// Tells whether the answer to a post of an alert waits for the journal.
+    /// Returns whether the response to a post of this alert must wait for the journal.
     pub(super) fn holds_up(&self, id: AlertId) -> bool {
         self.journal.holds_up(id)
     }
@@ -153,7 +154,7 @@ impl Disk {
         }
     }
 
-    /// Notes what is about to be told, and returns what it has to wait for before it is.
+    /// Journals the intent of a notification, and returns the write that it must wait for, if any.
     pub(super) fn note_intent(
         &mut self,
         now: Instant,
@@ -169,17 +170,17 @@ impl Disk {
         Some(IntentWrite { append: self.journal.unwritten()?, until: now + INTENT_PATIENCE })
     }
 
-    /// Tells, once, that intents were noted for which nobody waits.
+    /// Returns, once, whether intents were journaled that no notification waits for.
     pub(super) fn take_intents(&mut self) -> bool {
         core::mem::take(&mut self.has_intents)
     }
 
-    /// Tells whether a notification still waits for the write of its intent.
+    /// Returns whether a notification still waits for the write of its intent.
     fn is_awaited(&self, now: Instant, write: IntentWrite) -> bool {
         now < write.until && self.error().is_none() && !self.journal.has_done(write.append, false)
     }
 
-    /// Takes the next step of a notification that waits no longer.
+    /// Takes the next notification step that no longer has to wait.
     fn next_step(&mut self, now: Instant) -> Option<(WorkId, Box<StepWork>)> {
         let (write, ..) = self.steps.front()?;
         if self.is_awaited(now, *write) {
@@ -188,12 +189,12 @@ impl Disk {
         self.steps.pop_front().map(|(_, id, step)| (id, step))
     }
 
-    /// Takes what is to happen once the changes noted so far are on disk, and gives it back where
-    /// it can happen at once.
-    fn promise(&mut self, now: Instant, promised: Promised) -> Option<Promised> {
-        let is_alerts = matches!(promised, Promised::Reply(_, Reply::AlertsPosted(_), _));
+    /// Holds an acknowledgement until the changes journaled so far are on disk. Returns it if it
+    /// does not have to wait.
+    fn defer(&mut self, now: Instant, ack: Ack) -> Option<Ack> {
+        let is_alerts = matches!(ack, Ack::Reply(_, Reply::AlertsPosted(_), _));
         match self.journal.promise(is_alerts) {
-            Promise::Kept => return Some(promised),
+            Promise::Kept => return Some(ack),
             awaited @ (Promise::After(append) | Promise::Written(append)) if is_alerts => {
                 let needs_sync = matches!(awaited, Promise::After(_));
                 self.posts.push_back(WaitingPost {
@@ -201,23 +202,23 @@ impl Disk {
                     needs_sync,
                     since: now,
                     is_timed: false,
-                    reply: promised,
+                    reply: ack,
                 });
             }
-            Promise::After(number) => self.until_synced.push_back((number, promised)),
-            Promise::Written(number) => self.until_written.push_back((number, promised)),
-            Promise::Broken(err) => return Some(promised.broken(&err)),
+            Promise::After(number) => self.until_synced.push_back((number, ack)),
+            Promise::Written(number) => self.until_written.push_back((number, ack)),
+            Promise::Broken(err) => return Some(ack.into_failure(&err)),
         }
         None
     }
 
-    /// Tells whether anybody waits for a change to be on disk.
-    pub(super) fn has_promises(&self) -> bool {
+    /// Returns whether any acknowledgement waits for the disk.
+    pub(super) fn has_pending_acks(&self) -> bool {
         !self.until_synced.is_empty() || !self.until_written.is_empty() || !self.posts.is_empty()
     }
 
-    /// Takes the next thing that can happen, since its change is on disk.
-    fn next_kept(&mut self) -> Option<Promised> {
+    /// Takes the next acknowledgement whose change is on disk.
+    fn next_durable(&mut self) -> Option<Ack> {
         let journal = &self.journal;
         let is_done = |post: &mut WaitingPost| journal.has_done(post.append, post.needs_sync);
         if let Some(post) = self.posts.pop_front_if(is_done) {
@@ -227,7 +228,7 @@ impl Disk {
             self.until_written.pop_front_if(|(number, _)| journal.has_done(*number, false));
         let synced =
             || self.until_synced.pop_front_if(|(number, _)| journal.has_done(*number, true));
-        written.or_else(synced).map(|(_, promised)| promised)
+        written.or_else(synced).map(|(_, ack)| ack)
     }
 
     /// Returns when the oldest post stops waiting.
@@ -236,8 +237,8 @@ impl Disk {
         self.posts.front().map(|post| post.since + wait)
     }
 
-    /// Starts the clocks of the posts from an earlier turn. A busy node hands their append over
-    /// late, which is not the disk's fault.
+    /// Starts the timeouts of the posts from an earlier turn. A busy node issues their append late,
+    /// which must not count against the disk.
     fn time_posts(&mut self, now: Instant) {
         let new = self.posts.iter_mut().rev().take_while(|post| !post.is_timed);
         for post in new.filter(|post| post.since < now) {
@@ -245,15 +246,15 @@ impl Disk {
         }
     }
 
-    /// Takes the response to the next post that has waited too long. Its append goes on.
-    fn next_overdue(&mut self, now: Instant) -> Option<Promised> {
+    /// Takes the response to the next post that has timed out. Its append continues.
+    fn next_overdue(&mut self, now: Instant) -> Option<Ack> {
         self.time_posts(now);
         self.post_deadline().filter(|deadline| *deadline <= now)?;
         self.is_slow = true;
-        Some(self.posts.pop_front()?.reply.broken("the disk is too slow"))
+        Some(self.posts.pop_front()?.reply.into_failure("the disk is too slow"))
     }
 
-    /// Returns what to write now, if anything.
+    /// Returns the next append to issue, if any.
     fn next_append(&mut self, now: Instant, alerts: &Store) -> Option<Append> {
         let append = self.journal.next_append(now, alerts);
         if append.is_some() || !self.may_overtake {
@@ -265,21 +266,21 @@ impl Disk {
         self.journal.overtake(now, alerts, is_awaited)
     }
 
-    /// Returns what happens to everybody who waits, now that the disk has failed, and has a
-    /// checkpoint bring the journal back soon.
-    fn fail(&mut self, now: Instant, err: &str) -> Vec<Promised> {
+    /// Fails all waiting acknowledgements and returns them. Also schedules an early checkpoint,
+    /// which lets the journal recover.
+    fn fail(&mut self, now: Instant, err: &str) -> Vec<Ack> {
         self.schedule.hasten(now + JOURNAL_RETRY);
         let posts = self.posts.drain(..).map(|post| post.reply);
         let others = self.until_written.drain(..).chain(self.until_synced.drain(..));
-        posts.chain(others.map(|(_, promised)| promised)).map(|it| it.broken(err)).collect()
+        posts.chain(others.map(|(_, ack)| ack)).map(|it| it.into_failure(err)).collect()
     }
 
-    /// Notices a disk that hangs, and changes that came faster than it writes.
+    /// Detects a hung disk, or changes that arrive faster than it can write them.
     pub(super) fn has_just_failed(&mut self, now: Instant) -> bool {
         self.journal.on_timeout(now)
     }
 
-    /// Returns why changes cannot be written, while that is so.
+    /// Returns the journal's error while it cannot be written.
     pub(super) fn error(&self) -> Option<&Arc<str>> {
         self.journal.error()
     }
@@ -302,12 +303,12 @@ impl Disk {
         &mut self.schedule
     }
 
-    /// Takes the next round that is due.
+    /// Takes the next maintenance round that is due.
     pub(super) fn pop_due(&mut self, now: Instant) -> Option<Round> {
         self.schedule.pop_due(now)
     }
 
-    /// Begins a checkpoint, unless one is under way, and returns the first journal file that it
+    /// Starts a checkpoint, unless one is in progress, and returns the first journal file that it
     /// will not cover.
     pub(super) fn begin_checkpoint(&mut self) -> Option<u64> {
         if !self.schedule.begin() {
@@ -317,12 +318,12 @@ impl Disk {
         Some(self.covered_to)
     }
 
-    /// Tells whether a checkpoint is under way.
+    /// Returns whether a checkpoint is in progress.
     pub(super) fn is_saving(&self) -> bool {
         self.schedule.is_saving()
     }
 
-    /// Notes that the encoded checkpoint is on its way, and returns the id of its write.
+    /// Records that the encoded checkpoint is being written, and returns the id of the write.
     pub(super) fn write_checkpoint(&mut self) -> SaveId {
         let id = self.next_save_id();
         self.schedule.write(id);
@@ -333,30 +334,31 @@ impl Disk {
         SaveId(self.save_ids.next())
     }
 
-    /// Notes how a write went. Returns whether the id was the one under way.
+    /// Records the result of a checkpoint write. Returns whether the id was that of the write in
+    /// flight.
     pub(super) fn on_saved(&mut self, now: Instant, id: SaveId, ok: bool) -> bool {
         self.schedule.on_saved(now, id, ok)
     }
 
-    /// Notes that a checkpoint could not even be encoded.
+    /// Records that encoding a checkpoint failed.
     pub(super) fn on_encode_lost(&mut self, now: Instant) {
         self.schedule.fail(now);
     }
 
-    /// Returns the files that the checkpoint covers which has ended, and whether the journal is
-    /// back.
+    /// Ends a checkpoint. Returns the journal files that it covers, and whether the journal has
+    /// recovered.
     pub(super) fn end_checkpoint(&mut self, now: Now, ok: bool) -> (Vec<String>, bool) {
         if ok {
             self.saved_at = Some(now.wall);
         }
-        let (old, is_back) = self.journal.end_checkpoint(self.covered_to, ok);
-        if ok && !is_back && self.journal.error().is_some() {
+        let (old, has_recovered) = self.journal.end_checkpoint(self.covered_to, ok);
+        if ok && !has_recovered && self.journal.error().is_some() {
             self.schedule.hasten(now.instant + JOURNAL_RETRY);
         }
-        (old, is_back)
+        (old, has_recovered)
     }
 
-    /// Returns when the journal wants to be looked after.
+    /// Returns the earliest timeout of the journal and its waiters.
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let step = self.steps.front().map(|(write, ..)| write.until);
         let new = self.posts.back().filter(|post| !post.is_timed);
@@ -366,93 +368,94 @@ impl Disk {
         earliest_of([self.journal.deadline(), step, post, new])
     }
 
-    /// Returns when the next round is due.
+    /// Returns when the next maintenance round is due.
     pub(super) fn next_round(&self) -> Option<Deadline> {
         self.schedule.deadline()
     }
 }
 
 impl Node {
-    /// Lets a second [`Output::Append`] begin while one that syncs is under way, so that posts of
-    /// new alerts wait for no sync. For runtimes that write appends in the order in which they are
-    /// asked for; the answers may come in any.
+    /// Lets a second [`Output::Append`] start while one that syncs is in flight, so that posts of
+    /// new alerts do not wait for an fsync. The runtime must write appends in the order of the
+    /// requests; it may report their results in any order.
     ///
-    /// Since writes are quick then, a notification waits until what it is about to say is written,
-    /// for [`INTENT_PATIENCE`] at most. Otherwise it leaves at once.
+    /// Because writes are then fast, a notification waits until its intent is written, for at most
+    /// [`INTENT_PATIENCE`]. Without this call it is sent at once.
     pub fn let_writes_overtake_syncs(&mut self) {
-        self.disk.may_overtake = true;
+        self.storage.may_overtake = true;
     }
 
-    /// Does something once the changes noted so far are on disk, or at once where nothing was
-    /// promised.
-    pub(super) fn promise(&mut self, promised: Promised) {
-        if let Some(kept) = self.disk.promise(self.now.instant, promised) {
-            self.keep(kept);
+    /// Acknowledges once the changes journaled so far are on disk, or at once if no write has to be
+    /// awaited.
+    pub(super) fn acknowledge_when_durable(&mut self, ack: Ack) {
+        if let Some(ack) = self.storage.defer(self.now.instant, ack) {
+            self.acknowledge(ack);
         }
     }
 
-    /// Has a step of a notification run, once its intent is written.
+    /// Runs a notification step once its intent is written.
     pub(super) fn run_step(&mut self, now: Now, id: WorkId, step: Box<StepWork>) {
         match self.notifier.deliveries_mut().take_intent_write(id) {
-            Some(write) if self.disk.is_awaited(now.instant, write) => {
-                self.disk.steps.push_back((write, id, step));
+            Some(write) if self.storage.is_awaited(now.instant, write) => {
+                self.storage.steps.push_back((write, id, step));
             }
             _ => self.outputs.push_back(Output::Work(id, Work::Step(step))),
         }
     }
 
-    /// Returns what has waited for the journal, and then the bytes that are to be written now.
+    /// Returns the next output that waited for the journal, or the next append.
     pub(super) fn poll_journal(&mut self) -> Option<Output> {
-        if let Some((id, step)) = self.disk.next_step(self.now.instant) {
+        if let Some((id, step)) = self.storage.next_step(self.now.instant) {
             return Some(Output::Work(id, Work::Step(step)));
         }
-        if self.disk.error().is_some() && !self.watchers.metrics.journal.has_failed() {
+        if self.storage.error().is_some() && !self.observers.metrics.journal.has_failed() {
             self.on_journal_failed(self.now);
             return self.outputs.pop_front();
         }
-        let Some(append) = self.disk.next_append(self.now.instant, &self.alerts) else {
-            self.keep_promises();
+        let Some(append) = self.storage.next_append(self.now.instant, &self.alerts) else {
+            self.release_acks();
             return self.outputs.pop_front();
         };
-        self.report(self.now, &Happened::Appended(&append));
+        self.report(self.now, &Observation::Appended(&append));
         Some(Output::Append(append))
     }
 
     pub(super) fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
-        let began = self.disk.journal.began_for_posts(id);
+        let began = self.storage.journal.began_for_posts(id);
         if began.is_some_and(|began| now.instant < began + POST_DISK_WAIT) {
-            self.disk.is_slow = false;
+            self.storage.is_slow = false;
         }
-        match self.disk.journal.on_appended(id, result) {
+        match self.storage.journal.on_appended(id, result) {
             None => self.ignore("append", id.0),
-            Some(Ok(())) => self.keep_promises(),
+            Some(Ok(())) => self.release_acks(),
             Some(Err(_)) => self.on_journal_failed(now),
         }
     }
 
-    /// Tells everybody who waits that the disk failed. Notifications go on.
+    /// Reports a disk failure to all waiters. Notifications continue.
     pub(super) fn on_journal_failed(&mut self, now: Now) {
-        let Some(err) = self.disk.error().cloned() else { return };
-        self.spare_disk(now);
-        if self.watchers.metrics.journal.record_failure() {
-            self.report(now, &Happened::JournalFailed(&err));
+        let Some(err) = self.storage.error().cloned() else { return };
+        self.free_disk_space(now);
+        if self.observers.metrics.journal.record_failure() {
+            self.report(now, &Observation::JournalFailed(&err));
         }
-        for promised in self.disk.fail(now.instant, &err) {
-            self.keep(promised);
+        for ack in self.storage.fail(now.instant, &err) {
+            self.acknowledge(ack);
         }
     }
 
-    fn keep_promises(&mut self) {
+    fn release_acks(&mut self) {
         let now = self.now.instant;
-        while let Some(promised) = self.disk.next_kept().or_else(|| self.disk.next_overdue(now)) {
-            self.keep(promised);
+        while let Some(ack) = self.storage.next_durable().or_else(|| self.storage.next_overdue(now))
+        {
+            self.acknowledge(ack);
         }
     }
 
-    fn keep(&mut self, promised: Promised) {
-        match promised {
-            Promised::Reply(call, reply, _) => self.outputs.push_back(Output::Reply(call, reply)),
-            Promised::Told(event) => self.log(event),
+    fn acknowledge(&mut self, ack: Ack) {
+        match ack {
+            Ack::Reply(call, reply, _) => self.outputs.push_back(Output::Reply(call, reply)),
+            Ack::Log(event) => self.log(event),
         }
     }
 }

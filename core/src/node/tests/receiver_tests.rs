@@ -1,13 +1,13 @@
-//! Test notifications: told like real ones, and known to nobody else.
+//! Receiver tests are delivered like real notifications and leave no state behind.
 
 use super::*;
 use crate::api::{Drill, Drilled, NoDrill};
 
 fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<Drilled>, NoDrill> {
     let labels = Labels::from_pairs([("severity", "page")]);
-    let drill = Drill { receiver: receiver.into(), labels };
+    let request = Drill { receiver: receiver.into(), labels };
     let before = rig.world.replies.len();
-    rig.input(Input::Call(CallId(7), Call::Drill(Box::new(drill))));
+    rig.input(Input::Call(CallId(7), Call::Drill(Box::new(request))));
     if rig.world.replies.len() == before {
         rig.until(rig.now_ms() + 30_000);
     }
@@ -18,7 +18,7 @@ fn test(rig: &mut Rig, receiver: &str) -> Result<Vec<Drilled>, NoDrill> {
 }
 
 #[test]
-fn a_test_is_told_with_its_end_and_leaves_no_trace() {
+fn a_receiver_test_sends_firing_and_resolved_and_leaves_no_state() {
     let mut rig = Rig::new(CONFIG);
     let results = test(&mut rig, "hook").expect("it is there");
     let [Drilled { integration, firing, resolved: Some(resolved) }] = &*results else {
@@ -26,19 +26,19 @@ fn a_test_is_told_with_its_end_and_leaves_no_trace() {
     };
     assert_eq!((&**integration, firing.attempts, &firing.error), ("webhook[0]", 1, &None));
     assert_eq!((resolved.answer.as_deref(), &resolved.error), (Some("200"), &None));
-    let told: Vec<serde_json::Value> =
+    let notified: Vec<serde_json::Value> =
         rig.world.sent.iter().map(|(_, body)| serde_json::from_str(body).expect("JSON")).collect();
-    let states: Vec<&str> = told.iter().map(|it| it["status"].as_str().expect("one")).collect();
+    let states: Vec<&str> = notified.iter().map(|it| it["status"].as_str().expect("one")).collect();
     assert_eq!(states, ["firing", "resolved"]);
-    for told in &told {
-        let alert = &told["alerts"][0];
+    for notified in &notified {
+        let alert = &notified["alerts"][0];
         assert_eq!(alert["labels"]["severity"], "page");
         assert_eq!(alert["labels"]["test"], "true");
         let summary = "This is a test of the receiver \"hook\". No action is needed.";
         assert_eq!(alert["annotations"]["summary"], summary);
     }
     assert!(rig.node.nflog().is_empty() && rig.node.view().groups.is_empty());
-    // The next alert is told as if nothing had been.
+    // The test does not affect the next alert's notification.
     let begun = rig.now_ms();
     rig.post(&[("alertname", "CampanaTest"), ("test", "true"), ("severity", "page")], None);
     rig.until(begun + 3000);
@@ -46,7 +46,7 @@ fn a_test_is_told_with_its_end_and_leaves_no_trace() {
 }
 
 #[test]
-fn a_test_says_why_nothing_arrives() {
+fn a_receiver_test_reports_why_delivery_failed() {
     let mut rig = Rig::new(CONFIG);
     assert_eq!(test(&mut rig, "nobody"), Err(NoDrill::Unknown(vec!["hook".into()])));
     rig.world.status = 404;
@@ -56,6 +56,6 @@ fn a_test_says_why_nothing_arrives() {
     assert_eq!((results[0].firing.attempts, &results[0].resolved), (1, &None));
     rig.world.status = 503;
     let results = test(&mut rig, "hook").expect("it is there");
-    assert!(results[0].firing.attempts > 1, "what may pass is tried again: {results:?}");
+    assert!(results[0].firing.attempts > 1, "a transient error is retried: {results:?}");
     assert!(results[0].firing.error.is_some());
 }

@@ -1,9 +1,9 @@
-//! The orderly end: notifications under way come first, then the last checkpoint, then events and
-//! spans, and at last the goodbye to the peers.
+//! Graceful shutdown: finishes the notifications in flight, writes the final checkpoint, drains
+//! events and spans, and then leaves the cluster.
 
 use core::time::Duration;
 
-use super::{Node, Output, happened::Happened};
+use super::{Node, Output, observation::Observation};
 use crate::{
     api::Reply,
     event::Event,
@@ -12,45 +12,45 @@ use crate::{
     time::{Deadline, Instant, Now, Reason, earliest},
 };
 
-/// How far an end is that was asked for.
+/// The progress of a graceful shutdown.
 #[derive(Debug, Default)]
-pub(super) struct Ending {
+pub(super) struct Shutdown {
     stage: Stage,
-    /// When notifications under way are given up; `None` once that has happened.
+    /// When notifications in flight are cancelled; `None` once that has happened.
     grace_ends: Option<Instant>,
-    /// Since when only events and spans are still to go out.
+    /// When draining of events and spans began.
     drains: Option<Instant>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Stage {
-    /// Nobody asked for it.
+    /// No shutdown was requested.
     #[default]
-    None,
-    /// Notifications end, and promises are kept.
+    Running,
+    /// Notifications and pending acknowledgements finish.
     Finishing,
-    /// The last checkpoint is under way. One that was begun before does not count: it may miss what
-    /// came since.
+    /// The final checkpoint is in progress. One that started earlier does not count, because it may
+    /// lack later changes.
     Saving,
-    /// Events and spans go out.
+    /// Events and spans are exported.
     Draining,
-    /// The peers are told.
+    /// The departure is gossiped to the peers.
     Leaving,
-    Over,
+    Stopped,
 }
 
-/// What an end needs next.
+/// The next step of a shutdown.
 enum Step {
-    /// The last checkpoint.
+    /// Write the final checkpoint.
     Save,
-    /// To let events and spans go out.
+    /// Export the remaining events and spans.
     Drain,
 }
 
-impl Ending {
-    /// Begins; `false` says that it had begun before.
+impl Shutdown {
+    /// Starts the shutdown. Returns `false` if it had already started.
     fn begin(&mut self, now: Instant) -> bool {
-        let is_first = self.stage == Stage::None;
+        let is_first = self.stage == Stage::Running;
         if is_first {
             (self.stage, self.grace_ends) = (Stage::Finishing, Some(now + SHUTDOWN_GRACE));
         }
@@ -58,17 +58,17 @@ impl Ending {
     }
 
     pub(super) fn has_begun(&self) -> bool {
-        self.stage != Stage::None
+        self.stage != Stage::Running
     }
 
-    /// Tells whether only events and spans are still to go out.
+    /// Returns whether only events and spans remain to be exported.
     pub(super) const fn is_draining(&self) -> bool {
         self.drains.is_some()
     }
 
-    /// Tells whether the node has said its last word.
-    pub(super) fn is_over(&self) -> bool {
-        self.stage == Stage::Over
+    /// Returns whether the node has emitted `Output::Stopped`.
+    pub(super) fn is_stopped(&self) -> bool {
+        self.stage == Stage::Stopped
     }
 
     pub(super) fn deadline(&self, now: Instant) -> Option<Deadline> {
@@ -78,20 +78,19 @@ impl Ending {
         Some(Deadline { at, reason: Reason::Shutdown })
     }
 
-    /// Tells, once, that the patience with notifications is over.
+    /// Returns `true`, once, when the grace period for notifications has ended.
     fn is_grace_over(&mut self, now: Instant) -> bool {
         self.grace_ends.take_if(|at| *at <= now).is_some()
     }
 
-    /// Notes that the last checkpoint was written, or cannot be.
+    /// Records that the final checkpoint was written or has failed.
     pub(super) fn on_saved(&mut self) {
         if self.stage == Stage::Saving {
             self.stage = Stage::Draining;
         }
     }
 
-    /// Returns what is to be done next; `is_quiet` says that no notification and no promise is
-    /// under way.
+    /// Returns the next step. `is_quiet` means that no notification or acknowledgement is pending.
     fn next(&self, is_quiet: bool) -> Option<Step> {
         match self.stage {
             Stage::Finishing if is_quiet => Some(Step::Save),
@@ -100,8 +99,8 @@ impl Ending {
         }
     }
 
-    /// Returns for how long events and spans have been going out. Without an answer yet, they
-    /// begin to.
+    /// Returns how long events and spans have been draining. The first call starts the clock and
+    /// returns `None`.
     fn drained_for(&mut self, now: Instant) -> Option<Duration> {
         let since = self.drains.replace(self.drains.unwrap_or(now))?;
         Some(now.since(since))
@@ -110,11 +109,11 @@ impl Ending {
 
 impl Node {
     pub(super) fn on_shutdown(&mut self, now: Now) {
-        if !self.ending.begin(now.instant) {
+        if !self.shutdown.begin(now.instant) {
             return;
         }
-        self.cut_regrouping(now);
-        self.remember_detail(now, Detail::Stopping);
+        self.abort_regrouping(now);
+        self.record_detail(now, Detail::Stopping);
         self.notifier.stop();
         self.pump(now);
         for call in self.reloads.give_up() {
@@ -122,9 +121,9 @@ impl Node {
         }
     }
 
-    /// Gives up what is still under way when the grace period has passed.
+    /// Cancels the remaining deliveries when the grace period has ended.
     pub(super) fn on_grace(&mut self, now: Now) {
-        if self.ending.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
+        if self.shutdown.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
             let sends = self.notifier.deliveries().len() as u64;
             self.log(Event::ShutdownCut { sends, requests: 0 });
             self.notifier.deliveries_mut().cancel_all(now.instant);
@@ -132,43 +131,43 @@ impl Node {
         }
     }
 
-    /// Goes on with an end that was asked for.
+    /// Advances the shutdown, if one was requested.
     pub(super) fn try_stop(&mut self) {
-        if !self.ending.has_begun() {
+        if !self.shutdown.has_begun() {
             return;
         }
-        let is_quiet = self.notifier.deliveries().is_empty() && !self.disk.has_promises();
-        match self.ending.next(is_quiet) {
-            // One that is under way already comes first.
-            Some(Step::Save) if self.checkpoint() => self.ending.stage = Stage::Saving,
+        let is_quiet = self.notifier.deliveries().is_empty() && !self.storage.has_pending_acks();
+        match self.shutdown.next(is_quiet) {
+            // A checkpoint that is already in progress must finish first.
+            Some(Step::Save) if self.checkpoint() => self.shutdown.stage = Stage::Saving,
             Some(Step::Drain) => self.drain(),
             Some(Step::Save) | None => {}
         }
     }
 
-    /// Waits until events and spans have gone out, for a while.
+    /// Waits a limited time for events and spans to be exported.
     fn drain(&mut self) {
         let now = self.now;
-        let waited = self.ending.drained_for(now.instant);
+        let waited = self.shutdown.drained_for(now.instant);
         if waited.is_none() {
-            self.report(now, &Happened::Ends);
-            self.remember_end(now);
-            self.hand_events_out(now);
+            self.report(now, &Observation::Stopping);
+            self.record_shutdown(now);
+            self.dispatch_events(now);
             self.write_history(now, true);
             self.export_spans(now);
         }
         let waited = waited.unwrap_or_default();
         if waited >= SPAN_DRAIN {
-            let export = self.watchers.tracer.give_up();
+            let export = self.observers.tracer.give_up();
             self.outputs.extend(export.map(Output::Cancel));
         }
         if waited >= EVENT_DRAIN {
-            self.give_events_up();
+            self.drop_events();
         }
-        if !self.watchers.is_idle() || (self.tokens.is_saving() && waited < EVENT_DRAIN) {
+        if !self.observers.is_idle() || (self.tokens.is_saving() && waited < EVENT_DRAIN) {
             return;
         }
-        self.ending.stage = Stage::Leaving;
+        self.shutdown.stage = Stage::Leaving;
         if self.cluster.is_some() {
             self.with_cluster(now, |cluster, at| cluster.leave(at, LEAVE_WAIT));
         } else {
@@ -176,9 +175,9 @@ impl Node {
         }
     }
 
-    /// Says the last word: everything is saved, and the peers know.
+    /// Emits the final output, after the state is saved and the node has left the cluster.
     pub(super) fn on_departed(&mut self) {
-        self.ending.stage = Stage::Over;
+        self.shutdown.stage = Stage::Stopped;
         self.outputs.push_back(Output::Stopped);
     }
 }
