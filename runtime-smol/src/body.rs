@@ -1,7 +1,7 @@
-//! The body of an answer: whole, or written a piece at a time.
+//! Response bodies: complete, or streamed in chunks.
 //!
-//! Pieces are written where they are sent: what one core writes another would have to fetch from
-//! its cache, which costs more than doing both at once brings.
+//! Chunks are generated on the thread that sends them. Moving them between the caches of two cores
+//! costs more than running both steps in parallel saves.
 
 use std::{
     pin::Pin,
@@ -26,37 +26,37 @@ use crate::{
     serve::{Cut, Server},
 };
 
-/// Buffers that are kept for the next piece: those of one answer on its way.
+/// The maximum number of pooled buffers: as many as one streamed response has in flight.
 const SPARE_MAX: usize = 8;
 
-/// Room for the alert that ends a piece.
+/// Extra capacity for the alert that overflows a chunk.
 const SLACK_BYTES: usize = 8 << 10;
 
-/// What hyper sends.
+/// A response body for hyper.
 pub(crate) struct Answer {
     next: Option<Bytes>,
     tail: Option<Tail>,
-    /// Until hyper has all of it, the request is under way.
+    /// Keeps the request active until hyper has taken the whole body.
     _serving: Serving,
 }
 
-/// The part of an answer that is not written yet. The client's pace sets that of the writing: hyper
-/// asks for no more while it has enough.
+/// The part of a response that is not generated yet. The client applies backpressure: hyper asks
+/// for no more chunks while its buffer is full.
 struct Tail {
     rest: Box<Rest>,
-    /// Pieces that were written since others had their turn.
+    /// The number of chunks generated since the task last yielded.
     pieces: usize,
     noted: Noted,
 }
 
 impl Answer {
-    /// Makes the body of an answer that is there.
+    /// Creates a body that is already complete.
     pub(crate) fn whole(body: Vec<u8>, serving: Serving) -> Self {
         let next = Some(body.into()).filter(|body: &Bytes| !body.is_empty());
         Self { next, tail: None, _serving: serving }
     }
 
-    /// Makes the body of an answer that goes on.
+    /// Creates a streamed body that starts with `body` and continues with `rest`.
     pub(crate) fn long(body: Vec<u8>, rest: Rest, noted: Noted, serving: Serving) -> Self {
         let tail = Tail { rest: Box::new(rest), pieces: 0, noted };
         Self { next: Some(body.into()), tail: Some(tail), _serving: serving }
@@ -76,20 +76,20 @@ impl Body for Answer {
         }
         let Some(tail) = &mut self.tail else { return Poll::Ready(None) };
         if tail.pieces == ANSWER_TURN_PIECES {
-            // hyper sends what it has, and the thread looks after its other connections.
+            // Yield, so that hyper flushes its buffer and the thread serves other connections.
             tail.pieces = 0;
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
         tail.pieces += 1;
-        // Whatever was woken meanwhile on this core would wait for milliseconds.
+        // Otherwise, threads that were woken on this core would wait for milliseconds.
         thread::yield_now();
         let mut lent = Lent::new(&tail.noted.server.spare);
         match caught(|| tail.rest.write(&mut lent.bytes, ANSWER_PIECE_BYTES)) {
             Ok(true) => {}
             Ok(false) => self.tail = None,
             Err(_) => {
-                // The log has the reason, and the client sees that the end is missing.
+                // The panic is already logged, and the client sees a truncated response.
                 self.tail = None;
                 return Poll::Ready(Some(Err(Cut)));
             }
@@ -107,7 +107,7 @@ impl Body for Answer {
     }
 }
 
-/// Buffers of pieces between two uses.
+/// A pool of reusable chunk buffers.
 #[derive(Debug, Default)]
 pub(crate) struct Spare(Mutex<Vec<Vec<u8>>>);
 
@@ -119,7 +119,7 @@ impl Spare {
 
     fn give_back(&self, mut bytes: Vec<u8>) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        // A buffer that a huge alert has made large is not worth its memory.
+        // Do not keep a buffer that a huge alert has enlarged.
         if kept.len() < SPARE_MAX && bytes.capacity() <= 2 * ANSWER_PIECE_BYTES {
             bytes.clear();
             kept.push(bytes);
@@ -127,7 +127,7 @@ impl Spare {
     }
 }
 
-/// A piece on its way, whose buffer comes back.
+/// A chunk whose buffer returns to the pool on drop.
 struct Lent {
     bytes: Vec<u8>,
     spare: &'static Spare,
@@ -151,7 +151,7 @@ impl Drop for Lent {
     }
 }
 
-/// Counts an answer when it is dropped: when the last of it was written, or nobody wants it.
+/// Records a response in the HTTP metrics on drop: after its last chunk, or when it is abandoned.
 pub(crate) struct Noted {
     server: &'static Server,
     handler: std::borrow::Cow<'static, str>,
@@ -162,7 +162,7 @@ pub(crate) struct Noted {
 }
 
 impl Noted {
-    /// Takes note of an answer to a request.
+    /// Creates the guard for a response.
     pub(crate) fn new(
         server: &'static Server,
         method: Method,

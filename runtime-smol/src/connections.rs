@@ -1,4 +1,4 @@
-//! The connections of clients: how many are open, and who gives way to a new client.
+//! Tracks client connections, and evicts one when a new client arrives at the limit.
 
 use std::{
     collections::BTreeMap,
@@ -15,12 +15,12 @@ use campana_host::clock::Clock;
 
 use crate::pace::Phase;
 
-/// How often a new client looks whether those who give way are gone.
+/// How often a new client checks whether evicted connections have closed.
 const PACE: Duration = Duration::from_millis(5);
 
-/// All connections.
+/// All client connections.
 pub(crate) struct Connections {
-    /// Connections that may be open at once, without those that have given way.
+    /// The maximum number of open connections, not counting evicted ones.
     pub(crate) max: usize,
     clock: Clock,
     open: Mutex<Open>,
@@ -30,13 +30,13 @@ pub(crate) struct Connections {
 struct Open {
     last: u64,
     connections: BTreeMap<u64, Phase>,
-    /// How many have given way and are still there.
+    /// The number of evicted connections that are still open.
     leaving: usize,
     places: Places<u64>,
 }
 
 impl Connections {
-    /// Makes room for so many.
+    /// Creates an empty set with a limit of `max` connections.
     pub(crate) fn new(max: usize, clock: Clock) -> Self {
         Self { max: max.max(1), clock, open: Mutex::default() }
     }
@@ -46,8 +46,8 @@ impl Connections {
         self.open().connections.len()
     }
 
-    /// Takes in a new connection, for which another one gives way when all places are taken.
-    /// `None` if no other can.
+    /// Admits a new connection, evicting another one at the limit. Returns `None` if none can be
+    /// evicted.
     pub(crate) async fn enter(&'static self) -> Option<Connection> {
         let mut waited = Duration::ZERO;
         while self.is_emptying() {
@@ -68,8 +68,8 @@ impl Connections {
         Some(Connection { connections: self, id, phase })
     }
 
-    /// Tells whether a new client must wait, since many have given way and are still there. Most
-    /// leave at once.
+    /// Returns whether a new client must wait because many evicted connections are still open. Most
+    /// of them close immediately.
     fn is_emptying(&self) -> bool {
         let open = self.open();
         self.is_full(&open) && open.leaving > self.max * CONNECTIONS_LEAVING_SHARE / 100
@@ -79,12 +79,12 @@ impl Connections {
         open.connections.len() - open.leaving >= self.max
     }
 
-    /// Has one connection give way, since the system has no room for a new one.
+    /// Evicts one connection, because the system lacks the resources for a new one.
     pub(crate) fn make_room(&self) {
         self.dismiss_one(&mut self.open());
     }
 
-    /// Tells whether somebody could be asked to leave.
+    /// Evicts one connection, and returns whether there was a candidate.
     fn dismiss_one(&self, open: &mut Open) -> bool {
         let Open { connections, leaving, places, .. } = open;
         let look = |id| connections.get(&id).map(Phase::place);
@@ -100,11 +100,11 @@ impl Connections {
     }
 }
 
-/// One connection, which has its place until this is dropped.
+/// One connection, which counts against the limit until it is dropped.
 pub(crate) struct Connection {
     connections: &'static Connections,
     id: u64,
-    /// What it is at.
+    /// The connection's current phase.
     pub(crate) phase: Phase,
 }
 

@@ -83,7 +83,7 @@ pub(crate) async fn race(addresses: Vec<SocketAddr>) -> io::Result<Async<TcpStre
     }
 }
 
-/// Makes the TLS handshake with a server that must have a certificate for `name`.
+/// Performs the TLS handshake with a server that must have a certificate for `name`.
 pub(crate) async fn encrypt(
     stream: Box<dyn Stream>,
     config: Arc<ClientConfig>,

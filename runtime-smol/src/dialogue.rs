@@ -1,5 +1,5 @@
-//! Conversations over a connection of their own, such as the handing in of a mail: connects to the
-//! server and does what the dialogue wants.
+//! Runs stream protocols such as SMTP, each on a dedicated connection: connects to the server and
+//! performs the I/O that the [`Dialogue`] requests.
 
 use std::{
     future::Future,
@@ -23,10 +23,10 @@ use smol::{
 
 use crate::dialer::{self, Dialer, Stream};
 
-/// Bytes of a server's replies that are read at once; most replies are shorter.
+/// The read buffer size; most server replies are shorter.
 const READ_BYTES: usize = 2048;
 
-/// Holds conversations, each over a connection of its own.
+/// Runs stream protocols, each on a dedicated connection.
 pub(crate) struct Mailer {
     dialer: &'static Dialer,
 }
@@ -37,7 +37,7 @@ impl Mailer {
         Self { dialer }
     }
 
-    /// Holds a conversation; gives up at the instant (`None`: never).
+    /// Runs a session until it completes or the deadline `at` passes (`None`: no deadline).
     pub(crate) async fn deliver(
         &'static self,
         mut session: Box<dyn Dialogue>,
@@ -58,7 +58,7 @@ impl Mailer {
         session.result()
     }
 
-    /// Does what the session wants until it is done, or until something cannot be done.
+    /// Performs the session's I/O until it is done or an operation fails.
     async fn talk(&'static self, session: &mut dyn Dialogue) -> Result<(), SendError> {
         let (host, port) = session.place();
         let mut line: Box<dyn Stream> = Box::new(self.dialer.connect(host, port).await?);

@@ -1,8 +1,8 @@
-//! The HTTP client: exchanges with receivers over kept connections.
+//! The HTTP client for receivers, with a connection pool.
 //!
-//! A connection is driven by the task whose request it carries, so that an exchange costs no hop
-//! between tasks; while it is idle nobody drives it. HTTP/2 is spoken where the other side offers
-//! it over TLS, with one request at a time on a connection, as over HTTP/1.1.
+//! A connection is driven by the task whose request it carries, which avoids a switch between
+//! tasks; an idle connection is not polled. HTTP/2 is used if the server offers it over TLS, with
+//! one request at a time per connection, as with HTTP/1.1.
 
 use std::{
     future::{Future, poll_fn},
@@ -43,14 +43,14 @@ use crate::{
     wire::{Look, Socket, Wire},
 };
 
-/// HTTP/2 among the protocols of TLS.
+/// The ALPN identifier of HTTP/2.
 const HTTP2: &[u8] = b"h2";
-/// What is offered to the other side.
+/// The ALPN protocols offered if HTTP/2 is enabled.
 const BOTH: &[&[u8]] = &[HTTP2, trust::HTTP1];
-/// The same without HTTP/2.
+/// The ALPN protocols offered if HTTP/2 is disabled.
 const ONE: &[&[u8]] = &[trust::HTTP1];
 
-/// Sends exchanges and keeps connections for the next ones.
+/// Sends requests and pools connections for reuse.
 pub(crate) struct Client {
     executor: &'static Executor<'static>,
     dialer: &'static Dialer,
@@ -104,7 +104,8 @@ impl Client {
         Self { executor, dialer, idle: Mutex::default() }
     }
 
-    /// Delivers a request; gives up at the instant (`None`: never) or after its own timeout.
+    /// Sends a request and follows redirects. Fails at the deadline `at` (`None`: no deadline) or
+    /// after the request's own timeout.
     pub(crate) async fn deliver(
         &'static self,
         exchange: Exchange,
@@ -123,7 +124,7 @@ impl Client {
         }
     }
 
-    /// Sends one request over a kept or a new connection.
+    /// Sends one request over a pooled or a new connection.
     async fn send(
         &'static self,
         exchange: &Exchange,
@@ -176,7 +177,7 @@ impl Client {
         loop {
             let (mut link, kept) = match self.take(key) {
                 Some(link) => (link, true),
-                // Boxed, or every request would carry the kilobytes of a TLS handshake around.
+                // Boxed, or every request future would contain the kilobytes of a TLS handshake.
                 None => (Box::pin(connect(self, way, key)).await?, false),
             };
             if kept && !link.is_alive().await {
@@ -195,7 +196,7 @@ impl Client {
 
     fn take(&self, key: &Key) -> Option<Link> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        // The latest used is the least likely to have been closed.
+        // The most recently used connection is the least likely to have been closed.
         let found = idle.iter().rposition(|idle| idle.key == *key)?;
         Some(idle.remove(found).link)
     }
@@ -210,7 +211,7 @@ impl Client {
         idle.push(Idle { key, link, since: Instant::now() });
     }
 
-    /// Closes connections that were idle for long; ends when none is left.
+    /// Closes connections that have been idle too long. Returns when the pool is empty.
     async fn sweep(&self) {
         loop {
             Timer::after(IDLE_SEND_AGE / 4).await;
@@ -231,7 +232,7 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
     *request.method_mut() = exchange.method.parse().map_err(|_| unusable(()))?;
     *request.uri_mut() = way.target().parse().map_err(|_| unusable(()))?;
     let headers = request.headers_mut();
-    // First among the headers by custom.
+    // By convention, `Host` is the first header.
     headers.insert(header::HOST, value(&way.authority).map_err(unusable)?);
     for (name, text) in &exchange.headers {
         let bad = |()| invalid(format!("invalid header {name:?}"));
@@ -244,7 +245,7 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
     Ok(request)
 }
 
-/// Writes the target as HTTP/2 wants it: with the host in it, not beside it.
+/// Converts the request for HTTP/2, which takes the host from the URI instead of the `Host` header.
 fn whole_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
     let target = format!("https://{}{}", way.authority, way.target());
     *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("invalid URL"))?;
@@ -252,14 +253,14 @@ fn whole_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendEr
     Ok(())
 }
 
-/// Takes over what is known before the body.
+/// Converts the status and headers of a response, leaving the body empty.
 fn head(response: &Response<Incoming>) -> Answer {
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     let headers = response.headers().iter().map(|(n, v)| (n.as_str().into(), text(v))).collect();
     Answer { status: response.status().as_u16(), headers, body: Vec::new() }
 }
 
-/// One connection and what sends over it.
+/// A connection and its request sender.
 struct Link {
     sender: Sender,
     connection: Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>,
@@ -268,7 +269,7 @@ struct Link {
     look: Look,
 }
 
-/// Where HTTP/2 runs what goes on beside a request.
+/// The executor for hyper's HTTP/2 background tasks.
 #[derive(Clone, Copy)]
 struct Tasks(&'static Executor<'static>);
 
@@ -278,7 +279,7 @@ impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Tasks {
     }
 }
 
-/// What takes requests, by the version of HTTP.
+/// The request sender for each HTTP version.
 enum Sender {
     One(http1::SendRequest<Full<Bytes>>),
     Two(http2::SendRequest<Full<Bytes>>),
@@ -318,7 +319,7 @@ impl Link {
         .await
     }
 
-    /// Finds out whether a kept connection can take a request.
+    /// Returns whether a pooled connection can take a request.
     async fn is_alive(&mut self) -> bool {
         self.look.ask();
         poll_fn(|cx| {
@@ -329,7 +330,7 @@ impl Link {
         .await
     }
 
-    /// Sends a request. The error comes with the request if nothing of it was written.
+    /// Sends a request. If nothing was written, the request is returned with the error.
     async fn send(
         &mut self,
         request: Request<Full<Bytes>>,
@@ -338,7 +339,8 @@ impl Link {
         self.drive(response).await.map_err(|mut e| (words(e.error()), e.take_message()))
     }
 
-    /// Reads a body as far as it is kept, and tells whether that was all of it.
+    /// Reads a body, keeps up to `ANSWER_BYTES_MAX` bytes, and returns whether it was read to the
+    /// end.
     async fn read(
         &mut self,
         response: Response<Incoming>,
@@ -349,7 +351,7 @@ impl Link {
         while let Some(frame) = self.drive(incoming.frame()).await {
             let frame = match frame {
                 Ok(frame) => frame,
-                // What is kept is there already.
+                // Everything that would be kept has already arrived.
                 Err(_) if body.len() == ANSWER_BYTES_MAX => return Ok(false),
                 Err(e) => return Err(connection(words(&e))),
             };
@@ -366,7 +368,7 @@ impl Link {
     }
 }
 
-/// Waits for work until a timer fires.
+/// Awaits `work`, or fails with a timeout when the timer fires.
 async fn in_time<T>(
     late: &mut Timer,
     work: impl Future<Output = Result<T, SendError>>,
@@ -410,7 +412,7 @@ async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendErro
         });
     }
     let (sender, connection) = http1::Builder::new()
-        // As Go writes names, for receivers that look too closely.
+        // Capitalize header names as Go does, for receivers that are case-sensitive.
         .title_case_headers(true)
         .handshake(stream)
         .await
@@ -418,7 +420,7 @@ async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendErro
     Ok(Link { sender: Sender::One(sender), connection: Box::pin(connection), over: false, look })
 }
 
-/// Makes TLS, and tells whether the other side chose HTTP/2.
+/// Performs the TLS handshake, and also returns whether the server chose HTTP/2.
 async fn encrypt(
     stream: Box<dyn Stream>,
     key: &Key,
@@ -431,7 +433,7 @@ async fn encrypt(
     Ok((Box::new(stream), is_two))
 }
 
-/// Has the proxy open the way to the target.
+/// Opens a tunnel to the target through the proxy.
 async fn pass(
     stream: &mut Box<dyn Stream>,
     mut tunnel: Tunnel,
@@ -458,7 +460,7 @@ async fn pass(
     }
 }
 
-/// An error and what caused it, in words.
+/// Formats an error with its cause.
 fn words(e: &hyper::Error) -> String {
     match std::error::Error::source(e) {
         Some(cause) => format!("{e}: {cause}"),

@@ -1,4 +1,4 @@
-//! The sockets of gossip: packets, streams, and looking up names.
+//! Gossip I/O: UDP packets, TCP streams and DNS lookups.
 
 use std::{
     collections::BTreeMap,
@@ -34,21 +34,21 @@ use crate::{
     node::Mailbox,
 };
 
-/// More than any packet has.
+/// Larger than any UDP packet.
 const PACKET_BYTES_MAX: usize = 65_536;
-/// What is read from a stream at once.
+/// The size of one stream read.
 const READ_BYTES: usize = 16 << 10;
 
-/// What is written to a stream at once.
+/// The size of one stream write.
 const WRITE_BYTES: usize = 128 << 10;
 
-/// A stream that tells the peer when this side has closed it. An `Async` tells nothing until it is
-/// dropped, and a peer that sent records waits for the word.
+/// Converts a socket to a stream that sends FIN when it is closed. An `Async` sends none until it
+/// is dropped, and a peer that has sent records waits for it.
 fn closing(stream: Async<TcpStream>) -> smol::net::TcpStream {
     stream.into()
 }
 
-/// Everything that gossips.
+/// The gossip sockets and the open streams.
 pub(crate) struct Gossip {
     executor: &'static Executor<'static>,
     mailbox: &'static Mailbox,
@@ -56,20 +56,20 @@ pub(crate) struct Gossip {
     packets: Option<Async<UdpSocket>>,
     tls: Option<Tls>,
     listener: Async<TcpListener>,
-    /// Whether packets go through a socket for both families.
+    /// Whether packets use a dual-stack socket.
     is_v6: bool,
-    /// How long a write may take.
+    /// The timeout for a write.
     patience: Duration,
-    /// The queues of what is to be written, until the node closes the stream.
+    /// The write queue of each stream that the node has not closed.
     streams: Mutex<BTreeMap<StreamId, channel::Sender<Vec<u8>>>>,
-    /// Streams of peers that are open.
+    /// The number of open inbound streams.
     accepted: AtomicUsize,
-    /// Streams that may still have to write something.
+    /// The number of streams that may still have data to write.
     writing: AtomicUsize,
 }
 
 impl Gossip {
-    /// Makes the sockets ready.
+    /// Registers the sockets with the reactor.
     pub(crate) fn new(
         executor: &'static Executor<'static>,
         mailbox: &'static Mailbox,
@@ -92,7 +92,7 @@ impl Gossip {
         })
     }
 
-    /// Starts to receive.
+    /// Starts receiving packets and accepting streams.
     pub(crate) fn start(&'static self) {
         if let Some(packets) = &self.packets {
             self.executor.spawn(self.receive(packets)).detach();
@@ -107,10 +107,10 @@ impl Gossip {
                 Ok((len, from)) => {
                     let from = canonical(from);
                     let bytes = buffer[..len].to_vec();
-                    // Without room it is lost, as packets may be; peers repeat themselves.
+                    // The packet is dropped if the queue is full; peers retransmit.
                     self.mailbox.try_gossip(Input::Datagram { from, bytes });
                 }
-                // Something a packet of ours met on its way, or no memory.
+                // An ICMP error for a packet that was sent earlier, or out of memory.
                 Err(_) => {
                     Timer::after(ACCEPT_PAUSE).await;
                 }
@@ -118,10 +118,10 @@ impl Gossip {
         }
     }
 
-    /// Sends a packet, or loses it where the system has no room.
+    /// Sends a packet, or drops it if the socket buffer is full.
     pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) {
         let to = named_by(self.is_v6, to);
-        // Whether it arrives is for the peer to say.
+        // Errors are ignored: only the peer's acknowledgement proves delivery.
         self.packets.as_ref().map(|packets| packets.get_ref().send_to(bytes, to));
     }
 
@@ -131,7 +131,7 @@ impl Gossip {
             match self.listener.accept().await {
                 Ok((stream, from)) => {
                     if self.accepted.load(Relaxed) >= GOSSIP_SOCKETS_MAX {
-                        // Closing the socket tells the peer at once; waiting would not.
+                        // Close the socket, so that the peer fails immediately instead of waiting.
                         continue;
                     }
                     last += 1;
@@ -151,7 +151,7 @@ impl Gossip {
                         })
                         .detach();
                 }
-                // No descriptors or memory: streams that end may free some.
+                // Out of file descriptors or memory: closing streams may free some.
                 Err(_) => {
                     Timer::after(ACCEPT_PAUSE).await;
                 }
@@ -159,7 +159,7 @@ impl Gossip {
         }
     }
 
-    /// Does what the node wants of a stream. Never waits.
+    /// Executes a stream command of the node without blocking.
     pub(crate) fn command(&'static self, id: StreamId, command: StreamCommand) {
         match command {
             StreamCommand::Open { to } => {
@@ -174,7 +174,7 @@ impl Gossip {
                     self.mailbox.push(Input::Stream(id, event));
                 }
             }
-            // Whoever writes learns it when everything is written.
+            // The writer sees the closed queue after it has written everything.
             StreamCommand::Close => drop(self.lock().remove(&id)),
         }
     }
@@ -211,7 +211,7 @@ impl Gossip {
         Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
-    /// Does what comes before the first byte of a stream that a peer opened.
+    /// Sets up an inbound stream, including the TLS handshake.
     async fn greet(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Stream>> {
         stream.get_ref().set_nodelay(true).ok();
         let stream = closing(stream);
@@ -220,7 +220,7 @@ impl Gossip {
         Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
-    /// Carries bytes both ways until the node closes the stream.
+    /// Relays bytes in both directions until the node closes the stream.
     async fn carry(
         &self,
         id: StreamId,
@@ -240,8 +240,8 @@ impl Gossip {
         let is_closed = future::or(closed, too_late(self.patience)).await;
         self.writing.fetch_sub(1, Relaxed);
         if is_closed {
-            // What the peer still sends must be read, or the system throws away what the peer has
-            // not read yet.
+            // Drain the socket: closing it with unread data sends RST, which discards data that the
+            // peer has not read yet.
             let mut rest = [0; 1024];
             let drained = async {
                 while matches!(reader.read(&mut rest).await, Ok(1..)) {}
@@ -267,12 +267,12 @@ impl Gossip {
             if is_last {
                 return;
             }
-            // There may be megabytes more.
+            // Yield, because megabytes may follow.
             future::yield_now().await;
         }
     }
 
-    /// Writes until the node closes the stream; tells whether everything could be written.
+    /// Writes until the node closes the stream. Returns whether all writes succeeded.
     async fn write(
         &self,
         id: StreamId,
@@ -282,7 +282,8 @@ impl Gossip {
         while let Ok(bytes) = commands.recv().await {
             let write = async {
                 for (number, piece) in bytes.chunks(WRITE_BYTES).enumerate() {
-                    // The system would take megabytes in one go, and clients wait for the thread.
+                    // The kernel would accept megabytes at once, while clients wait for this
+                    // thread.
                     if number > 0 {
                         future::yield_now().await;
                     }
@@ -302,8 +303,7 @@ impl Gossip {
         true
     }
 
-    /// Closes all streams once everything that the node wrote is with the system; waits a little
-    /// for that.
+    /// Closes all streams, and waits briefly until their queued data is handed to the kernel.
     pub(crate) async fn finish(&self) {
         self.lock().clear();
         let finished = async {
@@ -333,8 +333,8 @@ async fn too_late(span: Duration) -> bool {
     false
 }
 
-/// Ends when the node gives up a stream that is not open yet. Nothing is written before it is, so
-/// only the end of the queue can be next.
+/// Completes when the node cancels a stream that is not open yet. The node writes nothing before
+/// the stream is open, so the only possible event is the closing of the queue.
 async fn given_up<T>(commands: &channel::Receiver<Vec<u8>>) -> io::Result<T> {
     commands.recv().await.ok();
     Err(ErrorKind::TimedOut.into())

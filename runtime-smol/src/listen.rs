@@ -36,17 +36,17 @@ use crate::{
     wire::Wire,
 };
 
-/// What all listeners share.
+/// State shared by all listeners.
 pub(crate) struct Listeners {
-    /// Who answers requests.
+    /// The request handler.
     pub(crate) server: &'static Server,
     /// The connections that are open.
     pub(crate) connections: Connections,
-    /// Is closed when no more connections are taken and those that are open shall finish.
+    /// Closed at shutdown: listeners stop accepting, and open connections finish their requests.
     pub(crate) stop: channel::Receiver<()>,
 }
 
-/// Accepts connections until told to stop. `alive` is dropped when the last of them is gone.
+/// Accepts connections until shutdown. `alive` is dropped when the last of them has closed.
 pub(crate) async fn accept(
     listeners: &'static Listeners,
     listener: Async<TcpListener>,
@@ -65,7 +65,7 @@ pub(crate) async fn accept(
             None => return,
             Some(Ok((stream, _))) => {
                 let Some(connection) = listeners.connections.enter().await else {
-                    // Closing the socket tells the client at once; waiting would not.
+                    // Close the socket, so that the client fails immediately instead of waiting.
                     drop(stream);
                     let limit = listeners.connections.max as u64;
                     complaints.write(listeners, || Event::ConnectionsLimited { limit });
@@ -79,7 +79,7 @@ pub(crate) async fn accept(
                 };
                 listeners.server.executor.spawn(serve).detach();
             }
-            // No descriptors or memory: one who is idle may free some.
+            // Out of file descriptors or memory: evicting an idle connection may free some.
             Some(Err(e)) => {
                 if !is_clients_fault(&e) {
                     let limit = listeners.connections.len() as u64;
@@ -96,7 +96,7 @@ fn is_clients_fault(e: &io::Error) -> bool {
     matches!(e.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::Interrupted)
 }
 
-/// How HTTP is spoken.
+/// The HTTP/1 and HTTP/2 server settings.
 struct Http {
     one: http1::Builder,
     two: http2::Builder<Tasks>,
@@ -106,7 +106,7 @@ impl Http {
     fn new(executor: &'static Executor<'static>) -> Self {
         let mut one = http1::Builder::new();
         let mut two = http2::Builder::new(Tasks(executor));
-        // Header names as Go writes them, for clients that look too closely.
+        // Capitalize header names as Go does, for clients that are case-sensitive.
         one.max_header_size(HEADER_BYTES_MAX).title_case_headers(true);
         two.max_header_list_size(HEADER_BYTES_MAX as u32)
             .max_concurrent_streams(HTTP2_STREAMS_MAX)
@@ -116,7 +116,7 @@ impl Http {
     }
 }
 
-/// Runs the requests of a connection that carries several at once.
+/// The executor for the concurrent requests of an HTTP/2 connection.
 #[derive(Clone)]
 struct Tasks(&'static Executor<'static>);
 
@@ -130,13 +130,13 @@ where
     }
 }
 
-/// Drives a connection to its end, or lets it finish when no more requests are taken: on all
-/// connections, or on this one.
+/// Drives a connection until it ends. Shuts it down gracefully when the server stops, or when the
+/// connection is evicted or times out.
 macro_rules! drive {
     ($listeners:expr, $phase:expr, $connection:expr) => {{
         let mut connection = pin!($connection);
         let finished = async {
-            // What goes wrong on a connection is the client's business.
+            // Connection errors concern only the client.
             connection.as_mut().await.ok();
             true
         };
@@ -157,19 +157,19 @@ macro_rules! drive {
     }};
 }
 
-/// Serves one connection until either side has enough.
+/// Serves one connection until either side closes it.
 async fn serve(
     listeners: &'static Listeners,
     http: &Http,
     stream: Async<TcpStream>,
     phase: &Phase,
 ) {
-    // Only a hint to the system; answers arrive without it too.
+    // `TCP_NODELAY` is only an optimization, so errors are ignored.
     stream.get_ref().set_nodelay(true).ok();
     if let Some(web) = listeners.server.web
         && let Some(tls) = web.tls()
     {
-        // Larger than what a connection without TLS needs.
+        // Boxed, because this future is larger than a connection without TLS needs.
         return Box::pin(encrypted(listeners, http, stream, phase, web, tls)).await;
     }
     let io = Wire::vectored(Paced::new(stream, phase.clone())).of_clients();
@@ -177,7 +177,7 @@ async fn serve(
     drive!(listeners, phase, http.one.serve_connection(io, service));
 }
 
-/// The same under TLS. The handshake has as long as the head of a request has.
+/// Serves one TLS connection. The handshake has the same timeout as a request head.
 async fn encrypted(
     listeners: &'static Listeners,
     http: &Http,
@@ -189,7 +189,7 @@ async fn encrypted(
     let mut first = [0];
     match phase.unless_over(stream.peek(&mut first)).await {
         Some(Ok(1)) if first[0].is_ascii_uppercase() => {
-            // Few bytes, and the socket is new.
+            // This does not block: the message is short, and the socket is new.
             (&stream).write_all(PLAIN_ON_TLS).await.ok();
             return discard(&stream).await;
         }
@@ -221,7 +221,7 @@ async fn encrypted(
     }
 }
 
-/// Reads on for a moment, so that the client gets to see what it was told.
+/// Drains the socket briefly, so that closing it does not discard the response.
 async fn discard(stream: &Async<TcpStream>) {
     stream.get_ref().shutdown(Shutdown::Write).ok();
     let rest = async {
@@ -234,7 +234,7 @@ async fn discard(stream: &Async<TcpStream>) {
     future::or(rest, late).await;
 }
 
-/// Keeps a flood of connections from flooding the log.
+/// Rate-limits log messages, so that a flood of connections does not flood the log.
 #[derive(Default)]
 struct Complaints {
     last: Option<Instant>,

@@ -1,4 +1,4 @@
-//! campana on smol and hyper: puts the pieces together and ends in order.
+//! campana on smol and hyper: startup, wiring and graceful shutdown.
 
 mod body;
 mod connections;
@@ -60,7 +60,7 @@ fn main() -> ExitCode {
     start::main(true, serve)
 }
 
-/// Serves until a signal, and ends. The error is what kept it from starting.
+/// Serves until a shutdown signal. The error is the reason why startup failed.
 fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, .. } = started;
     let _lock = started.lock;
@@ -147,12 +147,12 @@ fn serve(started: Started) -> Result<(), Event> {
     Ok(())
 }
 
-/// How many clients may be connected: a part of the files that may be open.
+/// Returns the connection limit, which is a share of the open file limit.
 fn connections_max(files_max: usize) -> usize {
     CONNECTIONS_MAX.min(files_max.saturating_mul(CONNECTIONS_SHARE) / 100)
 }
 
-/// What lives as long as the process.
+/// Leaks a value that lives as long as the process.
 fn leak<T>(value: T) -> &'static T {
     Box::leak(Box::new(value))
 }

@@ -1,5 +1,5 @@
-//! The addresses of hosts. They are looked up on threads of their own, so that a name server that
-//! does not answer holds up neither other names nor who reads a file.
+//! DNS resolution. Lookups run on dedicated threads, so that an unresponsive name server blocks
+//! neither other lookups nor file reads.
 
 use std::{
     io,
@@ -10,10 +10,10 @@ use campana_core::limits::SENDERS_MAX;
 use campana_host::pool::Pool;
 use smol::channel;
 
-/// The stack of a thread that waits for the system's resolver.
+/// The stack size of a thread that calls the system resolver.
 const STACK: usize = 256 << 10;
 
-/// Looks up names.
+/// A thread pool for DNS lookups.
 pub(crate) struct Names(Pool);
 
 impl Names {
@@ -30,7 +30,7 @@ impl Names {
         let (sender, found) = channel::bounded(1);
         let host = host.to_owned();
         self.0.run(move || {
-            // Whoever asked may have given up.
+            // The caller may have cancelled the lookup.
             sender.try_send((&*host, port).to_socket_addrs().map(Iterator::collect)).ok();
         });
         found.recv().await.map_err(|_| io::Error::other("the DNS lookup was aborted"))?

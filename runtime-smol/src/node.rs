@@ -1,4 +1,4 @@
-//! The owner of the node: one thread that takes inputs, runs turns and starts what they ask for.
+//! The event loop: one thread that owns the node, feeds it inputs and executes its outputs.
 
 use std::{
     cell::RefCell,
@@ -34,29 +34,29 @@ use smol::{Executor, Task, channel, lock::Semaphore};
 
 use crate::{dialogue::Mailer, exchange::Client, gossip::Gossip};
 
-/// What the owner is told.
+/// A message to the event loop.
 enum Message {
-    /// Something happened.
+    /// An I/O result or a signal.
     Input(Input),
-    /// A peer said something.
+    /// Input from a cluster peer.
     Gossip(Input),
-    /// A request wants a change.
+    /// An API call that changes state.
     Call(Call, channel::Sender<Reply>),
-    /// A reader wants the state after every change that was asked for before.
+    /// A request for a snapshot that includes all changes queued before it.
     View(channel::Sender<Arc<View>>),
 }
 
-/// The queue before the owner.
+/// The input queue of the event loop.
 ///
-/// Clients wait for room, and so do peers, who have room of their own. Results of what the node
-/// asked for never do: their number is bounded by what it asks for.
+/// Clients and peers have separate capacities and wait when theirs is exhausted. Results of the
+/// node's own operations never wait: their number is bounded by the operations it started.
 pub(crate) struct Mailbox {
-    /// `None` when the owner is gone.
+    /// `None` after the event loop has exited.
     messages: Mutex<Option<Lanes<Message>>>,
     room: Semaphore,
     gossip_room: Semaphore,
     dropped: AtomicU64,
-    /// Whether the owner wants to know of each request that was answered.
+    /// Whether tracing is on, so that the node needs to know of each served request.
     pub(crate) is_traced: AtomicBool,
     owner: OnceLock<Thread>,
 }
@@ -74,7 +74,7 @@ impl Mailbox {
         }
     }
 
-    /// Gives up all messages, so that whoever waits for an answer learns that none will come.
+    /// Drops all messages, so that callers who wait for a reply learn that none will come.
     pub(crate) fn close(&self) {
         *self.lock() = None;
         self.room.add_permits(MAILBOX_MAX);
@@ -84,18 +84,18 @@ impl Mailbox {
         self.messages.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Tells the owner what happened.
+    /// Queues an input without waiting.
     pub(crate) fn push(&self, input: Input) {
         self.put(Message::Input(input));
     }
 
-    /// Tells the owner what a peer said, once there is room.
+    /// Queues input from a peer, waiting for capacity.
     pub(crate) async fn gossip(&self, input: Input) {
         self.gossip_room.acquire().await.forget();
         self.put(Message::Gossip(input));
     }
 
-    /// Tells the owner what a peer said, if there is room.
+    /// Queues input from a peer, or drops it if the queue is full.
     pub(crate) fn try_gossip(&self, input: Input) {
         if let Some(room) = self.gossip_room.try_acquire() {
             room.forget();
@@ -105,19 +105,19 @@ impl Mailbox {
         }
     }
 
-    /// Returns how much of what peers said there was no room for.
+    /// Returns the number of peer inputs that were dropped because the queue was full.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Relaxed)
     }
 
-    /// Has a change made; `None` when the owner is gone.
+    /// Makes an API call. Returns `None` if the event loop has exited.
     pub(crate) async fn call(&self, call: Call) -> Option<Reply> {
         let (sender, receiver) = channel::bounded(1);
         self.put_with_room(Message::Call(call, sender)).await;
         receiver.recv().await.ok()
     }
 
-    /// Asks for the state; `None` when the owner is gone.
+    /// Returns a snapshot of the state, or `None` if the event loop has exited.
     pub(crate) async fn view(&self) -> Option<Arc<View>> {
         let (sender, receiver) = channel::bounded(1);
         self.put_with_room(Message::View(sender)).await;
@@ -167,16 +167,16 @@ impl Mailbox {
     }
 }
 
-/// Where outputs are carried out.
+/// The resources that execute the node's outputs.
 pub(crate) struct Runtime {
-    /// Runs what waits for receivers.
+    /// Runs requests to receivers.
     pub(crate) senders: &'static Executor<'static>,
-    /// Runs what computes.
+    /// Runs CPU-bound work.
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) mailbox: &'static Mailbox,
     pub(crate) client: &'static Client,
     pub(crate) mailer: &'static Mailer,
-    /// The sockets towards peers, if this instance has any.
+    /// The gossip sockets; `None` without clustering.
     pub(crate) gossip: Option<&'static Gossip>,
     pub(crate) clock: Clock,
     pub(crate) log: Log,
@@ -186,14 +186,14 @@ pub(crate) struct Runtime {
     pub(crate) storage: Arc<str>,
 }
 
-/// What waits for an answer.
+/// The operations in progress.
 #[derive(Default)]
 struct Open {
     last_call: u64,
     calls: BTreeMap<CallId, channel::Sender<Reply>>,
     sends: BTreeMap<SendId, Task<()>>,
     views: Vec<channel::Sender<Arc<View>>>,
-    /// How many computations are under way elsewhere.
+    /// The number of jobs running on compute threads.
     works: usize,
 }
 
@@ -213,7 +213,7 @@ pub(crate) fn run(mut node: Node, runtime: &Runtime) {
         if !readers.is_empty() {
             let view = node.view();
             for reader in readers {
-                // A reader that is gone needs no view.
+                // The reader may have disconnected.
                 reader.try_send(view.clone()).ok();
             }
         }
@@ -270,7 +270,7 @@ impl Acting<'_> {
         open.sends.insert(id, task);
     }
 
-    /// Does what waits for a disk.
+    /// Runs blocking disk I/O on the blocking thread pool.
     fn on_disk(&self, work: impl FnOnce() -> Input + Send + 'static) {
         let mailbox = self.runtime.mailbox;
         smol::unblock(move || mailbox.push(work())).detach();
@@ -288,7 +288,7 @@ impl Execute for Acting<'_> {
         match output {
             Output::Append(append) => self.runtime.journal.append(append),
             Output::Remove(name) => self.runtime.journal.remove(name),
-            // Dropping a task ends it.
+            // Dropping a task cancels it.
             Output::Cancel(id) => drop(open.sends.remove(&id)),
             Output::Datagram { to, bytes } => self.gossip().send(to, &bytes),
             Output::Glob(id, needs) => {
@@ -307,7 +307,7 @@ impl Execute for Acting<'_> {
             }
             Output::Reply(id, reply) => {
                 if let Some(waiting) = open.calls.remove(&id) {
-                    // A client that is gone needs no reply.
+                    // The client may have disconnected.
                     waiting.try_send(reply).ok();
                 }
             }

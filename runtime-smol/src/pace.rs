@@ -1,7 +1,7 @@
-//! What a client's connection is at, and a socket that gives up on clients who are too slow.
+//! The phases of a client connection, and a socket that times out slow clients.
 //!
-//! Timers are set only while the client makes us wait, so a request that arrives in one piece
-//! costs none.
+//! Timers are armed only while the server waits for the client, so a request that arrives in a
+//! single read needs none.
 
 use std::{
     future::{Future, poll_fn},
@@ -33,7 +33,7 @@ use smol::{
 
 use crate::wire::Socket;
 
-/// What a connection is doing, set by whoever serves its requests.
+/// The state of a connection, shared with the tasks that serve its requests.
 #[derive(Clone, Debug)]
 pub(crate) struct Phase(Arc<State>);
 
@@ -41,35 +41,35 @@ pub(crate) struct Phase(Arc<State>);
 struct State {
     clock: Clock,
     phase: AtomicU8,
-    /// When the phase began, in nanoseconds of the clock. Not kept while a request is served.
+    /// When the phase began, in clock nanoseconds. Not updated while a request is served.
     since: AtomicU64,
     /// Requests that are being served: more than one only with HTTP/2.
     served: AtomicUsize,
-    /// Whether requests share the connection, so that what arrives need not begin one.
+    /// Whether the connection is multiplexed, so that incoming bytes need not start a request.
     is_shared: AtomicBool,
-    /// Whether the client has still to take some of an answer.
+    /// Whether a write is blocked until the client reads more of a response.
     is_writing: AtomicBool,
-    /// Whether it gives way to another client.
+    /// Whether the connection was evicted for another client.
     is_dismissed: AtomicBool,
-    /// Whether it is to end as soon as no request is under way.
+    /// Whether the connection must close as soon as no request is active.
     is_over: AtomicBool,
-    /// Whether it takes no more requests.
+    /// Whether the connection accepts no more requests.
     is_closing: AtomicBool,
     /// Wakes the connection's task.
     task: Mutex<Option<Waker>>,
 }
 
-/// Nothing was heard yet, or nothing since a handshake.
+/// Nothing has been received yet, or nothing since the TLS handshake.
 const NEW: u8 = 0;
-/// A request's head, or a handshake, is on its way.
+/// A request head or a TLS handshake is being received.
 const HEAD: u8 = 1;
-/// A request is being served; its own limits hold.
+/// A request is being served, under its own timeouts.
 const BUSY: u8 = 2;
 /// Between two requests.
 const IDLE: u8 = 3;
 
 impl Phase {
-    /// A new connection.
+    /// Creates the state of a new connection.
     pub(crate) fn new(clock: Clock) -> Self {
         let new = Self(Arc::new(State {
             clock,
@@ -87,20 +87,21 @@ impl Phase {
         new
     }
 
-    /// The handshake is over. Whether the connection carries several requests at once is known now.
+    /// Records the end of the TLS handshake, which determines whether the connection is
+    /// multiplexed.
     pub(crate) fn greeted(&self, is_shared: bool) {
         self.0.is_shared.store(is_shared, Relaxed);
         self.enter(NEW);
     }
 
-    /// The head of a request was read. It is served until what is returned is dropped.
+    /// Records that a request head was read. The request is active until the guard is dropped.
     pub(crate) fn begin(&self) -> Serving {
         self.0.served.fetch_add(1, Relaxed);
         self.0.phase.store(BUSY, Relaxed);
         Serving(self.clone())
     }
 
-    /// Says what the connection is at, for those who look for one that gives way.
+    /// Returns the connection's state for the choice of a connection to evict.
     pub(crate) fn place(&self) -> Place {
         if self.0.is_over.load(Relaxed) || self.0.is_writing.load(Relaxed) {
             return Place::Busy;
@@ -114,19 +115,19 @@ impl Phase {
         }
     }
 
-    /// Has the connection end as soon as no request is under way, for another client.
+    /// Evicts the connection: it closes as soon as no request is active.
     pub(crate) fn dismiss(&self) {
         self.0.is_dismissed.store(true, Relaxed);
         self.0.is_over.store(true, Relaxed);
         self.wake();
     }
 
-    /// Tells whether it was [dismissed](Self::dismiss).
+    /// Returns whether the connection was [evicted](Self::evict).
     pub(crate) fn is_dismissed(&self) -> bool {
         self.0.is_dismissed.load(Relaxed)
     }
 
-    /// Waits until the connection is to end: it was dismissed, or the client took too long.
+    /// Waits until the connection must close, because it was evicted or the client timed out.
     pub(crate) async fn over(&self) {
         let mut limit = Limit::default();
         let wait = |cx: &mut Context<'_>| {
@@ -142,7 +143,7 @@ impl Phase {
         poll_fn(wait).await;
     }
 
-    /// The connection takes no more requests. Waits until it has had the time to end by itself.
+    /// Stops accepting requests, and waits until the connection has had time to close by itself.
     pub(crate) async fn close(&self) {
         self.0.is_over.store(true, Relaxed);
         self.0.is_closing.store(true, Relaxed);
@@ -154,7 +155,7 @@ impl Phase {
         }
     }
 
-    /// Does something for the client unless the connection is to end before it is done.
+    /// Awaits `work`. Returns `None` if the connection must close first.
     pub(crate) async fn unless_over<T>(&self, work: impl Future<Output = T>) -> Option<T> {
         let done = async { Some(work.await) };
         let over = async {
@@ -182,7 +183,7 @@ impl Phase {
         }
     }
 
-    /// Returns when the client must have gone on; `None` while it is not its turn.
+    /// Returns the deadline for the client's next request; `None` while a request is active.
     fn due(&self) -> Option<Instant> {
         let wait = match self.0.phase.load(Acquire) {
             _ if self.0.is_writing.load(Relaxed) => return None,
@@ -197,8 +198,8 @@ impl Phase {
         self.0.phase.load(Relaxed) == BUSY || self.0.is_writing.load(Relaxed)
     }
 
-    /// Tells whether the connection can be closed without breaking off a request. One whose head
-    /// has just begun to arrive is let in.
+    /// Returns whether the connection can be closed without aborting a request. A request whose
+    /// head has just begun to arrive is still admitted.
     fn can_close(&self) -> bool {
         let state = &self.0;
         if !state.is_closing.load(Relaxed) || state.is_shared.load(Relaxed) || self.is_busy() {
@@ -212,14 +213,14 @@ impl Phase {
         time::Instant::from_nanos(self.0.since.load(Relaxed))
     }
 
-    /// Enters a phase whose beginning matters.
+    /// Enters a phase and records its start time.
     fn enter(&self, phase: u8) {
         self.0.since.store(self.0.clock.now().instant.as_nanos(), Relaxed);
-        // Whoever sees the phase sees its beginning too.
+        // `Release` makes the start time visible to every thread that sees the phase.
         self.0.phase.store(phase, Release);
     }
 
-    /// Something arrived.
+    /// Records that bytes were received.
     fn heard(&self) {
         let is_waiting = matches!(self.0.phase.load(Relaxed), NEW | IDLE);
         if is_waiting && !self.0.is_shared.load(Relaxed) {
@@ -227,7 +228,7 @@ impl Phase {
         }
     }
 
-    /// Notes whether the client holds up what is written.
+    /// Records whether a write is blocked by the client.
     fn set_writing(&self, is_writing: bool) {
         if self.0.is_writing.load(Relaxed) == is_writing {
             return;
@@ -239,7 +240,7 @@ impl Phase {
     }
 }
 
-/// A request that is being served, up to the last piece of its answer.
+/// A guard for an active request, held until the last chunk of its response.
 #[derive(Debug)]
 pub(crate) struct Serving(Phase);
 
@@ -247,7 +248,7 @@ impl Drop for Serving {
     fn drop(&mut self) {
         if self.0.0.served.fetch_sub(1, Relaxed) == 1 {
             self.0.enter(IDLE);
-            // Elsewhere it is the connection's own task that does this.
+            // Without multiplexing, this already runs on the connection's own task.
             if self.0.0.is_shared.load(Relaxed) {
                 self.0.wake();
             }
@@ -255,7 +256,7 @@ impl Drop for Serving {
     }
 }
 
-/// The socket.
+/// A client socket that updates its [`Phase`] and enforces the write timeout.
 #[derive(Debug)]
 pub(crate) struct Paced {
     stream: Socket,
@@ -264,7 +265,7 @@ pub(crate) struct Paced {
 }
 
 impl Paced {
-    /// Watches over a socket.
+    /// Wraps a socket.
     pub(crate) fn new(stream: Async<TcpStream>, phase: Phase) -> Self {
         Self { stream: Socket::new(stream), phase, write: Limit::default() }
     }
@@ -331,7 +332,7 @@ impl AsyncWrite for Paced {
     }
 }
 
-/// A point in time that may move. Its timer is left alone when the point moves further away.
+/// A movable deadline. Postponing it does not re-arm the timer.
 #[derive(Debug, Default)]
 struct Limit {
     due: Option<Instant>,
@@ -339,7 +340,7 @@ struct Limit {
 }
 
 impl Limit {
-    /// Is ready once the point has passed.
+    /// Returns `Ready` once the deadline has passed.
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
         let Some(due) = self.due else { return Poll::Pending };
         loop {
@@ -376,7 +377,7 @@ mod tests {
         let two = phase.begin();
         drop(one);
         assert_eq!((phase.place(), rest()), (Place::Busy, None));
-        // The client has still to take the end of the answer.
+        // The client has not read the end of the response yet.
         phase.set_writing(true);
         drop(two);
         assert_eq!((phase.place(), rest()), (Place::Busy, None));

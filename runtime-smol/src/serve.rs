@@ -1,4 +1,4 @@
-//! Requests: from hyper to the site and back.
+//! Request handling: adapts between hyper and the core's [`Site`].
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering::Relaxed},
@@ -29,38 +29,38 @@ use crate::{
     pace::Serving,
 };
 
-/// Who answers requests.
+/// The request handler, shared by all connections.
 pub(crate) struct Server {
     pub(crate) site: Site,
     pub(crate) mailbox: &'static Mailbox,
-    /// Runs what mostly waits.
+    /// Runs I/O-bound tasks.
     pub(crate) executor: &'static Executor<'static>,
-    /// Runs what computes.
+    /// Runs CPU-bound work.
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) log: Log,
     pub(crate) refusals: Refusals,
     pub(crate) traffic: Mutex<Traffic>,
     pub(crate) large_bodies: Semaphore,
-    /// Who may use the web side; `None` without a file that says so.
+    /// The TLS and authentication settings; `None` without `--web.config.file`.
     pub(crate) web: Option<&'static WebConfig>,
-    /// One password is checked at a time, so that computations for others go on.
+    /// Limits password checks to one at a time, so that they cannot occupy all compute threads.
     pub(crate) proofs: Semaphore,
     /// Bounds the queries that hold history files in memory.
     pub(crate) history_queries: Semaphore,
-    /// Buffers for the pieces of long answers.
+    /// Buffers for the chunks of streamed responses.
     pub(crate) spare: Spare,
 }
 
 impl Server {
     fn observe_refusal(&self, head: &OwnedHead, response: &Response) {
-        // Borrowing the head allocates, which a successful request is spared.
+        // Borrowing the head allocates, so skip it for successful requests.
         if response.status >= 400 {
             head.with(|head| self.refusals.observe(head, response));
         }
     }
 }
 
-/// Why a request is not answered at all: its connection is closed instead.
+/// An error that closes the connection without a complete response.
 #[derive(Debug)]
 pub(crate) struct Cut;
 
@@ -72,7 +72,7 @@ impl std::fmt::Display for Cut {
 
 impl std::error::Error for Cut {}
 
-/// Answers one request. An error closes the connection.
+/// Serves one request. An error closes the connection.
 pub(crate) async fn respond(
     server: &'static Server,
     serving: Serving,
@@ -114,7 +114,7 @@ pub(crate) async fn respond(
     Ok(assemble(response, rest, is_head, serving))
 }
 
-/// Finds out whether a request may go on. The error is the response if not.
+/// Authenticates a request. The error is the response that rejects it.
 async fn pass(
     server: &'static Server,
     web: &'static WebConfig,
@@ -131,10 +131,10 @@ async fn pass(
     let (told, verdict) = channel::bounded(1);
     let prove = async move {
         let _turn = server.proofs.acquire().await;
-        // A client that is gone is not told, but what was learned is kept.
+        // The result is cached even if the client has disconnected.
         told.try_send(caught(|| web.prove(&proof))).ok();
     };
-    // Goes on without the client too: every proof is to be settled.
+    // Detached, because every password check that was started must complete.
     server.compute.spawn(prove).detach();
     match verdict.recv().await {
         Ok(Ok(verdict)) => verdict,
@@ -231,7 +231,7 @@ async fn read(head: &OwnedHead, mut body: Incoming, limit: usize) -> Result<Opti
 
 async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Cut> {
     let mut whole = Vec::new();
-    // What a client says of the length is believed up to what a usual post needs.
+    // Trust `Content-Length` for preallocation only up to the size of a typical post.
     let likely = (body.size_hint().lower() as usize).min(USUAL_BODY_BYTES);
     while let Some(frame) = body.frame().await {
         let Ok(data) = frame.map_err(|_| Cut)?.into_data() else { continue };
@@ -249,9 +249,9 @@ async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Cut
     Ok(Some(whole.into()))
 }
 
-/// Reads on for a moment, so that the client gets to see the answer.
+/// Drains the body briefly, so that closing the connection does not discard the response.
 async fn discard(head: &OwnedHead, mut body: Incoming) {
-    // A client that asked first must not be told to go on.
+    // After `Expect: 100-continue`, reading the body would ask the client to send it.
     if body.is_end_stream() || head.headers.contains_key(header::EXPECT) {
         return;
     }
@@ -268,7 +268,7 @@ fn assemble(
     is_head: bool,
     serving: Serving,
 ) -> hyper::Response<Answer> {
-    // What goes on has no length that is known.
+    // A streamed response has no known length.
     let length = rest.is_none().then_some(response.body.len());
     let body = match rest {
         _ if is_head => Answer::whole(Vec::new(), serving),
@@ -298,7 +298,7 @@ impl Server {
     }
 }
 
-/// Lets the request out when it is done or given up.
+/// Counts a request as in flight until it completes or is cancelled.
 struct Gate {
     server: &'static Server,
     method: Method,
@@ -331,7 +331,7 @@ impl From<Parts> for OwnedHead {
 }
 
 impl OwnedHead {
-    /// Shows the head as the site wants it. Values that are not text are left out.
+    /// Borrows the head as the core's type. Header values that are not valid strings are omitted.
     fn with<T>(&self, look: impl FnOnce(&Head<'_>) -> T) -> T {
         let headers: Vec<(&str, &str)> = self
             .headers

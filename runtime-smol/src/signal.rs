@@ -1,4 +1,4 @@
-//! Signals: SIGTERM and SIGINT end the process, SIGHUP reloads.
+//! Signal handling: SIGTERM and SIGINT shut down, SIGHUP reloads.
 
 use std::{io, process};
 
@@ -12,12 +12,12 @@ use smol::stream::StreamExt as _;
 
 use crate::node::Mailbox;
 
-/// Takes over the signals; from here on none of them ends the process by itself.
+/// Installs the handlers, so that these signals no longer terminate the process directly.
 pub(crate) fn take() -> io::Result<Signals> {
     Signals::new([Signal::Term, Signal::Int, Signal::Hup])
 }
 
-/// Passes signals on. `stop` ends accepting and asks connections to finish.
+/// Forwards signals to the event loop. `stop` closes the listeners and drains connections.
 pub(crate) async fn pass(mut signals: Signals, mailbox: &Mailbox, log: &Log, stop: impl FnOnce()) {
     let mut stop = Some(stop);
     while let Some(signal) = signals.next().await {
@@ -37,7 +37,7 @@ pub(crate) async fn pass(mut signals: Signals, mailbox: &Mailbox, log: &Log, sto
                 stop();
                 mailbox.push(Input::Shutdown);
             }
-            // Whoever asks twice does not want to wait.
+            // A second signal skips the graceful shutdown.
             None => {
                 campana_host::log::flush();
                 process::exit(1)

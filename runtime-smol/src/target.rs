@@ -1,23 +1,23 @@
-//! Targets of requests as clients write them.
+//! Percent-encodes request targets that hyper would reject.
 //!
-//! `curl` and Go's clients send a double quote or an umlaut in a query as it stands there, and many
-//! runbooks have such lines; hyper refuses them. So the first line of a request is written anew
-//! before hyper reads it, with those bytes in their percent form, which means the same.
+//! `curl` and Go clients send double quotes and non-ASCII characters in a query unescaped, and many
+//! runbooks contain such commands. The request line is therefore rewritten before hyper parses it.
+//! Percent-encoding does not change its meaning.
 
-/// Follows the requests of a connection, to find their first lines.
+/// Tracks request boundaries on a connection, to find the request lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lines {
     /// The next byte begins a request.
     Next,
-    /// A request had a body or came in pieces: what follows is not looked at.
+    /// A request had a body or was split across reads, so the rest is passed through unchanged.
     Lost,
 }
 
-/// What begins the headers of a request that has a body.
+/// The headers that announce a request body.
 const BODIES: [&[u8]; 2] = [b"content-length", b"transfer-encoding"];
 
 impl Lines {
-    /// Returns what was read as hyper takes it, if that differs.
+    /// Returns the input with its request lines escaped, or `None` if nothing needs escaping.
     pub(crate) fn mend(&mut self, read: &[u8]) -> Option<Vec<u8>> {
         let mut mended: Option<Vec<u8>> = None;
         let mut at = 0;
@@ -48,8 +48,8 @@ impl Lines {
     }
 }
 
-/// Returns the end of headers, the empty line included, unless a body follows or more is to come.
-/// They begin with the line break before them.
+/// Returns the offset after the empty line that ends the headers, or `None` if they are incomplete
+/// or a body follows. `headers` starts with the line break of the request line.
 fn end_of_head(headers: &[u8]) -> Option<usize> {
     let end = headers.windows(4).position(|bytes| bytes == b"\r\n\r\n")? + 4;
     let mut lines = headers[..end].split(|byte| *byte == b'\n');
@@ -108,7 +108,7 @@ mod tests {
             let right = post.replacen('"', "%22", 1);
             assert_eq!(mended(&post), (Some(right), Lines::Lost));
         }
-        // Nobody knows what follows half a head.
+        // After an incomplete head, the next request boundary is unknown.
         assert_eq!(mended("GET /a HTTP/1.1\r\nHost: x\r\n"), (None, Lines::Lost));
         let mut lost = Lines::Lost;
         assert_eq!(lost.mend(b"GET /\" HTTP/1.1\r\n\r\n"), None);

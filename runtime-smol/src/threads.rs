@@ -1,21 +1,21 @@
-//! The threads that run tasks, and whose turn it is on them.
+//! The executor threads and their scheduling.
 
 use std::{io, thread};
 
 use campana_host::caught::caught;
 use smol::{Executor, future};
 
-/// Turns after which a busy thread asks the system which sockets have news. An executor by itself
-/// does so after 200 tasks, which may take ten milliseconds.
+/// The number of ticks after which a busy thread polls the reactor. By default an executor does so
+/// after 200 tasks, which can take ten milliseconds.
 const TURNS_PER_LOOK: usize = 8;
 
-/// Starts the threads for tasks that mostly wait. Two executors take turns on them, so that a
-/// client waits for one of the notifications of a storm and not for all, nor they for all clients.
+/// Starts the threads for I/O-bound tasks. They alternate between two executors, so that in an
+/// alert storm a client waits for one notification instead of all of them, and vice versa.
 pub(crate) fn wait(cores: usize, executors: [&'static Executor<'static>; 2]) -> io::Result<()> {
     start(cores, "campana-io", move || async_io::block_on(take_turns(executors)))
 }
 
-/// Starts the threads for tasks that compute.
+/// Starts the threads for CPU-bound tasks.
 pub(crate) fn compute(cores: usize, executor: &'static Executor<'static>) -> io::Result<()> {
     start(cores, "campana-compute", || future::block_on(executor.run(future::pending())))
 }
@@ -23,7 +23,7 @@ pub(crate) fn compute(cores: usize, executor: &'static Executor<'static>) -> io:
 /// Starts at least two threads, so that one long task does not stop everything.
 fn start(cores: usize, name: &str, run: impl Fn() + Copy + Send + 'static) -> io::Result<()> {
     for _ in 0..cores.max(2) {
-        // A task that panics was reported by the hook; its thread goes on with the others.
+        // The panic hook has logged a panicking task; the thread continues with the others.
         let work = move || while caught(run).is_err() {};
         thread::Builder::new().name(name.into()).spawn(work)?;
     }

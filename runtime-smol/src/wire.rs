@@ -1,8 +1,8 @@
-//! Sockets as hyper wants them, at the least cost.
+//! Socket adapters for hyper that minimize system calls and buffer clearing.
 //!
-//! hyper asks a socket whether something came several times a request. A [`Socket`] remembers that
-//! it was emptied and asks the system only after the system said that there is more. A [`Wire`]
-//! hands hyper what was read without clearing hyper's buffer, which can be large, before each try.
+//! hyper polls a socket several times per request. A [`Socket`] remembers that it was drained, and
+//! reads again only after the reactor reports it as readable. A [`Wire`] copies data to hyper
+//! without zeroing hyper's buffer, which can be large, before each read.
 
 use std::{
     cell::RefCell,
@@ -22,40 +22,40 @@ use smol::io::{AsyncRead, AsyncWrite};
 
 use crate::target::Lines;
 
-/// What a thread reads into before hyper gets it: as much as a large post brings at once.
+/// The size of the per-thread read buffer: as much as one read of a large post returns.
 const BUFFER_BYTES: usize = 64 << 10;
 
 thread_local! {
     static BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; BUFFER_BYTES]);
 }
 
-/// A TCP socket that knows when it was emptied.
+/// A TCP socket that remembers whether it was drained.
 #[derive(Debug)]
 pub(crate) struct Socket {
     stream: Async<TcpStream>,
-    /// Whether the last read took all there was.
+    /// Whether the last read drained the socket.
     is_empty: bool,
     look: Look,
 }
 
-/// Makes a socket ask the system at its next read, whatever it remembers.
+/// A handle that forces a socket's next read to make the system call, even if it was drained.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Look(Arc<AtomicBool>);
 
 impl Look {
-    /// Asks for it.
+    /// Forces the next read.
     pub(crate) fn ask(&self) {
         self.0.store(true, Relaxed);
     }
 }
 
 impl Socket {
-    /// Takes over a socket.
+    /// Wraps a socket.
     pub(crate) fn new(stream: Async<TcpStream>) -> Self {
         Self { stream, is_empty: false, look: Look::default() }
     }
 
-    /// Returns what makes it ask the system.
+    /// Returns the handle that forces a read.
     pub(crate) fn look(&self) -> Look {
         self.look.clone()
     }
@@ -76,10 +76,10 @@ impl AsyncRead for Socket {
                 ready!(self.stream.poll_readable(cx))?;
             }
             match io::Read::read(&mut self.stream.get_ref(), buf) {
-                // Asked again once the system has something new.
+                // Retry when the socket becomes readable.
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => self.is_empty = true,
                 Ok(n) => {
-                    // The end (0) stays the end, and a full buffer says nothing.
+                    // EOF must be returned again, and after a full buffer more data may be waiting.
                     self.is_empty = 0 < n && n < buf.len();
                     return Poll::Ready(Ok(n));
                 }
@@ -122,16 +122,16 @@ impl AsyncWrite for Socket {
 #[derive(Debug)]
 pub(crate) struct Wire<S> {
     stream: S,
-    /// Whether several buffers are written at once. If not, hyper copies what it sends together.
+    /// Whether vectored writes are efficient. If not, hyper copies its output into one buffer.
     is_vectored: bool,
-    /// Follows the requests that a server reads.
+    /// Tracks request boundaries on a server connection.
     lines: Lines,
-    /// What was read, and grew beyond hyper's room.
+    /// Input that no longer fitted into hyper's buffer after escaping.
     rest: Vec<u8>,
 }
 
 impl<S> Wire<S> {
-    /// Wraps a stream that writes several buffers as well as one: large bodies are not copied.
+    /// Wraps a stream with efficient vectored writes, so that large bodies are not copied.
     pub(crate) fn vectored(stream: S) -> Self {
         Self { stream, is_vectored: true, lines: Lines::Lost, rest: Vec::new() }
     }
@@ -141,7 +141,7 @@ impl<S> Wire<S> {
         Self { stream, is_vectored: false, lines: Lines::Lost, rest: Vec::new() }
     }
 
-    /// Takes targets as clients write them, from now on.
+    /// Enables the escaping of request targets.
     pub(crate) fn of_clients(self) -> Self {
         Self { lines: Lines::Next, ..self }
     }

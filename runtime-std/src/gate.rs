@@ -1,10 +1,10 @@
-//! The gate between the network and tiny_http.
+//! The HTTP front end, which shields tiny_http from the network.
 //!
-//! tiny_http knows no timeouts and no limits, and its accept thread dies when files run out. So it
-//! never meets a client: the gate owns the listeners, reads each request whole under deadlines and
-//! limits, and only then passes it on, built anew, over one of a few inner connections that were
-//! made before the first client came. A request that has a body is answered by the connection's
-//! own thread. Slow clients cost a small thread each and nothing else.
+//! tiny_http has no timeouts or limits, and its accept thread dies when file descriptors run out.
+//! It therefore never sees a client. The front end owns the listeners and reads each request
+//! completely, under deadlines and limits. It then serializes the request again and forwards it
+//! over one of a few inner connections, which are opened at startup. A request with a body is
+//! served on the connection's own thread. A slow client costs one small thread and nothing else.
 
 use std::{
     collections::BTreeMap,
@@ -37,13 +37,13 @@ use crate::{
     serve::{STACK, Server},
 };
 
-/// The least that is read at once.
+/// The minimum size of a read.
 const FILL: usize = 4096;
 
-/// How long a new client waits for the room of one that gives way.
+/// How long a new client waits for an evicted connection to close.
 const ROOM_WAIT: Duration = Duration::from_secs(1);
 
-/// The gate, shared by the threads of listeners and connections.
+/// The HTTP front end, shared by the listener and connection threads.
 pub(crate) struct Gate {
     inner: Inner,
     server: Arc<Server>,
@@ -71,7 +71,7 @@ struct Connection {
 }
 
 impl Connection {
-    /// Says what it is at. What has arrived and was not read yet begins a request.
+    /// Returns the connection's state for eviction. Unread input counts as a request.
     fn place(&self) -> Place {
         match self.place {
             Place::Idle(_) if has_arrived(&self.stream) => Place::Busy,
@@ -82,11 +82,11 @@ impl Connection {
 
 /// Why a connection ends.
 enum End {
-    /// The client is gone or too slow for an answer.
+    /// The client has disconnected or is too slow to get a response.
     Gone,
-    /// It is told this first.
+    /// The client is sent this error first.
     Refused(Refusal),
-    /// It is told that its body is too large.
+    /// The client is first sent the error that its body is too large.
     TooLarge,
 }
 
@@ -103,7 +103,7 @@ impl From<Refusal> for End {
 }
 
 impl Gate {
-    /// Makes a gate that lets so many connections in at once.
+    /// Creates a front end that allows `connections_max` concurrent connections.
     pub(crate) fn new(
         inner: Inner,
         server: Arc<Server>,
@@ -123,18 +123,18 @@ impl Gate {
         thread::Builder::new().name("accept".into()).stack_size(STACK).spawn(accept).map(drop)
     }
 
-    /// Stops accepting and has connections end after the request they are at.
+    /// Stops accepting, and closes each connection after its current request.
     pub(crate) fn close(&self) {
         let mut open = self.connections();
         open.is_closing = true;
         let is_idle = |c: &&Connection| matches!(c.place, Place::Idle(_));
         for connection in open.connections.values().filter(is_idle) {
-            // What has arrived can still be read and is answered.
+            // A request that has already arrived can still be read and is served.
             connection.stream.shutdown(Shutdown::Read).ok();
         }
     }
 
-    /// Tells whether no connection is open.
+    /// Returns whether no connection is open.
     pub(crate) fn is_empty(&self) -> bool {
         self.connections().connections.is_empty()
     }
@@ -158,7 +158,7 @@ impl Gate {
                 Ok((stream, _)) => self.admit(Arc::new(stream)),
                 Err(e) if e.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(_) => {
-                    // No files or memory: one who is idle may free some.
+                    // Out of file descriptors or memory: evicting an idle connection may free some.
                     self.complain();
                     self.dismiss_one(&mut self.connections());
                     thread::sleep(ACCEPT_PAUSE);
@@ -167,8 +167,8 @@ impl Gate {
         }
     }
 
-    /// Serves a connection on a thread of its own. At the limit another one gives way; if none can,
-    /// the new one is closed.
+    /// Serves a connection on its own thread. At the limit another connection is evicted; if none
+    /// can be, the new one is closed.
     fn admit(self: &Arc<Self>, stream: Arc<TcpStream>) {
         let mut open = self.connections();
         let is_full = |open: &mut Open| open.connections.len() >= self.connections_max;
@@ -198,7 +198,7 @@ impl Gate {
         }
     }
 
-    /// Has one connection give way. Tells whether there was one that could.
+    /// Evicts one connection, and returns whether there was a candidate.
     fn dismiss_one(&self, open: &mut Open) -> bool {
         let Open { connections, places, .. } = open;
         let look = |id| connections.get(&id).map(Connection::place);
@@ -214,7 +214,7 @@ impl Gate {
         self.room.notify_all();
     }
 
-    /// Tells the log about a refused connection, but not about each of a flood.
+    /// Logs a refused connection, at most once every ten seconds.
     fn complain(&self) {
         let mut open = self.connections();
         if open.complained.is_none_or(|at| at.elapsed() > Duration::from_secs(10)) {
@@ -224,7 +224,7 @@ impl Gate {
         }
     }
 
-    /// Notes what a connection is at, and returns whether it should end.
+    /// Records a connection's state, and returns whether the server is shutting down.
     fn enter(&self, id: u64, place: fn(time::Instant) -> Place) -> bool {
         let mut open = self.connections();
         let is_closing = open.is_closing;
@@ -235,7 +235,7 @@ impl Gate {
     }
 
     fn serve(&self, id: u64, stream: &TcpStream) {
-        // Only a hint to the system; answers arrive without it too.
+        // `TCP_NODELAY` is only an optimization, so errors are ignored.
         stream.set_nodelay(true).ok();
         let Some(line) = self.greet(id, stream) else { return };
         let mut client = Client { line, read: Vec::new(), deadline: Instant::now() };
@@ -266,7 +266,7 @@ impl Gate {
         }
     }
 
-    /// Agrees on TLS, where it is spoken.
+    /// Performs the TLS handshake, if TLS is configured.
     fn greet<'a>(&self, id: u64, stream: &'a TcpStream) -> Option<Line<'a>> {
         let mut line = Line::new(stream, Instant::now() + HEADER_WAIT);
         let Some(web) = self.server.web() else { return Some(line) };
@@ -289,7 +289,7 @@ impl Gate {
         Some(line)
     }
 
-    /// Takes one request through. Tells whether the connection stays open.
+    /// Serves one request. Returns whether the connection stays open.
     fn exchange(&self, id: u64, client: &mut Client<'_>) -> Result<bool, End> {
         client.deadline = Instant::now() + HEADER_WAIT;
         let head = client.head()?;
@@ -299,7 +299,7 @@ impl Gate {
         let body_max = match frame.with_head(|head| self.server.admit(head)) {
             Ok(body_max) => body_max,
             Err(response) => {
-                // A body that nobody wants is not waited for.
+                // Close the connection instead of reading the body of a rejected request.
                 frame.close |= frame.body != Body::Length(0);
                 client.respond(&response, frame.is_head, frame.close)?;
                 return Ok(!frame.close);
@@ -333,12 +333,12 @@ impl Gate {
         Ok(!frame.close)
     }
 
-    /// Writes what is left of an answer, a piece at a time. A client of old gets it as it is, and
-    /// knows the end by that of the connection.
+    /// Streams the rest of a response in chunks. An HTTP/1.0 client gets no chunked encoding, and
+    /// detects the end by the closing of the connection.
     fn go_on(&self, line: &mut Line<'_>, rest: &mut Rest, is_old: bool) -> io::Result<()> {
         let mut held = Share::new(self.budget.clone());
         let piece = if held.grow(ANSWER_PIECE_BYTES) { ANSWER_PIECE_BYTES } else { 4096 };
-        // The line before a chunk stands in front of it when its length is known.
+        // Space for the chunk-size line, which is filled in once the size is known.
         const ROOM: usize = 16;
         let mut out = Vec::with_capacity(piece + (8 << 10));
         loop {
@@ -357,7 +357,7 @@ impl Gate {
                 out.extend_from_slice(if goes_on { b"" } else { b"\r\n0\r\n\r\n" });
             }
             line.write_all(&out[begin..])?;
-            // Whatever was woken meanwhile on this core would wait for milliseconds.
+            // Otherwise, threads that were woken on this core would wait for milliseconds.
             thread::yield_now();
             if !goes_on {
                 return line.flush();
@@ -366,7 +366,7 @@ impl Gate {
     }
 }
 
-/// Takes a connection off the list, however its thread ends.
+/// Unregisters a connection when its thread ends, even after a panic.
 struct Leave<'a> {
     gate: &'a Gate,
     id: u64,
@@ -374,19 +374,19 @@ struct Leave<'a> {
 
 impl Drop for Leave<'_> {
     fn drop(&mut self) {
-        // What nobody took, since the answer did not get that far.
+        // Discard a streamed response that was never picked up because the request failed.
         drop(self.gate.server.take_long(self.id));
         self.gate.leave(self.id);
     }
 }
 
-/// Tells whether something has arrived that nobody has read yet. Does not wait for it.
+/// Returns whether the socket has unread data, without blocking.
 fn has_arrived(stream: &TcpStream) -> bool {
     let look = RecvFlags::PEEK | RecvFlags::DONTWAIT;
     recv(stream, &mut [0; 1], look).is_ok_and(|(n, _)| n > 0)
 }
 
-/// What was read of a request, of which more must come.
+/// Checks a read in the middle of a request, where EOF and timeouts end the connection.
 fn some(read: io::Result<usize>) -> Result<usize, End> {
     match read {
         Ok(0) => Err(End::Gone),
@@ -407,13 +407,13 @@ struct Client<'a> {
 }
 
 impl Client<'_> {
-    /// Waits for a request, at the latest until the deadline.
+    /// Waits for a request until the deadline.
     fn wait(&mut self) -> io::Result<()> {
         self.line.set_due(self.deadline);
         self.line.wait()
     }
 
-    /// Reads what has arrived, at the latest by the deadline. 0 is the end of the stream.
+    /// Reads available data, waiting until the deadline at most. Returns 0 at EOF.
     fn fill(&mut self) -> io::Result<usize> {
         self.line.set_due(self.deadline);
         let used = self.read.len();
@@ -423,7 +423,7 @@ impl Client<'_> {
         n
     }
 
-    /// Reads more of a request, which must come.
+    /// Reads more of an incomplete request; EOF is an error.
     fn need(&mut self) -> Result<(), End> {
         let read = self.fill();
         some(read).map(drop)
@@ -467,7 +467,7 @@ impl Client<'_> {
                         return Err(End::Refused((400, "malformed chunk")));
                     }
                 }
-                // Trailers mean nothing here.
+                // Trailers are ignored.
                 let mut bytes = 0;
                 loop {
                     let line = self.line()?;
@@ -484,7 +484,7 @@ impl Client<'_> {
         Ok(body)
     }
 
-    /// Asks for the body if the client waits for that.
+    /// Sends `100 Continue` if the client waits for it.
     fn invite(&mut self, frame: &Frame) -> io::Result<()> {
         if frame.expects && self.read.is_empty() {
             self.line.set_due(Instant::now() + HEADER_WAIT);
@@ -500,7 +500,7 @@ impl Client<'_> {
         out.extend_from_slice(&self.read[..arrived]);
         self.read.drain(..arrived);
         loop {
-            // Memory is taken as bytes arrive, not as they are announced.
+            // Charge the budget for received bytes, not for announced ones.
             if !held.grow(arrived) {
                 return Err(End::Refused((503, "too many large requests")));
             }
@@ -508,7 +508,8 @@ impl Client<'_> {
             if used == end {
                 return Ok(());
             }
-            // Room for a few times of that: who sends little costs little.
+            // Grow in proportion to the received bytes, so that a client who sends little costs
+            // little.
             out.resize(end.min(used + FILL.max(4 * used)), 0);
             self.line.set_due(self.deadline);
             let read = self.line.read(&mut out[used..]);
@@ -517,7 +518,7 @@ impl Client<'_> {
         }
     }
 
-    /// Takes a line of a chunked body, without its end.
+    /// Reads a line of a chunked body, without its CRLF.
     fn line(&mut self) -> Result<Vec<u8>, End> {
         loop {
             if let Some(end) = self.read.iter().position(|&b| b == b'\n') {
@@ -542,7 +543,7 @@ impl Client<'_> {
         self.respond(&Response { status, headers, body, ..Response::default() }, false, true)
     }
 
-    /// Answers what never gets to tiny_http.
+    /// Writes a response directly, bypassing tiny_http.
     fn respond(&mut self, response: &Response, is_head: bool, close: bool) -> io::Result<()> {
         let status = StatusCode(response.status);
         let mut out = format!("HTTP/1.1 {} {}\r\n", status.0, status.default_reason_phrase());
@@ -561,8 +562,8 @@ impl Client<'_> {
         self.line.flush()
     }
 
-    /// Ends a connection so that the client sees the answer: closing a socket with unread bytes
-    /// would break it off.
+    /// Drains and closes the connection. Closing a socket with unread data sends RST, which could
+    /// discard the response.
     fn hang_up(mut self) {
         self.line.end();
         self.deadline = Instant::now() + REFUSED_BODY_WAIT;
@@ -572,7 +573,7 @@ impl Client<'_> {
     }
 }
 
-/// Checks that a body may have so many bytes more.
+/// Checks that `more` bytes fit into the remaining body limit.
 fn bounded(room: usize, more: u64) -> Result<usize, End> {
     usize::try_from(more).ok().filter(|more| *more <= room).ok_or(End::TooLarge)
 }
@@ -588,7 +589,7 @@ mod tests {
     use super::*;
     use crate::{inner::INNER_MAX, node::Mailbox};
 
-    /// Starts a gate before a site whose node is gone, and returns where it listens.
+    /// Starts a front end without a node, and returns it with its address.
     fn start(connections_max: usize) -> (Arc<Gate>, std::net::SocketAddr) {
         let log = Log { level: Level::Error, format: Format::Logfmt };
         let external = ExternalUrl { text: "http://x".into(), route_prefix: "/".into() };
@@ -603,7 +604,7 @@ mod tests {
         (gate, address)
     }
 
-    /// Sends bytes, ends the stream, and returns all that comes back.
+    /// Sends bytes, shuts down the write side, and returns everything received.
     fn send(address: std::net::SocketAddr, bytes: &[u8]) -> String {
         let mut stream = TcpStream::connect(address).expect("accepted");
         stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a time");
@@ -643,7 +644,7 @@ mod tests {
         let mut draw = 1u64;
         for round in 0..400 {
             let mut bytes = odd[round % odd.len()].as_bytes().to_vec();
-            // The first rounds send them as they are, the others with a few bytes changed.
+            // The first rounds send the requests unchanged, later ones with a few mutated bytes.
             for _ in 0..round / 100 {
                 draw = draw.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
                 let at = (draw >> 33) as usize % bytes.len();

@@ -1,5 +1,5 @@
-//! Gossip: one socket for packets, one listener, and the streams, all served by one thread that
-//! polls. Without a cluster none of it exists.
+//! Gossip I/O: a UDP socket, a TCP listener and the streams, all served by one polling thread. None
+//! of them exist without clustering.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -32,30 +32,30 @@ use crate::{
     stream::{News, Stream},
 };
 
-/// The stack of the thread: no deep calls, and its buffer is elsewhere.
+/// The thread's stack size: it makes no deep calls, and its buffer is on the heap.
 const STACK: usize = 64 << 10;
 
-/// The same with TLS, whose handshakes have deep calls.
+/// The stack size with TLS, whose handshakes make deep calls.
 const TLS_STACK: usize = 256 << 10;
 
-/// Bytes that one read takes at most. No packet is longer.
+/// The read buffer size, which is enough for any UDP packet.
 const READ_BYTES: usize = 64 << 10;
 
-/// Packets that are read before others get their turn.
+/// The maximum number of packets read before the other sockets are served.
 const PACKETS_AT_ONCE: usize = 256;
 
-/// Streams open at once, those that only linger included. Further ones of peers are closed. With
-/// TLS those that carry packets come on top.
+/// The maximum number of open streams, including lingering ones. Further inbound streams are
+/// closed. With TLS, the streams that carry packets are added to this limit.
 const STREAMS_MAX: usize = GOSSIP_STREAMS_MAX + GOSSIP_BULK_STREAMS_MAX + GOSSIP_DIALS_MAX + 64;
 
-/// The owner's end of gossip. Nothing here waits.
+/// The event loop's handle to the gossip thread. No method blocks.
 pub(crate) struct Gossip {
     udp: Option<UdpSocket>,
     is_v6: bool,
     orders: Arc<Orders>,
 }
 
-/// Where the owner leaves what the thread is to do.
+/// Commands from the event loop to the gossip thread.
 struct Orders {
     commands: Mutex<VecDeque<(StreamId, StreamCommand)>>,
     bell: OwnedFd,
@@ -102,21 +102,21 @@ impl Gossip {
         Ok(gossip)
     }
 
-    /// Sends a packet, or drops it when the system has no room.
+    /// Sends a packet, or drops it if the socket buffer is full.
     pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) {
         let Some(udp) = &self.udp else { return };
         udp.send_to(bytes, named_by(self.is_v6, to)).ok();
     }
 
-    /// Has something done with a stream.
+    /// Queues a stream command.
     pub(crate) fn command(&self, id: StreamId, command: StreamCommand) {
         self.orders.commands().push_back((id, command));
-        // It can only fail when it rings already.
+        // The write can only fail if the eventfd is already signalled.
         rustix::io::write(&self.orders.bell, &1_u64.to_ne_bytes()).ok();
     }
 }
 
-/// Looks a host up; may wait. An address stands for itself.
+/// Resolves a host name, which may block. An IP address resolves to itself.
 pub(crate) fn resolve(id: ResolveId, host: &str) -> Input {
     resolved(id, (host, 0).to_socket_addrs().map(Iterator::collect))
 }
@@ -134,7 +134,7 @@ struct Thread {
     streams: BTreeMap<StreamId, Stream>,
     /// How many streams peers have opened so far.
     accepted: u64,
-    /// Until when nobody is accepted, because files ran out.
+    /// The end of the pause in accepting after file descriptors ran out.
     pause: Option<Instant>,
     buffer: Vec<u8>,
 }
@@ -147,7 +147,7 @@ impl Thread {
                 let mut count = [0; 8];
                 rustix::io::read(&self.orders.bell, &mut count).ok();
             }
-            // Also without the bell: nothing waits for the next turn.
+            // Take commands even without a wakeup, so that none waits for the next iteration.
             let commands = std::mem::take(&mut *self.orders.commands());
             commands.into_iter().for_each(|(id, command)| self.obey(id, command));
             if ready.udp {
@@ -164,7 +164,7 @@ impl Thread {
         }
     }
 
-    /// Sleeps until something can be done.
+    /// Blocks until a socket is ready or a deadline passes.
     fn wait(&mut self) -> Ready {
         let now = Instant::now();
         self.pause = self.pause.filter(|&until| until > now);
@@ -184,7 +184,7 @@ impl Thread {
         let has_packets = packets.is_some();
         fds.extend(door.into_iter().chain(packets));
         if poll(&mut fds, within.as_ref()).is_err() {
-            // A signal, or no memory for a moment: look again.
+            // Interrupted by a signal, or temporarily out of memory: poll again.
             return Ready::default();
         }
         let mut flags = fds.iter().map(PollFd::revents);
@@ -224,14 +224,14 @@ impl Thread {
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => {}
             Err(e) if e.kind() == io::ErrorKind::ConnectionAborted => {}
             Err(_) => {
-                // No files or memory: others may free some.
+                // Out of file descriptors or memory: pause until some are freed.
                 self.log.write(&Event::ConnectionsLimited { limit: self.streams_max as u64 });
                 self.pause = Some(Instant::now() + ACCEPT_PAUSE);
             }
         }
     }
 
-    /// Does what the node wants with a stream.
+    /// Executes a stream command of the node.
     fn obey(&mut self, id: StreamId, command: StreamCommand) {
         match command {
             StreamCommand::Open { to } => match Stream::connect(to, self.tls.as_ref()) {
@@ -252,7 +252,8 @@ impl Thread {
         }
     }
 
-    /// Does what a stream's socket is ready for. Waits while the owner is busy, and so do peers.
+    /// Serves a ready stream. Blocks while the event loop's queue is full, which applies
+    /// backpressure to peers.
     fn serve(&mut self, id: StreamId, flags: PollFlags) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let is_wanted = stream.ends().is_none();
@@ -276,7 +277,7 @@ impl Thread {
         self.streams.remove(&id);
     }
 
-    /// Tells the node about a stream that it has not closed.
+    /// Reports a stream event to the node, unless the node has closed the stream.
     fn tell(&self, id: StreamId, event: StreamEvent) {
         if self.streams.get(&id).is_none_or(|stream| stream.ends().is_none()) {
             self.mailbox.push(Input::Stream(id, event));
@@ -284,7 +285,7 @@ impl Thread {
     }
 }
 
-/// What the sockets are ready for.
+/// The result of one `poll` call.
 #[derive(Default)]
 struct Ready {
     bell: bool,
@@ -341,7 +342,7 @@ mod tests {
         peer.write_all(b"question").expect("open");
         let Input::Stream(_, StreamEvent::Data(bytes)) = next(&inbox) else { panic!("no data") };
         assert_eq!(bytes, b"question");
-        // More than a socket takes at once, and what the peer still says disturbs nobody.
+        // Write more than the socket buffer holds. Input after the close must be ignored.
         gossip.command(id, StreamCommand::Write(vec![7; 8 << 20]));
         gossip.command(id, StreamCommand::Write(b"end".to_vec()));
         gossip.command(id, StreamCommand::Close);

@@ -1,8 +1,8 @@
-//! The inner connections: from the gate to tiny_http, within the process.
+//! The in-process connections from the front end to tiny_http.
 //!
-//! They are Unix sockets in a private directory that is gone before the first client comes, so
-//! nobody else can ever connect, and tiny_http never accepts again. Neither side closes them: what
-//! could make tiny_http hang up, such as a head it cannot read, does not pass the gate.
+//! They are Unix sockets in a private directory that is removed before the first client arrives, so
+//! nobody else can connect and tiny_http never accepts again. Neither side closes them: the front
+//! end rejects everything that could make tiny_http do so, such as a malformed head.
 
 use std::{
     env, fs,
@@ -28,17 +28,17 @@ use tiny_http::{Response, Server};
 
 use crate::{line::Line, serve::Long};
 
-/// Requests that are answered at once; further ones wait. Enough to keep the cores of a small host
-/// busy while some requests wait for the node.
+/// The number of requests served concurrently; further ones wait. This is enough to keep the cores
+/// of a small host busy while some requests wait for the node.
 pub(crate) const INNER_MAX: usize = 8;
 
 /// How long a request waits for an inner connection.
 const TURN_WAIT: Duration = Duration::from_secs(30);
 
-/// The longest a streamed answer may keep an inner connection from others.
+/// How long a streamed response may occupy an inner connection.
 const STREAM_WAIT: Duration = Duration::from_secs(60);
 
-/// The inner connections that nobody uses at the moment.
+/// The pool of idle inner connections.
 pub(crate) struct Inner {
     free: Mutex<Vec<UnixStream>>,
     back: Condvar,
@@ -50,7 +50,7 @@ impl Inner {
         let directory = private_directory(places)?;
         let path = directory.join("s");
         let made = connect(&path);
-        // Best effort: an empty directory that only we may enter harms nobody.
+        // Best effort: a leftover empty directory with mode 0700 is harmless.
         fs::remove_file(&path).ok();
         fs::remove_dir(&directory).ok();
         let (free, server) = made?;
@@ -63,7 +63,7 @@ impl Inner {
         self.free.lock().unwrap_or_else(PoisonError::into_inner).len()
     }
 
-    /// Takes a free connection; `None` when none came free in time.
+    /// Takes an idle connection. Returns `None` if none becomes available in time.
     pub(crate) fn take(&self) -> Option<Taken<'_>> {
         let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
         let waited = self.back.wait_timeout_while(free, TURN_WAIT, |free| free.is_empty());
@@ -75,7 +75,7 @@ impl Inner {
 fn private_directory(places: &[&Path]) -> io::Result<PathBuf> {
     let temporary = env::temp_dir();
     let mut last = io::Error::other("no writable location for a temporary directory");
-    // Nobody can be there first if the name cannot be guessed.
+    // An unpredictable name keeps other users from creating the directory first.
     let [a, b, c, d, ..] = clock::seed()?;
     let name = format!(".campana-{a:02x}{b:02x}{c:02x}{d:02x}");
     for place in places.iter().copied().chain([&*temporary]) {
@@ -90,8 +90,8 @@ fn private_directory(places: &[&Path]) -> io::Result<PathBuf> {
     Err(last)
 }
 
-/// Starts the server and makes the connections, one after the other: tiny_http may put several
-/// that come at once behind one thread, which serves the first of them for ever.
+/// Starts the server and opens the connections one at a time. tiny_http may queue simultaneous
+/// connections behind one thread, which then serves only the first of them.
 fn connect(path: &Path) -> io::Result<(Vec<UnixStream>, Server)> {
     let listener = UnixListener::bind(path)?;
     let server = Server::from_listener(listener, None).map_err(io::Error::other)?;
@@ -105,8 +105,8 @@ fn connect(path: &Path) -> io::Result<(Vec<UnixStream>, Server)> {
     Ok((free?, server))
 }
 
-/// Sends a request over a connection, so that it is known to be taken in before clients can use up
-/// the process's files.
+/// Sends a request over a connection, to make sure that tiny_http has accepted it before clients
+/// can exhaust the file descriptors.
 fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
     stream.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")?;
     let late =
@@ -117,23 +117,24 @@ fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
     Ok(())
 }
 
-/// One inner connection in use. It goes back when its answer was read to the end.
+/// An inner connection in use. It returns to the pool once its response has been read completely.
 pub(crate) struct Taken<'a> {
     inner: &'a Inner,
     stream: Option<UnixStream>,
 }
 
 impl Taken<'_> {
-    /// Sends a request of a connection that has no body.
+    /// Forwards a request without a body from the client connection `id`.
     pub(crate) fn send(&mut self, frame: &Frame, id: u64) -> io::Result<()> {
         let mut head = frame.head.clone();
         head.extend_from_slice(format!("{TICKET}: {id}\r\n\r\n").as_bytes());
         self.stream.as_mut().expect("held until the answer was read").write_all(&head)
     }
 
-    /// Passes the answer on. One that fits into the budget frees the connection first, so that a
-    /// client who reads slowly holds up nobody. Returns what `long` does when the answer is there:
-    /// what is left of one that goes on, for the caller to send.
+    /// Relays the response to the client. A response that fits into the budget is buffered and the
+    /// connection released first, so that a slow reader blocks nobody. `streaming` is called once
+    /// the response has arrived. Its result, the rest of a streamed response, is returned for the
+    /// caller to send.
     pub(crate) fn relay(
         mut self,
         client: &mut Line<'_>,
@@ -161,14 +162,14 @@ impl Taken<'_> {
         if result.is_ok() {
             result = io::copy(&mut source, client).and_then(|_| client.flush());
         }
-        // What a client left behind is not the next one's.
+        // Discard the unsent rest, so that it does not reach the next client.
         io::copy(&mut source, &mut io::sink())?;
         self.give_back(source.into_inner());
         result.map(|()| long)
     }
 
-    /// Passes on what `answer` makes, as [`relay`](Self::relay) does. This connection is only held
-    /// meanwhile: it stands for the turn of one request among those that are answered at once.
+    /// Relays the response that `respond` generates, like [`relay`](Self::relay). The connection
+    /// carries no data here: holding it only enforces the limit on concurrent requests.
     pub(crate) fn hold(
         mut self,
         client: &mut Line<'_>,
@@ -195,7 +196,7 @@ impl Taken<'_> {
     }
 }
 
-/// Reads up to the end of an answer's head, and what came along of its body.
+/// Reads a response head. Also returns the body bytes that were read with it.
 fn read_head(stream: &mut UnixStream) -> io::Result<(Vec<u8>, Vec<u8>)> {
     let mut bytes = vec![0; 4096];
     let mut used = 0;
@@ -215,8 +216,8 @@ fn read_head(stream: &mut UnixStream) -> io::Result<(Vec<u8>, Vec<u8>)> {
     }
 }
 
-/// Turns tiny_http's head into the client's, and tells how long the body is. Of an answer that goes
-/// on that is the first chunk, whose line is written too.
+/// Rewrites tiny_http's response head for the client, and returns it with the body length. For a
+/// streamed response that body is the first chunk, and its chunk-size line is appended.
 fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
     let mut out = Vec::with_capacity(head.len() + 64);
     let mut length = 0;
@@ -249,7 +250,7 @@ fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
     (out, if is_empty || frame.is_head { 0 } else { length })
 }
 
-/// The bytes that bodies of requests and answers take in the gate, together.
+/// The total bytes of request and response bodies buffered in the front end.
 #[derive(Debug, Default)]
 pub(crate) struct Budget(AtomicUsize);
 
@@ -261,12 +262,12 @@ pub(crate) struct Share {
 }
 
 impl Share {
-    /// Makes a share of nothing.
+    /// Creates an empty share.
     pub(crate) fn new(budget: Arc<Budget>) -> Self {
         Self { budget, bytes: 0 }
     }
 
-    /// Takes more bytes; `false` if there are too few left.
+    /// Reserves more bytes. Returns `false` if the budget has too few left.
     pub(crate) fn grow(&mut self, bytes: usize) -> bool {
         let fits = |used: usize| Some(used + bytes).filter(|sum| *sum <= BODIES_BYTES_MAX);
         let has = self.budget.0.fetch_update(Relaxed, Relaxed, fits).is_ok();

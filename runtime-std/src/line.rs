@@ -1,4 +1,4 @@
-//! A client's connection, plain or under TLS, whose every read and write ends in time.
+//! A client connection, plain or TLS, with a deadline on every read and write.
 
 use std::{
     io::{self, Read, Write},
@@ -17,12 +17,12 @@ pub(crate) struct Line<'a> {
 }
 
 impl<'a> Line<'a> {
-    /// Makes a plain connection of a socket; nothing is read or written after `due`.
+    /// Wraps a socket without TLS. Reads and writes fail after `due`.
     pub(crate) fn new(stream: &'a TcpStream, due: Instant) -> Self {
         Self { socket: Timed { stream, due }, tls: None }
     }
 
-    /// Agrees on TLS.
+    /// Performs the TLS handshake.
     pub(crate) fn secure(&mut self, settings: Arc<ServerConfig>) -> io::Result<()> {
         let mut tls = ServerConnection::new(settings).map_err(io::Error::other)?;
         while tls.is_handshaking() {
@@ -32,13 +32,13 @@ impl<'a> Line<'a> {
         Ok(())
     }
 
-    /// Sets when reading and writing is over.
+    /// Sets the deadline for reads and writes.
     pub(crate) fn set_due(&mut self, due: Instant) {
         self.socket.due = due;
     }
 
-    /// Waits until something has arrived, and leaves it there: as long as nobody has begun to read,
-    /// whoever looks at the socket sees it too.
+    /// Waits for input without consuming it, so that other threads that peek at the socket still
+    /// see it.
     pub(crate) fn wait(&mut self) -> io::Result<()> {
         if let Some(tls) = &mut self.tls {
             let state = tls.process_new_packets().map_err(io::Error::other)?;
@@ -49,7 +49,7 @@ impl<'a> Line<'a> {
         self.peek().map(drop)
     }
 
-    /// Returns the first byte that the client sends, and leaves it there.
+    /// Returns the next byte from the socket without consuming it.
     pub(crate) fn peek(&mut self) -> io::Result<u8> {
         self.socket.limit_read()?;
         let mut first = [0];
@@ -59,7 +59,7 @@ impl<'a> Line<'a> {
         }
     }
 
-    /// Tells the client that nothing more comes.
+    /// Sends the TLS `close_notify`, if any, and shuts down the write side.
     pub(crate) fn end(&mut self) {
         if let Some(tls) = &mut self.tls {
             tls.send_close_notify();
@@ -94,7 +94,7 @@ impl Write for Line<'_> {
     }
 }
 
-/// A socket that gives up in time, also on clients that stop reading.
+/// A socket with a deadline. Writes also time out if the client stops reading.
 struct Timed<'a> {
     stream: &'a TcpStream,
     due: Instant,

@@ -1,5 +1,5 @@
-//! The small runtime of campana: threads, tiny_http and ureq, for constrained hosts. Puts the
-//! pieces together and ends in order.
+//! The small runtime of campana for constrained hosts, on threads, tiny_http and ureq: startup,
+//! wiring and graceful shutdown.
 
 mod gate;
 mod gossip;
@@ -42,21 +42,20 @@ use crate::{
     serve::Server,
 };
 
-/// The stack of a thread that computes: parsing nests within limits, and what is not touched
-/// costs nothing.
+/// The stack size of a compute thread. Parser nesting is bounded, and untouched pages cost nothing.
 const COMPUTE_STACK: usize = 2 << 20;
 
-/// The stack of a thread that waits for a receiver; gzip needs most of it, then a TLS handshake.
+/// The stack size of a sender thread. gzip needs the most, followed by the TLS handshake.
 const SENDER_STACK: usize = 1 << 20;
 
-/// The stack of a thread that waits for a disk.
+/// The stack size of a disk I/O thread.
 const DISK_STACK: usize = 128 << 10;
 
 fn main() -> ExitCode {
     start::main(false, serve)
 }
 
-/// Serves until a signal, and ends. The error is what kept it from starting.
+/// Serves until a shutdown signal. The error is the reason why startup failed.
 fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, listeners, .. } = started;
     let _lock = started.lock;
@@ -116,7 +115,7 @@ fn serve(started: Started) -> Result<(), Event> {
     Ok(())
 }
 
-/// Returns the listeners to shut at the end. Those handed over go on without this process.
+/// Returns the listeners to shut down on exit. Sockets inherited from systemd outlive this process.
 fn own_listeners(
     options: &Options,
     listeners: &[(TcpListener, String)],
@@ -131,13 +130,13 @@ fn writer(options: &Options, mailbox: Mailbox) -> Result<Writer, Event> {
     Writer::start(&options.storage_path, done).map_err(|e| unfit("threads", &e))
 }
 
-/// Makes a pool for what waits for others. While they are quick, a few threads serve them all;
-/// whatever hangs keeps a thread to itself.
+/// Creates a pool for blocking I/O. A few threads serve all jobs while they are fast; a job that
+/// hangs gets a thread of its own.
 fn waiting(name: &'static str, cores: usize, stack: usize) -> Result<Pool, Event> {
     Pool::patient(name, cores.max(2) * 2, SENDERS_MAX, stack).map_err(|e| unfit("threads", &e))
 }
 
-/// How many clients may be connected: what is free of the files, in part.
+/// Returns the connection limit, which is a share of the free file descriptors.
 fn connections_max(files_max: usize) -> usize {
     let used = process::files_open().unwrap_or(64);
     let share = files_max.saturating_sub(used).saturating_mul(CONNECTIONS_SHARE) / 100;

@@ -1,4 +1,4 @@
-//! The owner of the node: one thread that takes inputs, runs turns and starts what they ask for.
+//! The event loop: one thread that owns the node, feeds it inputs and executes its outputs.
 
 use std::{
     cell::RefCell,
@@ -38,64 +38,65 @@ use crate::{
     gossip::{self, Gossip},
 };
 
-/// How often the owner looks whether the last requests were answered, at the end.
+/// How often the event loop checks at shutdown whether the last requests have completed.
 const DRAIN_PACE: Duration = Duration::from_millis(10);
 
-/// What the owner is told.
+/// A message to the event loop.
 pub(crate) enum Message {
-    /// Something happened.
+    /// An I/O result, input from a peer, or a signal.
     Input(Input),
-    /// A request wants a change.
+    /// An API call that changes state.
     Call(Call, SyncSender<Reply>),
-    /// A reader wants the state after every change that was asked for before.
+    /// A request for a snapshot that includes all changes queued before it.
     View(SyncSender<Arc<View>>),
 }
 
-/// The queue before the owner. Whoever finds it full waits; the owner itself never sends.
+/// The input queue of the event loop. Senders block while it is full; the event loop itself never
+/// sends.
 #[derive(Clone)]
 pub(crate) struct Mailbox {
     sender: SyncSender<Message>,
     dropped: Arc<AtomicU64>,
-    /// Whether the owner wants to know of each request that was answered.
+    /// Whether tracing is on, so that the node needs to know of each served request.
     pub(crate) is_traced: Arc<AtomicBool>,
 }
 
-/// The request's own time limit passed.
+/// The request's timeout expired.
 #[derive(Debug)]
 pub(crate) struct Late;
 
 impl Mailbox {
-    /// Makes an empty queue and its owner's end.
+    /// Creates an empty queue and its receiving end.
     pub(crate) fn new() -> (Self, Receiver<Message>) {
         let (sender, receiver) = sync_channel(MAILBOX_MAX);
         (Self { sender, dropped: Arc::default(), is_traced: Arc::default() }, receiver)
     }
 
-    /// Tells the owner what happened. Without an owner nobody wants to know.
+    /// Queues an input. It is discarded if the event loop has exited.
     pub(crate) fn push(&self, input: Input) {
         self.sender.send(Message::Input(input)).ok();
     }
 
-    /// Tells the owner what happened, unless it has too much to do.
+    /// Queues an input, or drops it if the queue is full.
     pub(crate) fn offer(&self, input: Input) {
         if self.sender.try_send(Message::Input(input)).is_err() {
             self.dropped.fetch_add(1, Relaxed);
         }
     }
 
-    /// Returns how much of what was offered there was no room for.
+    /// Returns the number of inputs that were dropped because the queue was full.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Relaxed)
     }
 
-    /// Has a change made; `None` when the owner is gone.
+    /// Makes an API call. Returns `None` if the event loop has exited.
     pub(crate) fn call(&self, call: Call, within: Option<Duration>) -> Result<Option<Reply>, Late> {
         let (sender, receiver) = sync_channel(1);
         self.sender.send(Message::Call(call, sender)).ok();
         wait(&receiver, within)
     }
 
-    /// Asks for the state; `None` when the owner is gone.
+    /// Returns a snapshot of the state, or `None` if the event loop has exited.
     pub(crate) fn view(&self, within: Option<Duration>) -> Result<Option<Arc<View>>, Late> {
         let (sender, receiver) = sync_channel(1);
         self.sender.send(Message::View(sender)).ok();
@@ -112,17 +113,17 @@ fn wait<T>(receiver: &Receiver<T>, within: Option<Duration>) -> Result<Option<T>
     }
 }
 
-/// Where outputs are carried out.
+/// The resources that execute the node's outputs.
 pub(crate) struct Runtime {
-    /// Runs what computes.
+    /// Runs CPU-bound work.
     pub(crate) compute: Pool,
-    /// Runs what waits for disks.
+    /// Runs disk I/O.
     pub(crate) disk: Pool,
-    /// Runs what waits for receivers.
+    /// Runs requests to receivers.
     pub(crate) senders: Pool,
     pub(crate) client: Arc<Client>,
     pub(crate) mailer: Arc<Mailer>,
-    /// Talks to peers; `None` without a cluster.
+    /// The handle to the gossip thread; `None` without clustering.
     pub(crate) gossip: Option<Gossip>,
     pub(crate) mailbox: Mailbox,
     pub(crate) clock: Clock,
@@ -133,17 +134,17 @@ pub(crate) struct Runtime {
     pub(crate) storage: Arc<str>,
 }
 
-/// What waits for an answer.
+/// The operations in progress.
 #[derive(Default)]
 struct Open {
-    /// What was taken out of the queue and is not handled yet.
+    /// Messages that were taken from the queue and are not handled yet.
     lanes: Lanes<Message>,
     last_call: u64,
     calls: BTreeMap<CallId, SyncSender<Reply>>,
-    /// Exchanges under way, and whether they were given up.
+    /// The requests in flight to receivers, each with its cancellation flag.
     sends: BTreeMap<SendId, Arc<AtomicBool>>,
     views: Vec<SyncSender<Arc<View>>>,
-    /// How many computations are under way elsewhere.
+    /// The number of jobs running on compute threads.
     works: usize,
 }
 
@@ -158,7 +159,7 @@ impl Open {
     }
 }
 
-/// Runs the node on this thread until it has stopped and the last requests were answered.
+/// Runs the node on this thread until it has stopped and the last requests have completed.
 pub(crate) fn run(mut node: Node, inbox: &Receiver<Message>, runtime: &Runtime, gate: &Gate) {
     node.let_writes_overtake_syncs();
     let open = RefCell::new(Open::default());
@@ -173,7 +174,7 @@ pub(crate) fn run(mut node: Node, inbox: &Receiver<Message>, runtime: &Runtime, 
         if !readers.is_empty() {
             let view = node.view();
             for reader in readers {
-                // A reader that is gone needs no view.
+                // The reader may have disconnected.
                 reader.send(view.clone()).ok();
             }
         }
@@ -240,7 +241,7 @@ impl Execute for Acting<'_> {
             Output::Append(append) => self.runtime.journal.append(append),
             Output::Remove(name) => self.runtime.journal.remove(name),
             Output::Cancel(id) => {
-                // One that runs goes on to its end. The node knows what it gave up.
+                // A request that has started runs to completion; the node ignores its result.
                 if let Some(given_up) = open.sends.remove(&id) {
                     given_up.store(true, Relaxed);
                 }
@@ -267,7 +268,7 @@ impl Execute for Acting<'_> {
             }
             Output::Reply(id, reply) => {
                 if let Some(waiting) = open.calls.remove(&id) {
-                    // A client that is gone needs no reply.
+                    // The client may have disconnected.
                     waiting.send(reply).ok();
                 }
             }
@@ -320,13 +321,13 @@ impl Acting<'_> {
         self.send(open, id, move || mailer.deliver(dialogue, clock.until(at)));
     }
 
-    /// Does what waits for a disk.
+    /// Runs blocking disk I/O on the disk pool.
     fn on_disk(&self, work: impl FnOnce() -> Input + Send + 'static) {
         let mailbox = self.runtime.mailbox.clone();
         self.runtime.disk.run(move || mailbox.push(work()));
     }
 
-    /// Delivers something on a sender's thread, unless it is given up before its turn.
+    /// Runs a delivery on a sender thread, unless it is cancelled before it starts.
     fn send(
         &self,
         open: &mut Open,

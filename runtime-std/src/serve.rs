@@ -1,4 +1,4 @@
-//! Requests: from tiny_http to the site and back.
+//! Request handling: adapts between tiny_http and the core's [`Site`].
 
 use std::{
     collections::BTreeMap,
@@ -22,10 +22,10 @@ use tiny_http::{HTTPVersion, Header, Request, StatusCode};
 
 use crate::{inner::INNER_MAX, node::Mailbox};
 
-/// The stack of a thread that answers requests: decoding and looking up nest within limits.
+/// The stack size of a request thread. Nesting in decoding and queries is bounded.
 pub(crate) const STACK: usize = 1 << 20;
 
-/// Who answers requests.
+/// The request handler, shared by all threads.
 pub(crate) struct Server {
     site: Site,
     mailbox: Mailbox,
@@ -33,14 +33,14 @@ pub(crate) struct Server {
     log: Log,
     refusals: Refusals,
     web: Option<WebConfig>,
-    /// Answers that go on, each until the connection that asked takes it.
+    /// Streamed responses by connection id, until the connection picks them up.
     long: Mutex<BTreeMap<u64, Long>>,
 }
 
-/// An answer that goes on: the gate writes it, at the client's pace and past tiny_http, which would
-/// copy it four times.
+/// A streamed response. The front end writes it at the client's pace and bypasses tiny_http, which
+/// would copy it four times.
 pub(crate) struct Long {
-    /// What is left of it.
+    /// The part that is not generated yet.
     pub(crate) rest: Rest,
     response: Response,
     method: String,
@@ -48,7 +48,7 @@ pub(crate) struct Long {
 }
 
 impl Server {
-    /// Makes the server of a site. Without `web` everybody may use it.
+    /// Creates the handler for a site. Without `web` there is no authentication.
     pub(crate) fn new(site: Site, mailbox: Mailbox, log: Log, web: Option<WebConfig>) -> Self {
         let get_max = u32::try_from(site.get_max()).unwrap_or(u32::MAX);
         let traffic = Mutex::new(Traffic::new(get_max));
@@ -80,7 +80,7 @@ impl Server {
         Ok(())
     }
 
-    /// Returns who may use the web side, where a file says so.
+    /// Returns the TLS and authentication settings of `--web.config.file`, if any.
     pub(crate) fn web(&self) -> Option<&WebConfig> {
         self.web.as_ref()
     }
@@ -92,12 +92,13 @@ impl Server {
         }
     }
 
-    /// Decides by the head alone: how long the body may be, or what to respond without it.
+    /// Checks a request head. Returns the maximum body size, or the response to send without
+    /// reading the body.
     pub(crate) fn admit(&self, head: &Head<'_>) -> Result<usize, Response> {
         self.check(head).inspect_err(|response| self.refusals.observe(head, response))
     }
 
-    /// Logs that the body of a request turned out longer than it may be.
+    /// Logs that a request body exceeded its limit.
     pub(crate) fn observe_too_large(&self, head: &Head<'_>) {
         self.refusals.observe(head, &self.site.body_too_large());
     }
@@ -122,7 +123,7 @@ impl Server {
         }
     }
 
-    /// The response to a body that turned out longer than it may be.
+    /// Returns the response for a request body that exceeded its limit.
     pub(crate) fn too_large(&self) -> Response {
         self.dress(self.site.body_too_large())
     }
@@ -141,12 +142,12 @@ impl Server {
             }
             response
         };
-        // What goes wrong from here on is between the gate and the client.
+        // Errors from here on concern only the front end and the client.
         request.respond(assemble(response)).ok();
     }
 
-    /// Answers a request that has a body on the thread of its connection: within one process there
-    /// is no need to send it to another. tiny_http writes the answer all the same.
+    /// Serves a request with a body on its connection's thread, which avoids copying the body to
+    /// another thread. tiny_http still serializes the response.
     pub(crate) fn serve_here(&self, frame: &Frame, body: &[u8]) -> (Vec<u8>, Option<Long>) {
         let (response, long) = frame.with_head(|head| self.respond(head, body));
         let mut out = Vec::with_capacity(512);
@@ -181,12 +182,12 @@ impl Server {
         (self.dress(response), long)
     }
 
-    /// Takes what is left of the answer to a connection's request, if it goes on.
+    /// Takes the rest of a connection's response, if it is streamed.
     pub(crate) fn take_long(&self, ticket: u64) -> Option<Long> {
         self.long().remove(&ticket)
     }
 
-    /// Counts an answer that went on and has ended.
+    /// Records a finished streamed response in the HTTP metrics.
     pub(crate) fn finish(&self, long: &Long) {
         self.record(&long.response, &long.method, long.begun);
     }
@@ -245,12 +246,12 @@ fn assemble(response: Response) -> tiny_http::Response<Cursor<Vec<u8>>> {
     let status = StatusCode(response.status);
     let length = response.body.len();
     let body = Cursor::new(response.body);
-    // The gate knows the end of an answer by its length.
+    // The front end needs `Content-Length` to find the end of a response.
     tiny_http::Response::new(status, headers, body, Some(length), None)
         .with_chunked_threshold(usize::MAX)
 }
 
-/// Lets the request out when it is done or its computation panicked.
+/// Counts a request as in flight until it completes or panics.
 struct Entered<'a> {
     server: &'a Server,
     method: &'a str,

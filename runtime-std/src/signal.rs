@@ -1,4 +1,4 @@
-//! Signals: SIGTERM and SIGINT end the process, SIGHUP reloads.
+//! Signal handling: SIGTERM and SIGINT shut down, SIGHUP reloads.
 
 use std::{io, process, thread};
 
@@ -14,12 +14,12 @@ use signal_hook::{
 
 use crate::node::Mailbox;
 
-/// Takes over the signals; from here on none of them ends the process by itself.
+/// Installs the handlers, so that these signals no longer terminate the process directly.
 pub(crate) fn take() -> io::Result<Signals> {
     Signals::new([SIGTERM, SIGINT, SIGHUP])
 }
 
-/// Starts passing signals on. `stop` ends accepting and asks connections to finish.
+/// Starts forwarding signals to the event loop. `stop` closes the listeners and drains connections.
 pub(crate) fn pass(
     mut signals: Signals,
     mailbox: Mailbox,
@@ -44,7 +44,7 @@ pub(crate) fn pass(
                     stop();
                     mailbox.push(Input::Shutdown);
                 }
-                // Whoever asks twice does not want to wait.
+                // A second signal skips the graceful shutdown.
                 None => {
                     campana_host::log::flush();
                     process::exit(1)

@@ -1,4 +1,4 @@
-//! One stream of gossip on a socket that never blocks, plain or under TLS.
+//! A gossip stream on a non-blocking socket, plain or TLS.
 
 use std::{
     collections::VecDeque,
@@ -13,7 +13,7 @@ use rustix::event::PollFlags;
 use rustls::{ClientConnection, Connection, ServerConnection};
 use socket2::SockRef;
 
-/// How long a stream that the node closed may take to write the rest and hear the peer's end.
+/// How long a stream that the node closed may take to flush its data and receive the peer's EOF.
 const LINGER: Duration = Duration::from_secs(10);
 
 /// A stream that is open, being opened or being closed.
@@ -21,29 +21,29 @@ pub(crate) struct Stream {
     socket: TcpStream,
     session: Option<Box<Connection>>,
     is_connecting: bool,
-    /// Whether the node waits to hear that it is open.
+    /// Whether the node is waiting for the `Connected` event.
     is_awaited: bool,
-    /// The peer has said everything.
+    /// Whether the peer has closed its side.
     is_heard: bool,
     unsent: VecDeque<u8>,
-    /// Until when it may linger; the node has closed it.
+    /// The linger deadline, set when the node closes the stream.
     ends: Option<Instant>,
-    /// The peer was told that nothing more comes.
+    /// Whether the write side has been shut down.
     is_shut: bool,
 }
 
-/// What came of a socket that was ready.
+/// An event from a ready socket.
 pub(crate) enum News {
     /// The stream is open.
     Connected,
-    /// Bytes came.
+    /// Data was received.
     Data(Vec<u8>),
-    /// The peer has said everything.
+    /// The peer has closed its side.
     Closed,
 }
 
 impl Stream {
-    /// Takes a stream that a peer opened.
+    /// Wraps an inbound connection.
     pub(crate) fn accepted(socket: TcpStream, tls: Option<&Tls>) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
         let session = tls.map(|tls| ServerConnection::new(tls.server()));
@@ -51,7 +51,7 @@ impl Stream {
         Ok(Self::new(socket, session.map(Connection::from), false))
     }
 
-    /// Starts to open a stream.
+    /// Starts a non-blocking connect.
     pub(crate) fn connect(to: SocketAddr, tls: Option<&Tls>) -> io::Result<Self> {
         let socket = dial::open(to)?;
         let session = tls.map(|tls| {
@@ -63,10 +63,10 @@ impl Stream {
     }
 
     fn new(socket: TcpStream, session: Option<Connection>, is_ours: bool) -> Self {
-        // Only a hint to the system.
+        // `TCP_NODELAY` is only an optimization, so errors are ignored.
         socket.set_nodelay(true).ok();
         let session = session.map(|mut session| {
-            // What waits is bounded below, and each write is to become a record of its own.
+            // `write` bounds the buffered data, and each write must become a separate TLS record.
             session.set_buffer_limit(None);
             Box::new(session)
         });
@@ -82,7 +82,7 @@ impl Stream {
         }
     }
 
-    /// Returns its socket, and what that is to be polled for.
+    /// Returns the socket and the events to poll it for.
     pub(crate) fn wants(&self) -> (&TcpStream, PollFlags) {
         let mut wants = PollFlags::empty();
         wants.set(PollFlags::OUT, self.is_connecting || !self.unsent.is_empty());
@@ -90,7 +90,7 @@ impl Stream {
         (&self.socket, wants)
     }
 
-    /// Writes bytes now, or later what the socket does not take.
+    /// Writes bytes, and buffers those that the socket does not accept yet.
     pub(crate) fn write(&mut self, bytes: Vec<u8>) -> io::Result<()> {
         match &mut self.session {
             Some(session) => session.writer().write_all(&bytes)?,
@@ -122,7 +122,7 @@ impl Stream {
         Ok(())
     }
 
-    /// Does what the socket is ready for, and gives each piece of news to `tell`.
+    /// Performs the I/O that the socket is ready for, and passes each event to `report`.
     pub(crate) fn serve(
         &mut self,
         flags: PollFlags,
@@ -137,7 +137,7 @@ impl Stream {
         }
         self.flush()?;
         if self.is_heard && flags.intersects(PollFlags::ERR | PollFlags::HUP) {
-            // Neither reading nor writing: the connection is broken, and polling would not rest.
+            // The connection is broken, and `poll` would keep returning immediately.
             return Err(io::ErrorKind::ConnectionReset.into());
         }
         if flags.intersects(PollFlags::IN | PollFlags::ERR | PollFlags::HUP) && !self.is_heard {
@@ -167,7 +167,7 @@ impl Stream {
             return Ok(());
         };
         let processed = session.process_new_packets();
-        // Whatever it is, also an alert that says what is wrong.
+        // Flush even after an error, to send the TLS alert.
         self.flush()?;
         processed.map_err(|e| io::Error::other(fault::handshake(&io::Error::other(e))))?;
         let Some(session) = &mut self.session else { return Ok(()) };
@@ -189,26 +189,26 @@ impl Stream {
         }
     }
 
-    /// Closes it once everything is written.
+    /// Closes the stream once all data is written.
     pub(crate) fn close(&mut self) {
         self.ends = Some(Instant::now() + LINGER);
         if let Some(session) = &mut self.session {
             session.send_close_notify();
         }
-        // What goes wrong is seen when the socket is served.
+        // An error is reported when the socket is next polled.
         self.flush().ok();
     }
 
-    /// Returns when it is over at the latest; `None` while the node has not closed it.
+    /// Returns the linger deadline; `None` until the node closes the stream.
     pub(crate) fn ends(&self) -> Option<Instant> {
         self.ends
     }
 
-    /// Goes on closing. Tells whether nothing is left of it.
+    /// Advances the shutdown, and returns whether the stream can be dropped.
     pub(crate) fn is_over(&mut self, now: Instant) -> bool {
         let Some(ends) = self.ends else { return false };
         if !self.is_shut && self.unsent.is_empty() {
-            // The peer hears an end and not a break, even while it still writes.
+            // A half-close gives the peer EOF instead of a reset, even while it still writes.
             self.is_shut = true;
             self.socket.shutdown(Shutdown::Write).ok();
         }

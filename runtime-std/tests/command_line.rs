@@ -1,5 +1,5 @@
-//! The program from outside: what it prints, and how it ends when it cannot start. That this file
-//! exists also makes `cargo test` build the program, which the scenarios start.
+//! Black-box tests of the binary's output and startup failures. This file also makes `cargo test`
+//! build the binary, which the scenario tests run.
 
 use std::process::{Command, Output};
 

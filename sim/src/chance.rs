@@ -1,4 +1,4 @@
-//! Chance that comes from a seed.
+//! A seeded random number generator.
 
 use std::time::Duration;
 
@@ -7,42 +7,42 @@ use std::time::Duration;
 pub struct Chance(u64);
 
 impl Chance {
-    /// Starts the stream of a seed. `what` tells streams of one seed apart.
+    /// Creates a generator. `stream` selects one of several independent streams of a seed.
     pub const fn new(seed: u64, what: u64) -> Self {
         Self(mix(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ mix(what.wrapping_add(1))))
     }
 
-    /// Draws 64 bits.
+    /// Returns 64 random bits.
     pub const fn bits(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         mix(self.0)
     }
 
-    /// Draws a number in `0..end`; 0 for an end of 0.
+    /// Returns a random number in `0..end`, or 0 if `end` is 0.
     pub const fn below(&mut self, end: u64) -> u64 {
         ((self.bits() as u128 * end as u128) >> 64) as u64
     }
 
-    /// Draws a number in `0.0..1.0`.
+    /// Returns a random number in `0.0..1.0`.
     pub const fn unit(&mut self) -> f64 {
         (self.bits() >> 11) as f64 / (1u64 << 53) as f64
     }
 
-    /// Tells whether something of this probability happens. What never happens draws nothing.
+    /// Returns `true` with the given probability. A probability of zero consumes no random number.
     pub fn happens(&mut self, probability: f64) -> bool {
         probability > 0.0 && self.unit() < probability
     }
 
-    /// Draws a span of at least `from` and less than `to`.
+    /// Returns a random duration in `from..to`.
     pub fn between(&mut self, from: Duration, to: Duration) -> Duration {
         let width = to.saturating_sub(from).as_nanos();
         from + Duration::from_nanos(self.below(u64::try_from(width).unwrap_or(u64::MAX)))
     }
 
-    /// Draws one of several things.
+    /// Returns a random element.
     ///
     /// # Panics
-    /// When there are none.
+    /// If the slice is empty.
     pub const fn pick<'a, T>(&mut self, things: &'a [T]) -> &'a T {
         &things[self.below(things.len() as u64) as usize]
     }

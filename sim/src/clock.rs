@@ -6,7 +6,7 @@ use campana_core::time::{Instant, Now, Timestamp};
 
 use crate::world::START;
 
-/// The wall clock when a world begins: 2026-01-05T09:00:00Z, a Monday.
+/// The wall time at the start of a simulation: 2026-01-05T09:00:00Z, a Monday.
 const DAWN: Timestamp = Timestamp::from_parts(1_767_603_600, 0);
 
 /// How a host's clocks differ from the world's.
@@ -14,15 +14,15 @@ const DAWN: Timestamp = Timestamp::from_parts(1_767_603_600, 0);
 pub struct Clock {
     /// How far the wall clock is ahead, in nanoseconds.
     pub offset_ns: i64,
-    /// How many millionths it runs too fast.
+    /// The drift of the wall clock, in parts per million.
     pub drift_ppm: i64,
-    /// How many millionths the monotonic clock runs too fast. It must not change while a program
-    /// runs.
+    /// The drift of the monotonic clock, in parts per million. It must not change while the host's
+    /// process runs.
     pub monotonic_ppm: i64,
 }
 
 impl Clock {
-    /// Makes a right clock that shows this time when a world has this age.
+    /// Creates a clock without drift that shows `at` when the simulation has run for `age`.
     pub fn showing(at: Timestamp, age: Duration) -> Self {
         let ns = at.as_nanos() - DAWN.as_nanos() - (START + age).as_nanos() as i64;
         Self { offset_ns: ns, ..Self::default() }

@@ -1,8 +1,8 @@
-//! Short runs around the moments that matter, checked against a [bound](crate::timing): an alert or
-//! two, a few members, and something that happens right before, during or after a flush.
+//! Short fault scenarios, checked against a [latency bound](crate::timing): one or two alerts, a
+//! few members, and an event just before, during or after a flush.
 //!
-//! A [`Course`] says everything that will happen. Courses are [drawn](draw) from seeds, or listed:
-//! the [`grid`] has one for every combination of settings with one fault.
+//! A [`FaultScenario`] lists all of its events in advance. `campana-sim courses` [generates](draw)
+//! scenarios from seeds. The [`grid`] enumerates every combination of settings with one fault.
 
 mod command;
 mod course;

@@ -1,4 +1,4 @@
-//! Many runs side by side, where a panic is a problem like any other.
+//! Runs many simulations in parallel, and converts panics to errors.
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
@@ -6,8 +6,8 @@ use std::{
     thread,
 };
 
-/// Does work for every number from 0 up to `count`, on `jobs` threads, as long as `goes_on` says so
-/// before each.
+/// Calls `work` for each number in `0..count` on `jobs` threads, until `should_continue` returns
+/// `false`.
 pub fn side_by_side(
     count: u64,
     jobs: u64,
@@ -30,10 +30,10 @@ pub fn side_by_side(
     });
 }
 
-/// Does something that may fail.
+/// Runs `work` and catches a panic.
 ///
 /// # Errors
-/// Its error, or the text of its panic.
+/// The error of `work`, or the panic message.
 pub fn attempt<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().cloned();

@@ -30,7 +30,7 @@ struct Trial {
 pub struct Outcome {
     /// The comparison with the model, and the violations of all checks.
     pub report: Report,
-    /// The fingerprint of everything that happened.
+    /// The digest of the trace.
     pub digest: u64,
     /// The schedule and campana's attempts, if they were asked for.
     pub timeline: Vec<String>,

@@ -9,29 +9,28 @@ use campana_core::{
 
 use crate::chance::Chance;
 
-/// Whole files by path. What was synced outlives a power loss; of what was only written, nobody
-/// knows.
+/// Files by path. Synced data survives a power loss; unsynced data may be lost or torn.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
     files: BTreeMap<String, File>,
     /// How long a read, a save or an append takes.
     pub delay: Duration,
-    /// Why saves and appends fail, while they do: a full disk, for one.
+    /// If set, saves and appends fail with this error, as on a full disk.
     pub save_error: Option<String>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct File {
     bytes: Vec<u8>,
-    /// How many of them are safe.
+    /// The length of the synced prefix.
     synced: usize,
 }
 
 impl Disk {
-    /// Returns a file.
+    /// Returns the content of a file.
     ///
     /// # Errors
-    /// That there is none.
+    /// The file does not exist.
     pub fn read(&self, path: &str) -> Result<Vec<u8>, String> {
         let file = self
             .files
@@ -49,7 +48,7 @@ impl Disk {
         self.files.iter().map(found).collect()
     }
 
-    /// Returns the files whose paths match patterns part by part.
+    /// Returns the files that match the patterns, compared per path component.
     ///
     /// # Errors
     /// A pattern is malformed.
@@ -94,11 +93,10 @@ impl Disk {
         }
     }
 
-    /// Writes bytes at a place of a file, and does not sync them. A disk that fails takes half of
-    /// them.
+    /// Appends bytes at `offset` without syncing them. A failing disk writes only half of them.
     ///
     /// # Errors
-    /// [`Self::save_error`], or that the file is not as long as the caller believes.
+    /// [`Self::save_error`] is set, or the file does not end at `offset`.
     pub fn append(&mut self, path: &str, offset: u64, bytes: &[u8]) -> Result<(), String> {
         let offset = usize::try_from(offset).map_err(|e| e.to_string())?;
         if offset > 0 && self.files.get(path).is_none_or(|file| file.bytes.len() != offset) {
@@ -113,7 +111,7 @@ impl Disk {
         self.save_error.clone().map_or(Ok(()), Err)
     }
 
-    /// Makes everything in a file safe, up to a length.
+    /// Syncs the first `length` bytes of a file.
     pub fn sync(&mut self, path: &str, length: u64) {
         if let Some(file) = self.files.get_mut(path) {
             let length = usize::try_from(length).unwrap_or(usize::MAX);
@@ -121,7 +119,7 @@ impl Disk {
         }
     }
 
-    /// Takes the power away: what was not synced is lost, or torn, or has holes.
+    /// Simulates a power loss: unsynced data is lost, truncated or partly zeroed.
     pub(crate) fn lose_power(&mut self, chance: &mut Chance) {
         for file in self.files.values_mut() {
             let loose = (file.bytes.len() - file.synced) as u64;
@@ -133,7 +131,7 @@ impl Disk {
                 0 => file.bytes.truncate(file.synced),
                 1 => file.bytes.truncate(kept),
                 _ => {
-                    // A page that did not make it, before others that did.
+                    // One page was not written, although later ones were.
                     let hole = (kept - file.synced).min(512);
                     file.bytes[kept - hole..kept].fill(0);
                 }

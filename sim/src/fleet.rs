@@ -1,4 +1,4 @@
-//! A cluster under test: hosts that know each other, and verbs for what is done to them.
+//! A simulated cluster, with helpers to post alerts, create silences and inject faults.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -16,10 +16,10 @@ use crate::{
 /// The receiver of [`Fleet::new`]'s configuration.
 pub const PAGER: &str = "pager";
 
-/// Hosts that gossip, in a world of their own.
+/// The hosts of a cluster and their simulation.
 #[derive(Debug)]
 pub struct Fleet {
-    /// The world, to change anything.
+    /// The simulation, for direct access.
     pub world: World,
     hosts: Vec<HostId>,
 }
@@ -42,19 +42,19 @@ receivers:
 }
 
 impl Fleet {
-    /// Makes a cluster of hosts with the same configuration, on a local network, and waits until
-    /// it has settled. The hosts' names sort by their numbers, so host 0 is the first to send.
+    /// Creates a cluster of hosts with the same configuration on a local network, and waits until
+    /// it has settled. Host names sort by number, so host 0 is the first to send.
     ///
     /// # Errors
-    /// What is wrong with the configuration, or that it does not settle.
+    /// The configuration is invalid, or the cluster does not settle.
     pub fn new(seed: u64, count: u32, config: &str) -> Result<Self, String> {
         Self::with_flags(seed, count, config, &[])
     }
 
-    /// Makes a cluster as [`Self::new`] does, with flags for every host.
+    /// Creates a cluster like [`Self::new`], with flags for every host.
     ///
     /// # Errors
-    /// What is wrong with the configuration or the flags, or that it does not settle.
+    /// The configuration or the flags are invalid, or the cluster does not settle.
     pub fn with_flags(seed: u64, count: u32, config: &str, flags: &[&str]) -> Result<Self, String> {
         let flags: Vec<String> = flags.iter().map(|&flag| flag.to_owned()).collect();
         let spec = |_| HostSpec { flags: flags.clone(), ..HostSpec::new(config) };
@@ -63,11 +63,11 @@ impl Fleet {
         Ok(fleet)
     }
 
-    /// Makes a cluster and lets no time pass. The flags and names of the cluster are added to each
-    /// host's.
+    /// Creates a cluster without advancing time. The peer and name flags are added to each host's
+    /// own.
     ///
     /// # Errors
-    /// What is wrong with a host.
+    /// A host's flags or configuration are invalid.
     pub fn unsettled(
         seed: u64,
         count: u32,
@@ -77,7 +77,7 @@ impl Fleet {
         world.network.link.delay = Duration::from_micros(200);
         world.network.link.jitter = Duration::from_micros(300);
         world.network.delay = Duration::from_millis(2);
-        // Large clusters are told of some peers and find the others.
+        // In large clusters, hosts are given a few peers and discover the rest.
         let peers_max = 8;
         let hosts = (0..count).map(|number| {
             let peers = (0..count).filter(|peer| *peer != number).take(peers_max);
@@ -97,10 +97,10 @@ impl Fleet {
         Ok(Self { world, hosts })
     }
 
-    /// Starts one more host, with an empty disk, that is told of all others; returns its number.
+    /// Starts another host with an empty disk and all others as peers, and returns its number.
     ///
     /// # Errors
-    /// What is wrong with it.
+    /// The host's flags or configuration are invalid.
     pub fn join(&mut self, spec: HostSpec) -> Result<usize, String> {
         self.join_as(self.hosts.len(), spec)
     }
@@ -126,15 +126,15 @@ impl Fleet {
         &self.hosts
     }
 
-    /// Runs for a while.
+    /// Advances the simulation.
     pub fn run(&mut self, seconds: f64) {
         self.world.run_for(Duration::from_secs_f64(seconds));
     }
 
-    /// Runs until every host that runs sees `count` members and may notify.
+    /// Runs until every running host sees `count` members and is ready to notify.
     ///
     /// # Errors
-    /// Who sees what, when `patience` is over.
+    /// The timeout expired. The error lists each host's view.
     pub fn settle(&mut self, count: usize, patience: Duration) -> Result<Duration, String> {
         let began = self.world.now();
         loop {
@@ -148,7 +148,7 @@ impl Fleet {
         }
     }
 
-    /// Returns of every host that runs: how many members it sees, and whether it may notify.
+    /// Returns, for each running host, how many members it sees and whether it is ready to notify.
     pub fn views(&self) -> impl Iterator<Item = (HostId, usize, bool)> {
         self.hosts.iter().filter_map(|&id| {
             let view = self.world.node(id)?.view();
@@ -157,10 +157,10 @@ impl Fleet {
         })
     }
 
-    /// Posts an alert to one host. `ends` is how far its end lies from now, in seconds.
+    /// Posts an alert to one host. `ends` is its `endsAt`, in seconds from now.
     ///
     /// # Errors
-    /// That the host does not run, or refuses.
+    /// The host is down or rejects the request.
     pub fn post(
         &mut self,
         number: usize,
@@ -174,10 +174,10 @@ impl Fleet {
         expect_ok(self.world.request(id, "POST", "/api/v2/alerts", body.as_bytes())?)
     }
 
-    /// Posts an alert to every host that runs, with its end as [`Self::post`] has it.
+    /// Posts an alert to every running host, like [`Self::post`].
     ///
     /// # Errors
-    /// That one refuses.
+    /// A host rejects the request.
     pub fn post_all(
         &mut self,
         name: &str,
@@ -192,7 +192,7 @@ impl Fleet {
         Ok(())
     }
 
-    /// Writes a time of the world as JSON has it: `at`, or now when that is zero, and some seconds.
+    /// Formats the time `plus` seconds after `at` as RFC 3339. An `at` of zero means now.
     pub fn stamp(&self, at: Instant, plus: f64) -> String {
         let at = if at.as_nanos() == 0 { self.world.now() } else { at };
         let wall = crate::Clock::default().now(at).wall.as_nanos() + (plus * 1e9) as i64;
@@ -201,10 +201,10 @@ impl Fleet {
         text
     }
 
-    /// Replaces the configuration file of every host, and loads it where a program runs.
+    /// Replaces the configuration file of every host, and reloads the running ones.
     ///
     /// # Errors
-    /// Why a host refuses it.
+    /// A host rejects the configuration.
     pub fn reload(&mut self, config: &str) -> Result<(), String> {
         for id in self.hosts.clone() {
             self.world.write_config(id, config);
@@ -212,7 +212,7 @@ impl Fleet {
                 continue;
             }
             let response = self.world.request(id, "POST", "/-/reload", b"")?;
-            // Who is on its way down reads the file at its next start.
+            // A host that is shutting down reads the file at its next start.
             if response.status != 503 {
                 expect_ok(response)?;
             }
@@ -223,15 +223,15 @@ impl Fleet {
     /// Silences an alert name on one host and returns the silence's id.
     ///
     /// # Errors
-    /// That the host does not run, or refuses.
+    /// The host is down or rejects the request.
     pub fn silence(&mut self, number: usize, name: &str, seconds: f64) -> Result<String, String> {
         self.silence_label(number, ("alertname", name), seconds)
     }
 
-    /// Silences what has a label on one host and returns the silence's id.
+    /// Silences alerts with a label on one host and returns the silence's id.
     ///
     /// # Errors
-    /// That the host does not run, or refuses.
+    /// The host is down or rejects the request.
     pub fn silence_label(
         &mut self,
         number: usize,
@@ -241,11 +241,10 @@ impl Fleet {
         self.silence_because(number, label, seconds, "quiet")
     }
 
-    /// Silences what has a label on one host, with a comment of plain text, and returns the
-    /// silence's id.
+    /// Like [`Self::silence_label`], with a comment that must need no JSON escaping.
     ///
     /// # Errors
-    /// That the host does not run, or refuses.
+    /// The host is down or rejects the request.
     pub fn silence_because(
         &mut self,
         number: usize,
@@ -266,22 +265,22 @@ impl Fleet {
         value["silenceID"].as_str().map(str::to_owned).ok_or(text)
     }
 
-    /// Ends a silence on one host.
+    /// Expires a silence on one host.
     ///
     /// # Errors
-    /// That the host does not run, or refuses.
+    /// The host is down or rejects the request.
     pub fn expire(&mut self, number: usize, silence: &str) -> Result<(), String> {
         let target = format!("/api/v2/silence/{silence}");
         expect_ok(self.world.request(self.hosts[number], "DELETE", &target, b"")?)
     }
 
-    /// Tells whether a host knows a silence.
+    /// Returns whether a host has a silence.
     pub fn has_silence(&self, number: usize, silence: &str) -> bool {
         let node = self.world.node(self.hosts[number]);
         node.is_some_and(|node| node.view().silences.get(silence).is_some())
     }
 
-    /// Cuts hosts from all others, both ways.
+    /// Partitions hosts from all others, in both directions.
     pub fn cut(&mut self, numbers: &[usize]) {
         let (inside, outside): (Vec<usize>, Vec<usize>) =
             (0..self.hosts.len()).partition(|number| numbers.contains(number));
@@ -291,14 +290,13 @@ impl Fleet {
         self.world.network.cut(&inside, &outside);
     }
 
-    /// Returns what a receiver was told and took, in order.
+    /// Returns the notifications that a receiver accepted, in order.
     pub fn notices(&self, receiver: &str) -> Vec<Notice> {
         let notices = self.world.receivers().received(receiver).iter().map(Notice::read);
         notices.filter(|notice| notice.accepted).collect()
     }
 
-    /// Compares what the hosts that run know: silences and notification log, without what has
-    /// expired.
+    /// Compares the silences and notification logs of all running hosts, ignoring expired entries.
     ///
     /// # Errors
     /// The first difference.
@@ -326,7 +324,7 @@ impl Fleet {
 
     fn state(&self, id: HostId) -> Option<BTreeMap<String, String>> {
         let node = self.world.node(id)?;
-        // Far from the clocks' differences, so that all hosts agree what has expired.
+        // The margin exceeds any clock skew, so that all hosts agree on which entries have expired.
         let soon = self.world.wall(self.hosts[0]) + Duration::from_secs(600);
         let view = node.view();
         let silences = view.silences.iter().filter(|silence| silence.ends_at > soon);
@@ -337,7 +335,7 @@ impl Fleet {
     }
 }
 
-/// Makes a host a member that knows some peers by their numbers.
+/// Adds the clustering flags to a host: its name and its peers.
 fn member(mut spec: HostSpec, number: u32, peers: impl Iterator<Item = u32>) -> HostSpec {
     spec.gossips = true;
     spec.flags.extend(peers.map(|peer| format!("--cluster.peer=host{peer}:9094")));

@@ -1,10 +1,10 @@
-//! What is to come, in order of time.
+//! The event queue of the simulation.
 
 use std::collections::BTreeMap;
 
 use campana_core::time::Instant;
 
-/// A queue of things with their times. Things of the same time come in the order they were put.
+/// A queue ordered by time. Items with the same time keep their insertion order.
 #[derive(Clone, Debug)]
 pub struct Heap<T> {
     things: BTreeMap<(Instant, u64), T>,
@@ -18,29 +18,29 @@ impl<T> Default for Heap<T> {
 }
 
 impl<T> Heap<T> {
-    /// Puts a thing to its time.
+    /// Schedules an item.
     pub fn push(&mut self, at: Instant, thing: T) {
         self.count += 1;
         self.things.insert((at, self.count), thing);
     }
 
-    /// Takes the first thing, if its time is not after `now`.
+    /// Removes the first item if it is due at `now`.
     pub fn pop_due(&mut self, now: Instant) -> Option<T> {
         let entry = self.things.first_entry()?;
         (entry.key().0 <= now).then(|| entry.remove())
     }
 
-    /// Returns the time of the first thing.
+    /// Returns the time of the first item.
     pub fn next_at(&self) -> Option<Instant> {
         self.things.first_key_value().map(|((at, _), _)| *at)
     }
 
-    /// Returns how many things there are.
+    /// Returns the number of items.
     pub fn len(&self) -> usize {
         self.things.len()
     }
 
-    /// Tells whether nothing is to come.
+    /// Returns whether the queue is empty.
     pub fn is_empty(&self) -> bool {
         self.things.is_empty()
     }

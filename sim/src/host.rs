@@ -1,4 +1,4 @@
-//! A machine: its clocks, its disk, and the program on it.
+//! A simulated machine: its clocks, its disk and its campana process.
 
 use std::{
     cell::Cell,
@@ -30,10 +30,10 @@ use crate::{clock::Clock, disk::Disk, streams::address};
 /// Where a host keeps its configuration.
 const CONFIG_FILE: &str = "config.yml";
 const PORT: u16 = 9093;
-/// How long a piece of long work takes, where others are to have their turn after it.
+/// The simulated duration of one batch of incremental work, if the batch size is overridden.
 const PIECE_LASTS: Duration = Duration::from_millis(1);
 
-/// A host of a world.
+/// The id of a simulated host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostId(pub u32);
 
@@ -46,9 +46,9 @@ pub struct HostSpec {
     pub flags: Vec<String>,
     /// The host's wall clock.
     pub clock: Clock,
-    /// The time zone that `Local` stands for.
+    /// The time zone that `Local` refers to.
     pub local_zone: LocalZone,
-    /// What is made of every configuration before it comes into force.
+    /// Transforms every configuration before it is applied.
     pub adapt: fn(Config) -> Config,
     /// Configurations as they are before `adapt`, with their template files. While one of them is
     /// active, a notification fails if its real integration could not render or address it.
@@ -56,15 +56,15 @@ pub struct HostSpec {
     /// Whether it takes part in a cluster. Hosts find each other by `--cluster.peer=host0:9094`,
     /// where the number is that of the [`HostId`].
     pub gossips: bool,
-    /// Where it is set, the node looks at so few things in each piece of its long work, and between
-    /// two pieces time passes in which others have their turn.
+    /// If set, the node processes this many items per batch of an incremental task, and time passes
+    /// between batches, so that other events interleave.
     pub helping: Option<usize>,
     /// Whether it records history.
     pub keeps_history: bool,
 }
 
 impl HostSpec {
-    /// Makes a host with a configuration, no flags and a right clock.
+    /// Creates a host with a configuration, no flags and an exact clock.
     pub fn new(config: impl Into<String>) -> Self {
         let config = config.into();
         let adapt = |config| config;
@@ -90,13 +90,13 @@ impl HostSpec {
     }
 }
 
-/// What a host confirmed: to clients, and in its log.
+/// The state that a host has acknowledged as durable, to clients or in its log.
 #[derive(Debug, Default)]
 pub(crate) struct Confirmed {
     silences: BTreeSet<Id>,
-    /// Log entries with their times: of sending, and of the end of what must be remembered.
+    /// The timestamp and expiry of each notification log entry.
     log: BTreeMap<nflog::Key, (Timestamp, Timestamp)>,
-    /// Whether the node said that its journal fails: what it does meanwhile it cannot promise.
+    /// Whether the node has reported a journal failure, during which nothing is durable.
     is_broken: bool,
     /// The log as it was when each append in progress began.
     appending: BTreeMap<AppendId, nflog::Log>,
@@ -117,8 +117,7 @@ impl Confirmed {
         self.appended = self.appending.remove(&id);
     }
 
-    /// Notes what a node said: that its journal fails or is back, and that a notification was
-    /// delivered.
+    /// Records a log event: a journal failure, its recovery, or a delivered notification.
     pub(crate) fn told(&mut self, node: &Node, event: &Event) {
         match event {
             Event::AppendFailed { .. } => self.is_broken = true,
@@ -144,14 +143,14 @@ impl Confirmed {
         }
     }
 
-    /// Returns what a node that has just started does not know.
+    /// Returns the acknowledged state that a restarted node has lost.
     fn lost(&self, node: &Node, now: Timestamp) -> Vec<String> {
         let view = node.view();
         let silences = self.silences.iter().filter(|id| view.silences.get(&id.0).is_none());
         let silences = silences.map(|id| format!("silence {id}"));
         let is_lost = |(key, (at, expires_at)): &(&nflog::Key, &(Timestamp, Timestamp))| {
             let known = node.nflog().get(key).is_some_and(|entry| entry.timestamp >= *at);
-            // What has expired may have been forgotten; clocks may have stepped by some seconds.
+            // Expired entries may have been collected. The margin allows for clock steps.
             !known && *expires_at > now + Duration::from_secs(60)
         };
         let entries = self.log.iter().filter(is_lost).map(|(key, _)| format!("log entry {key}"));
@@ -159,11 +158,11 @@ impl Confirmed {
     }
 }
 
-/// What a host asks of the world.
+/// An output of a host's node, for the simulation to execute.
 #[derive(Debug)]
 pub(crate) struct Asked {
     pub(crate) output: Output,
-    /// Which run of the program asks.
+    /// The process incarnation that produced it.
     pub(crate) run: u32,
 }
 
@@ -176,21 +175,21 @@ pub(crate) struct Host {
     pub(crate) traffic: Traffic,
     pub(crate) inbox: VecDeque<Input>,
     pub(crate) replies: BTreeMap<CallId, Reply>,
-    /// Exchanges under way that were not canceled.
+    /// The requests in flight that were not cancelled.
     pub(crate) sends: BTreeSet<SendId>,
     pub(crate) log: Vec<(Timestamp, Event)>,
     /// When the node wants its next turn.
     pub(crate) wake_at: Option<Instant>,
-    /// The latest wake-up that was put to the heap, so that none is put twice.
+    /// The last wake-up that was scheduled, so that none is scheduled twice.
     pub(crate) armed_at: Option<Instant>,
-    /// Counts the runs of the program, so that what was meant for an earlier one gets lost.
+    /// The process incarnation. Events for an earlier one are dropped.
     pub(crate) run: u32,
-    /// `None` while the program does not run.
+    /// `None` while the process is down.
     pub(crate) node: Option<Node>,
     /// Whether the process is frozen and takes no turns.
     pub(crate) is_paused: bool,
     pub(crate) calls: u64,
-    /// What it confirmed, and must know after its next start.
+    /// The acknowledged state, which must survive a restart.
     pub(crate) confirmed: Confirmed,
     pub(crate) clock: Clock,
     /// Packets and bytes of gossip it has sent.
@@ -247,7 +246,7 @@ impl Host {
         })
     }
 
-    /// Starts the program from what is on the disk.
+    /// Starts the process from the state on the disk.
     pub(crate) fn start(&mut self, at: Instant, seed: u64) -> Result<(), String> {
         let text = self.disk.read(CONFIG_FILE)?;
         let config = load_config(&text, &self.options).map_err(|e| e.to_string())?;
@@ -291,7 +290,7 @@ impl Host {
         }
     }
 
-    /// Reads what the last run left, as the runtimes do.
+    /// Recovers the stored state, as the runtimes do.
     fn recover(&mut self, at: Instant) -> Result<Saved, String> {
         let wall = self.now(at).wall;
         let mut found = self.disk.all();
@@ -314,7 +313,7 @@ impl Host {
         Ok(Saved { history, ..recovery.saved })
     }
 
-    /// Ends the program without a warning: everything in memory and on its way is gone.
+    /// Kills the process: all state in memory and all operations in progress are lost.
     pub(crate) fn crash(&mut self) {
         self.node = None;
         self.is_paused = false;
@@ -335,7 +334,7 @@ impl Host {
         self.confirmed = Confirmed::default();
     }
 
-    /// Appends to a file if it is one of history.
+    /// Appends to a file if it is a history file.
     pub(crate) fn record(&mut self, path: &str, bytes: &[u8]) {
         let name = path.rsplit('/').next().filter(|name| history::number_of(name).is_some());
         if let Some((files, name)) = self.history.as_mut().zip(name) {
@@ -348,14 +347,14 @@ impl Host {
         self.clock.now(at)
     }
 
-    /// Lets the node take one turn, and returns what it asks for.
+    /// Runs one turn of the node and returns its outputs.
     pub(crate) fn turn(&mut self, at: Instant) -> Vec<Asked> {
         let now = self.now(at);
         let Some(node) = &mut self.node else { return Vec::new() };
         let mut asked = Collect { outputs: Vec::new(), run: self.run, adapter: &self.adapter };
         let inbox = &mut self.inbox;
         let deadline = drive::turn(node, now, || inbox.pop_front(), &mut asked);
-        // Inputs that the turn left want another one at once.
+        // Inputs that are left over need another turn immediately.
         let again = (!inbox.is_empty()).then_some(at);
         self.wake_at = again.or(deadline.map(|deadline| match deadline.reason {
             Reason::Backlog if self.helping.is_some() => at + PIECE_LASTS,
@@ -364,7 +363,7 @@ impl Host {
         asked.outputs
     }
 
-    /// Does what a node leaves to others.
+    /// Runs a job that the node offloads to a worker.
     pub(crate) fn work(&self, work: Work) -> Done {
         self.adapter.work(work)
     }

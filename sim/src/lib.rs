@@ -1,9 +1,8 @@
 //! A deterministic simulator that drives whole campana nodes on virtual time.
 //!
-//! A [`World`] holds hosts, the receivers they tell, the network between them, and one heap of
-//! things to come. Nothing waits: the clock jumps from one thing to the next. A host drives its
-//! node with [`campana_core::drive::turn`] and nothing else, as the runtimes do, so what is decided
-//! here is decided by the code that runs in production.
+//! A [`World`] holds hosts, their receivers, the network between them, and one event queue. Nothing
+//! waits: the clock jumps from one event to the next. Like the runtimes, a host drives its node
+//! only through [`campana_core::drive::turn`], so every decision is made by production code.
 //!
 //! ```
 //! use campana_sim::{HostSpec, World};

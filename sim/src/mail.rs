@@ -1,22 +1,22 @@
-//! A mail server as a receiver: it greets, takes what it is told, and says how it likes it.
+//! A simulated SMTP server that accepts a message and replies with a configured code.
 
 use campana_core::client::{Answer, SendError, dialogue::Want, smtp::Session};
 
-/// What a mail server got, and what its client made of the answer.
+/// The message that the server received, and the client's result.
 pub(crate) struct HandedIn {
-    /// The mail as it came: dots doubled where lines begin with one.
+    /// The message as transmitted, with dot-stuffing.
     pub(crate) content: Vec<u8>,
     pub(crate) result: Result<Answer, SendError>,
 }
 
-/// Lets a session hand in its mail to a server that answers the mail with a code of SMTP. TLS is
-/// only pretended.
+/// Runs an SMTP session against a server that replies to the message with `code`. STARTTLS is
+/// negotiated, but nothing is encrypted.
 pub(crate) fn hand_in(session: &mut Session, code: u16) -> HandedIn {
     let mut server = Server { code, says: "220 mail.sim\r\n".into(), ..Server::default() };
     loop {
         match session.next() {
             Want::Done(result) => return HandedIn { content: server.content, result },
-            // Without anything to say it hangs up.
+            // If the server has no reply pending, the empty read closes the connection.
             Want::Pack(bytes) => session.feed(&bytes),
             Want::Read(_) => session.feed(std::mem::take(&mut server.says).as_bytes()),
             Want::StartTls => server.is_secured = true,

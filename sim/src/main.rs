@@ -1,4 +1,4 @@
-//! `campana-sim`: runs drawn from seeds, one to look at or many to count.
+//! `campana-sim`: runs seeded simulations, one in detail or many with a summary.
 
 mod membership;
 
@@ -63,7 +63,7 @@ fn main() -> ExitCode {
     let words: Vec<String> = std::env::args().skip(1).collect();
     let Some((verb, rest)) = words.split_first() else { return usage("say `run` or `many`") };
     if words.iter().any(|word| matches!(word.as_str(), "--help" | "-h" | "help")) {
-        // Nothing is left to do when even this cannot be said.
+        // A failure to write to stdout cannot be reported.
         let _ = writeln!(io::stdout(), "{USAGE}");
         return ExitCode::SUCCESS;
     }
@@ -99,7 +99,7 @@ fn main() -> ExitCode {
 }
 
 fn usage(error: &str) -> ExitCode {
-    // Nothing is left to do when even this cannot be said.
+    // A failure to write to stderr cannot be reported.
     let _ = writeln!(io::stderr(), "campana-sim: {error}\n\n{USAGE}");
     ExitCode::from(2)
 }
@@ -255,7 +255,7 @@ fn one_of_many(arguments: &Arguments, seed: u64, table: &Mutex<Table>, began: st
     }
     if table.runs.is_multiple_of(100) {
         let (runs, failed, after) = (table.runs, table.failed.len(), began.elapsed().as_secs());
-        // Progress that nobody reads is no failure.
+        // A failure to print progress is not an error.
         let _ =
             writeln!(io::stderr(), "{runs} seeds after {after} s, runs with a violation: {failed}");
     }

@@ -1,10 +1,10 @@
-//! Membership alone: how fast a cluster finds a crash, what it costs, and when it errs.
+//! Measures the membership protocol alone: failure detection time, traffic and false positives.
 //!
-//! [`Cluster`](campana_core::cluster::Cluster) values run on a virtual network without nodes around
-//! them, so that a thousand members fit. Every figure is measured with Lifeguard and with plain
-//! SWIM, on the same seeds, and stands beside what the papers predict. Plain SWIM here is the same
-//! code with [`lifeguard`](campana_core::cluster::Settings::lifeguard) off: what memberlist adds
-//! besides, gossip ticks and TCP probes, is in both.
+//! [`Cluster`](campana_core::cluster::Cluster) values run on a virtual network without nodes, so
+//! that a thousand members are feasible. Every figure is measured with Lifeguard and with plain
+//! SWIM on the same seeds, and compared with the papers' predictions. Plain SWIM is the same code
+//! with [`lifeguard`](campana_core::cluster::Settings::lifeguard) off; both have memberlist's other
+//! additions, gossip ticks and TCP probes.
 
 mod command;
 mod formula;
@@ -23,63 +23,63 @@ pub(crate) use self::{
     report::{Plan, report},
 };
 
-/// Members that the others know at start.
+/// The number of seed members, which the others know at startup.
 const SEEDS: usize = 3;
 /// Members start within this time.
 const JOIN_WAVE: Duration = Duration::from_secs(1);
-/// Clusters above this size are not parted: when every member speaks of every other, a run takes
-/// an hour.
+/// Larger clusters are not partitioned: every member then gossips about every other, and a run
+/// takes an hour.
 pub(crate) const PARTED_MAX: usize = 500;
-/// What is measured is given up after this long.
+/// The simulated time after which a measurement is abandoned.
 const PATIENCE: Duration = Duration::from_secs(900);
 
-/// A crash, and when it was known; times from the crash.
+/// The detection times of a crash, measured from the crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Crash {
-    /// The first member suspected it.
+    /// Until the first member suspected the crashed one.
     pub(crate) suspected: Duration,
-    /// The first member held it dead.
+    /// Until the first member declared it dead.
     pub(crate) first: Duration,
-    /// The last one did.
+    /// Until the last member declared it dead.
     pub(crate) last: Duration,
 }
 
-/// What one cluster showed from its start to its end.
+/// The measurements over the lifetime of one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Life {
     /// From the last start until every member knew every other.
     pub(crate) joined: Duration,
     /// From each member's start until it had settled.
     pub(crate) settled: Vec<Duration>,
-    /// What all sent within `rest`, while nothing happened.
+    /// The traffic of all members during the idle period.
     pub(crate) sent_at_rest: Sent,
-    /// How long nothing happened.
+    /// The length of the idle period.
     pub(crate) rest: Duration,
-    /// From the end of a partition into halves until every member knew every other; none in
-    /// clusters above [`PARTED_MAX`].
+    /// From the end of a partition into halves until every member knew every other; `None` in
+    /// clusters above [`PARTITION_SIZE_MAX`].
     pub(crate) healed: Option<Duration>,
     /// Members that crashed, one after the other.
     pub(crate) crashes: Vec<Crash>,
-    /// Deaths declared of members that were alive, the partition aside.
+    /// Live members that were declared dead, other than during the partition.
     pub(crate) false_deaths: u64,
-    /// The virtual time of it all.
+    /// The total simulated time.
     pub(crate) took: Duration,
 }
 
-/// What a cluster with faulty members showed.
+/// The false positives in a cluster with faulty members.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Errors {
-    /// Times that a sound member was held dead by somebody, after nobody did.
+    /// How often a healthy member went from dead for no peer to dead for at least one.
     pub(crate) victims: u64,
-    /// Verdicts of death on sound members, by any member: the paper's FP.
+    /// How often any member declared a healthy one dead: the paper's FP.
     pub(crate) verdicts: u64,
-    /// Those of them that sound members gave: the paper's FP⁻ ("at healthy members").
+    /// Those verdicts that healthy members issued: the paper's FP⁻ ("at healthy members").
     pub(crate) verdicts_of_sound: u64,
-    /// Verdicts of death on faulty members.
+    /// How often any member declared a faulty one dead.
     pub(crate) verdicts_on_faulty: u64,
     /// Suspicions, counted at each member.
     pub(crate) suspicions: u64,
-    /// The virtual time of it all, with the start.
+    /// The total simulated time, including startup.
     pub(crate) took: Duration,
 }
 
@@ -95,7 +95,7 @@ impl std::fmt::Display for Unfinished {
 
 impl std::error::Error for Unfinished {}
 
-/// A network, and who of it believes what.
+/// A network, with each member's view of the membership.
 #[derive(Debug)]
 struct Watch {
     net: Net,
@@ -105,14 +105,14 @@ struct Watch {
     /// How many members each should see.
     expected: Vec<usize>,
     views: Vec<usize>,
-    /// Members that see another number than they should.
+    /// The number of members whose view has the wrong size.
     wrong: usize,
     settled: Vec<Duration>,
     first_suspicion: Option<Instant>,
     first_death: Option<Instant>,
     errors: Errors,
     is_faulty: Vec<bool>,
-    /// How many hold each member dead.
+    /// For each member, how many peers consider it dead.
     held_dead: Vec<u32>,
 }
 
@@ -147,7 +147,7 @@ impl Watch {
         Ok((watch, joined))
     }
 
-    /// Runs until every member sees as many as it should; returns when.
+    /// Runs until every member sees the expected number of members, and returns that time.
     fn agree(&mut self, what: &'static str) -> Result<Instant, Unfinished> {
         let end = self.net.now() + PATIENCE;
         while self.wrong > 0 {
@@ -166,7 +166,7 @@ impl Watch {
         }
     }
 
-    /// Takes in what was noticed.
+    /// Processes the members' membership events.
     fn look(&mut self) {
         for (at, notice) in self.net.take_notices() {
             match notice {
@@ -232,11 +232,11 @@ impl Watch {
     }
 }
 
-/// Measures the life of a cluster of `n`: join, rest, a partition into halves of `parted` and its
-/// end, and `crashes` crashes one after the other.
+/// Measures a cluster of `n` members through a join, an idle period, a partition into halves that
+/// heals, and `crashes` consecutive crashes.
 ///
 /// # Errors
-/// Something did not come to an end.
+/// A phase did not converge in time.
 pub(crate) fn live(
     n: usize,
     seed: u64,
@@ -245,7 +245,7 @@ pub(crate) fn live(
 ) -> Result<Life, Unfinished> {
     let (mut watch, joined) = Watch::start(n, seed, lifeguard)?;
     let mut life = Life { joined, ..Life::default() };
-    // What the join queued goes out, and everybody settles.
+    // Let the broadcasts of the join drain and all members settle.
     watch.run(calm(n));
     let before = watch.net.sent();
     life.rest = Duration::from_secs(120);
@@ -257,7 +257,7 @@ pub(crate) fn live(
         life.healed = Some(part(&mut watch)?);
     }
     let verdicts = watch.errors.verdicts;
-    // Seeds do not crash, so that members who start have somebody to call.
+    // Seed members do not crash, so that starting members have a peer to contact.
     let mut left: Vec<usize> = if n > SEEDS { (SEEDS..n).collect() } else { (1..n).collect() };
     for _ in 0..crashes.min(n.saturating_sub(2)).min(left.len()) {
         let pause = watch.net.draw(Duration::from_secs(2));
@@ -271,14 +271,14 @@ pub(crate) fn live(
     Ok(life)
 }
 
-/// How long queues are given to run empty: a thousand members have 16 times as much to say of each
-/// other as fits into a second.
+/// Returns the time allowed for broadcast queues to drain. A thousand members queue 16 times as
+/// much gossip about each other as can be sent in a second.
 fn calm(n: usize) -> Duration {
     Duration::from_secs(60 + n as u64 / 20)
 }
 
-/// Parts the cluster into halves until each is all that it sees, and for a minute more; returns
-/// how long the whole took to agree again.
+/// Partitions the cluster into halves until each sees only itself, plus a minute. Returns how long
+/// it took to converge after healing.
 fn part(watch: &mut Watch) -> Result<Duration, Unfinished> {
     let n = watch.views.len();
     for i in 0..n {
@@ -298,10 +298,10 @@ fn part(watch: &mut Watch) -> Result<Duration, Unfinished> {
     Ok(agreed.since(healed))
 }
 
-/// Counts the errors of a cluster of `n` of which the last `faulty` suffer a fault for `span`.
+/// Counts false positives in a cluster of `n` members whose last `faulty` have a fault for `span`.
 ///
 /// # Errors
-/// The cluster did not even start.
+/// The cluster did not form.
 pub(crate) fn err(
     n: usize,
     seed: u64,

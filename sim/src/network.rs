@@ -1,24 +1,24 @@
-//! What lies between hosts, and between hosts and receivers.
+//! The simulated network between hosts, and between hosts and receivers.
 //!
-//! Every packet and every piece of a stream asks for a [`Verdict`]. Faults are rules that can be
-//! put and lifted at any time; the first one that speaks against a packet decides.
+//! Every packet and stream segment gets a [`Verdict`]. Faults are rules that can be added and
+//! removed at any time; the first one that matches a packet decides.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use crate::{chance::Chance, host::HostId};
 
-/// What becomes of a packet between two hosts.
+/// The network's decision about a packet between two hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It arrives after a while.
+    /// It arrives after this delay.
     Pass(Duration),
     /// It is lost.
     Drop,
-    /// It waits at the sender until nobody holds it any more.
+    /// It is held at the sender until no fault matches it.
     Hold,
 }
 
-/// Something that is wrong between hosts, one way: both ways need two.
+/// A one-way fault from the first set of hosts to the second. Both directions need two faults.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// Nothing arrives.
@@ -37,33 +37,33 @@ impl Fault {
     }
 }
 
-/// A fault that was put.
+/// The handle of an injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FaultId(u64);
 
-/// How packets between hosts fare when no fault concerns them.
+/// The properties of links between hosts while no fault applies.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Link {
-    /// The least time one way.
+    /// The minimum one-way delay.
     pub delay: Duration,
-    /// What chance adds to it at most. More than the time between packets reorders them.
+    /// The maximum random extra delay. Jitter above the time between packets reorders them.
     pub jitter: Duration,
-    /// The probability that a packet is lost. Streams send it again and are late.
+    /// The probability that a packet is lost. Streams retransmit it, which delays them.
     pub loss: f64,
     /// The probability that a packet arrives twice.
     pub repeat: f64,
-    /// The probability that a stream breaks with a piece of it.
+    /// The probability that a stream is reset, per segment.
     pub breaks: f64,
 }
 
 /// The network.
 #[derive(Clone, Debug)]
 pub struct Network {
-    /// How long a request takes to its receiver, and an answer back.
+    /// The one-way delay between a host and a receiver.
     pub delay: Duration,
-    /// What packets between hosts meet.
+    /// The properties of links between hosts.
     pub link: Link,
-    /// Whether names of hosts cannot be resolved.
+    /// Whether DNS lookups of hosts fail.
     pub names_fail: bool,
     faults: BTreeMap<FaultId, Fault>,
     count: u64,
@@ -82,14 +82,14 @@ impl Network {
         }
     }
 
-    /// Puts a fault.
+    /// Injects a fault.
     pub fn put(&mut self, fault: Fault) -> FaultId {
         self.count += 1;
         self.faults.insert(FaultId(self.count), fault);
         FaultId(self.count)
     }
 
-    /// Cuts two sets of hosts from each other, both ways.
+    /// Partitions two sets of hosts from each other, in both directions.
     pub fn cut(&mut self, one: &[HostId], other: &[HostId]) -> [FaultId; 2] {
         [
             self.put(Fault::Cut(one.to_vec(), other.to_vec())),
@@ -97,12 +97,12 @@ impl Network {
         ]
     }
 
-    /// Lifts a fault, if it is still there.
+    /// Removes a fault, if it is still active.
     pub fn lift(&mut self, id: FaultId) {
         self.faults.remove(&id);
     }
 
-    /// Lifts every fault.
+    /// Removes all faults.
     pub fn heal(&mut self) {
         self.faults.clear();
     }
@@ -115,7 +115,7 @@ impl Network {
         self.link.delay + self.chance.between(Duration::ZERO, self.link.jitter)
     }
 
-    /// Decides about a packet.
+    /// Returns the verdict for a packet.
     pub(crate) fn packet(&mut self, from: HostId, to: HostId) -> Verdict {
         match self.fault(from, to) {
             Some(verdict) => verdict,
@@ -124,20 +124,20 @@ impl Network {
         }
     }
 
-    /// Tells whether a packet that passes arrives once more, and when.
+    /// Returns the delay of a packet's duplicate, if it is duplicated.
     pub(crate) fn again(&mut self) -> Option<Duration> {
         self.chance.happens(self.link.repeat).then(|| self.span())
     }
 
-    /// Decides how long a piece of a stream takes. `None` breaks the stream.
+    /// Returns the delay of a stream segment. `None` resets the stream.
     pub(crate) fn piece(&mut self) -> Option<Duration> {
-        /// What it costs to send a lost packet again.
+        /// The retransmission delay.
         const AGAIN: Duration = Duration::from_millis(200);
         if self.chance.happens(self.link.breaks) {
             return None;
         }
         let mut span = self.span();
-        // A loss of one is a cut, which is a fault of its own.
+        // Retransmissions are bounded: total loss is a partition, which is a separate fault.
         for _ in 0..10 {
             if !self.chance.happens(self.link.loss) {
                 break;
@@ -147,7 +147,7 @@ impl Network {
         Some(span)
     }
 
-    /// Tells whether nothing passes at the moment.
+    /// Returns whether a fault currently blocks this direction.
     pub(crate) fn is_blocked(&self, from: HostId, to: HostId) -> bool {
         self.fault(from, to).is_some()
     }

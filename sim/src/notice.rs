@@ -1,4 +1,4 @@
-//! What a webhook's receiver was told.
+//! Notifications as a webhook received them.
 
 use campana_core::time::Instant;
 use serde_json::Value;
@@ -8,24 +8,24 @@ use crate::{host::HostId, receivers::Received};
 /// A notification that reached a receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    /// When.
+    /// The time of arrival.
     pub at: Instant,
-    /// From whom.
+    /// The sender.
     pub from: HostId,
-    /// Whether the receiver took it, as its status says.
+    /// Whether the receiver responded with a 2xx status.
     pub accepted: bool,
     /// The group's key.
     pub group: String,
-    /// Why it was sent, in the sender's words.
+    /// The `notification_reason` of the body.
     pub reason: String,
     /// The alerts that fire, as `alertname/instance`, sorted.
     pub firing: Vec<String>,
-    /// The alerts that are over, likewise.
+    /// The resolved alerts, in the same form.
     pub resolved: Vec<String>,
 }
 
 impl Notice {
-    /// Reads a webhook's body. What is missing is empty.
+    /// Parses a webhook body. Missing fields are empty.
     pub fn read(received: &Received) -> Self {
         let body: Value = serde_json::from_slice(&received.body).unwrap_or(Value::Null);
         let [firing, resolved] = labels(&body);

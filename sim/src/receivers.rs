@@ -1,4 +1,4 @@
-//! Whom the hosts tell: servers by name that write down what they get and answer as told.
+//! Simulated receivers: servers by host name that record requests and respond as configured.
 
 mod attempts;
 
@@ -15,23 +15,23 @@ use crate::{host::HostId, mail::hand_in, schedule::Responder};
 /// How a receiver treats requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Behaviour {
-    /// Answers after a while.
+    /// Responds after a delay.
     Answers {
         /// The status code.
         status: u16,
         /// Header lines; names in lower case.
         headers: Vec<(String, String)>,
-        /// How long it thinks.
+        /// The response time.
         after: Duration,
     },
-    /// Takes requests and never answers.
+    /// Accepts requests and never responds.
     Hangs,
     /// Refuses connections: the request is not received.
     Refuses,
 }
 
 impl Behaviour {
-    /// Answers with a status, at once.
+    /// Returns the behaviour that responds immediately with a status.
     pub const fn answers(status: u16) -> Self {
         Self::Answers { status, headers: Vec::new(), after: Duration::ZERO }
     }
@@ -40,34 +40,34 @@ impl Behaviour {
 /// A request that a receiver got.
 #[derive(Clone, Debug)]
 pub struct Received {
-    /// When.
+    /// The time of arrival.
     pub at: Instant,
-    /// From whom.
+    /// The sender.
     pub from: HostId,
     /// The path of the URL; mails have none.
     pub path: String,
     /// The body.
     pub body: Arc<[u8]>,
-    /// The status it is answered with; 0 for none.
+    /// The response status; 0 if there is no response.
     pub status: u16,
 }
 
-/// What comes of a request at its receiver.
+/// A receiver's reaction to a request.
 #[derive(Clone, Debug)]
 pub(crate) enum Fate {
-    /// This, after a while.
+    /// This result, after a delay.
     After(Duration, Result<Answer, SendError>),
-    /// Nothing, ever.
+    /// No response.
     Nothing,
 }
 
-/// All receivers. One that was never set answers 200 to everything.
+/// All receivers. By default, a receiver responds with 200.
 #[derive(Clone, Debug, Default)]
 pub struct Receivers {
     behaviours: BTreeMap<String, Behaviour>,
-    /// Where the way from one host differs.
+    /// Behaviours that apply only to the requests of one host.
     ways: BTreeMap<(HostId, String), Behaviour>,
-    /// Where requests that hold a text are treated differently: the receiver, the text, and how.
+    /// Behaviours for requests whose body contains a string: receiver, string and behaviour.
     topics: Vec<(String, String, Behaviour)>,
     received: BTreeMap<String, Vec<Received>>,
     /// The webhooks that respond as a schedule says, by URL.
@@ -82,7 +82,7 @@ impl Receivers {
         self.behaviours.insert(name.to_owned(), behaviour);
     }
 
-    /// Changes how a receiver treats the requests of one host; `None` as everybody else's.
+    /// Overrides a receiver's behaviour for the requests of one host; `None` removes the override.
     pub fn behave_to(&mut self, from: HostId, name: &str, behaviour: Option<Behaviour>) {
         let key = (from, name.to_owned());
         match behaviour {
@@ -91,13 +91,13 @@ impl Receivers {
         };
     }
 
-    /// Changes how a receiver treats the requests whose body holds a text, from whichever host.
+    /// Overrides a receiver's behaviour for requests whose body contains `text`, from any host.
     pub fn behave_about(&mut self, name: &str, text: &str, behaviour: Behaviour) {
         self.topics.retain(|(known, about, _)| known != name || about != text);
         self.topics.push((name.to_owned(), text.to_owned(), behaviour));
     }
 
-    /// Returns what a receiver got, in order.
+    /// Returns the requests that a receiver got, in order.
     pub fn received(&self, name: &str) -> &[Received] {
         self.received.get(name).map_or(&[], Vec::as_slice)
     }
@@ -125,8 +125,8 @@ impl Receivers {
         fate
     }
 
-    /// Takes a mail, as the receiver `host:port`. The status of [`Behaviour::Answers`] is the code
-    /// that it answers the mail with; a status of HTTP that means success stands for 250.
+    /// Delivers a mail to the receiver `host:port`. The status of [`Behaviour::Answers`] is used as
+    /// the SMTP reply code, with any 2xx mapped to 250.
     pub(crate) fn take_mail(&mut self, at: Instant, from: HostId, mut session: Session) -> Fate {
         let (host, port) = session.place();
         let name = format!("{host}:{port}");

@@ -1,9 +1,8 @@
-//! The language of tests: what happens when, and what must come of it.
+//! The scenario language for tests: timed actions and expected notifications.
 //!
-//! A [`Scenario`] says what users and receivers do on a timeline, and which notifications must
-//! come. It is written in Rust, as here, or in YAML (see [`notation`]), and [played](play) on
-//! whatever can be a [`Target`](play::Target): nodes on virtual time (see [`simulated`]) or real
-//! programs.
+//! A [`Scenario`] lists what users and receivers do on a timeline, and which notifications must
+//! arrive. It is written in Rust, as here, or in YAML (see [`notation`]), and [played](play) on any
+//! [`Target`](play::Target): nodes on virtual time (see [`simulated`]) or real processes.
 //!
 //! ```
 //! use campana_sim::scenario::{Scenario, alert, at, firing};
@@ -47,20 +46,20 @@ pub use self::{
     step::{Behaviour, Matcher, SilenceSpec, Step, Timed, eq, silence},
 };
 
-/// Who a step or an expectation is for.
+/// The drivers that a step or an expectation applies to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Audience {
     /// Every driver.
     #[default]
     All,
-    /// Our own programs and the simulator.
+    /// campana's binaries and the simulator.
     Ours,
     /// Alertmanager.
     Oracle,
 }
 
 impl Audience {
-    /// Tells whether a driver is meant.
+    /// Returns whether a driver is included. `oracle` is `true` for Alertmanager.
     pub fn includes(self, oracle: bool) -> bool {
         match self {
             Self::All => true,
@@ -73,7 +72,7 @@ impl Audience {
 /// A configuration that a test file uses.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// Its path, or its place in the test file.
+    /// Its path, or its location in the test file.
     pub name: String,
     /// Its YAML.
     pub text: String,
@@ -83,36 +82,36 @@ pub struct Setup {
     pub unmatched_globs: Vec<String>,
 }
 
-/// A test: a configuration, what happens to the program, and what it must tell.
+/// A test: a configuration, timed steps, and the expected notifications.
 #[derive(Clone, Debug)]
 pub struct Scenario {
     /// Unique; also the name of the test.
     pub name: String,
-    /// YAML; `{{sink}}` and `{{sink:name}}` stand for the URLs of webhook receivers.
+    /// YAML; `{{sink}}` and `{{sink:name}}` are placeholders for the URLs of webhook receivers.
     pub config: String,
     /// The configuration and those of reloads, if the scenario comes from a test file.
     pub setups: Vec<Setup>,
     /// Flags besides those that every driver sets.
     pub flags: Vec<String>,
-    /// What happens, in order of time.
+    /// The steps, in order of time.
     pub steps: Vec<Timed>,
-    /// Every notification that must come; any other fails the test.
+    /// The expected notifications; any other fails the test.
     pub expected: Vec<Expected>,
-    /// Whether notifications that nobody expects are fine.
+    /// Whether unexpected notifications are allowed.
     pub may_tell_others: bool,
-    /// Whether the play continues after its [end](Self::end) until only repeats can follow, which
-    /// are ignored then. Only the simulator can do it.
+    /// Whether the run continues after its [end](Self::end) until only repeats can follow, which
+    /// are then ignored. Only the simulator supports this.
     pub runs_on: bool,
-    /// What the wall clock shows at the beginning, where the clock is the play's.
+    /// The wall time at the start, if the driver controls the clock.
     pub begins: Option<Timestamp>,
-    /// The time zone that `Local` stands for; only the simulator applies it.
+    /// The time zone that `Local` refers to; only the simulator applies it.
     pub local_zone: LocalZone,
     /// How many members the cluster has; only the simulator has more than one.
     pub members: u32,
-    /// Whether the sinks are the receivers of the configuration, by their names, whatever their
-    /// integrations are. Only what a receiver took counts as told. Only the simulator can do it.
+    /// Whether the sinks are the configuration's receivers, by name and regardless of their
+    /// integrations. Only accepted notifications count then. Only the simulator supports this.
     pub hears_receivers: bool,
-    /// Whether events of level error are part of the plot.
+    /// Whether error-level log events are allowed.
     pub may_log_errors: bool,
     /// Why Alertmanager is expected to behave otherwise.
     pub differs_on_oracle: Option<&'static str>,
@@ -125,7 +124,7 @@ pub struct Scenario {
     last: Last,
 }
 
-/// What [`Scenario::ours`] and its like refer to.
+/// The kind of item added last, which [`Scenario::ours`] and [`Scenario::oracle`] modify.
 #[derive(Clone, Copy, Debug)]
 enum Last {
     Step,
@@ -133,7 +132,7 @@ enum Last {
 }
 
 impl Scenario {
-    /// Begins a scenario.
+    /// Creates an empty scenario.
     pub fn new(name: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -158,7 +157,7 @@ impl Scenario {
         }
     }
 
-    /// Sets the configuration the program starts with.
+    /// Sets the initial configuration.
     pub fn config(mut self, text: impl Into<String>) -> Self {
         self.config = text.into();
         self
@@ -170,28 +169,28 @@ impl Scenario {
         self
     }
 
-    /// Moves to a point of the timeline, in seconds since the program was ready.
+    /// Sets the time of the following steps, in seconds since the server was ready.
     ///
     /// # Panics
-    /// When the time goes back.
+    /// If the time goes backwards.
     pub fn at(mut self, seconds: f64) -> Self {
         assert!(seconds >= self.now, "{}: steps go back to {seconds}", self.name);
         self.now = seconds;
         self
     }
 
-    /// Plays on until this time, to see that nothing more comes.
+    /// Continues until this time, to check that no further notification arrives.
     pub fn until(mut self, seconds: f64) -> Self {
         self.until = Some(seconds);
         self
     }
 
-    /// Posts alerts, which must be taken.
+    /// Posts alerts, which must be accepted.
     pub fn post<const N: usize>(self, alerts: [AlertSpec; N]) -> Self {
         self.step(Step::Post(alerts.to_vec()))
     }
 
-    /// Posts the alerts as ended now.
+    /// Posts the alerts as resolved now.
     pub fn resolve<const N: usize>(self, alerts: [AlertSpec; N]) -> Self {
         self.step(Step::Post(alerts.map(|alert| alert.ends(0.0)).to_vec()))
     }
@@ -201,7 +200,7 @@ impl Scenario {
         self.step(Step::Silence(silence))
     }
 
-    /// Ends the silence of a name.
+    /// Expires the silence with this name.
     pub fn expire_silence(self, name: &str) -> Self {
         self.step(Step::ExpireSilence(name.to_owned()))
     }
@@ -216,18 +215,18 @@ impl Scenario {
         self.step(Step::Reload { text: text.into(), succeeds: false })
     }
 
-    /// Changes how a sink answers.
+    /// Changes how a sink responds.
     pub fn sink(self, sink: &str, behaviour: Behaviour) -> Self {
         self.step(Step::Behave(sink.to_owned(), behaviour))
     }
 
-    /// Reads a path; the answer must have status 200 and contain the given JSON, see
-    /// [`subset`]. `{name}` in strings stands for the id of the silence of that name.
+    /// Sends a GET request. The response must have status 200 and contain the given JSON, see
+    /// [`subset`]. `{name}` in strings is replaced with the id of the silence of that name.
     pub fn get(self, path: &str, json: Value) -> Self {
         self.request("GET", path, "", 200, json)
     }
 
-    /// Makes any request; the answer must have this status and contain the given JSON.
+    /// Sends any request. The response must have this status and contain the given JSON.
     /// `Value::Null` accepts any body.
     pub fn request(self, method: &str, path: &str, body: &str, status: u16, json: Value) -> Self {
         self.step(Step::Request {
@@ -244,12 +243,12 @@ impl Scenario {
         self.step(Step::Metric { sample: sample.to_owned(), value })
     }
 
-    /// Ends the program as a service manager does and starts it again.
+    /// Shuts the server down gracefully and starts it again.
     pub fn restart(self) -> Self {
         self.step(Step::Restart { clean: true })
     }
 
-    /// Ends the program without a warning and starts it again.
+    /// Kills the server and starts it again.
     pub fn kill(self) -> Self {
         self.step(Step::Restart { clean: false })
     }
@@ -261,17 +260,17 @@ impl Scenario {
         self
     }
 
-    /// Expects the last named notification at least and at most so often in its window.
+    /// Sets the minimum and maximum count of the last expected notification in its window.
     ///
     /// # Panics
-    /// When nothing is expected yet.
+    /// If there is no expectation yet.
     pub fn times(mut self, least: usize, most: usize) -> Self {
         let expected = self.expected.last_mut().expect("an expectation comes first");
         (expected.least, expected.most) = (least, most);
         self
     }
 
-    /// Allows events of level error, which else fail the run.
+    /// Allows error-level log events, which otherwise fail the run.
     pub fn may_log_errors(mut self) -> Self {
         self.may_log_errors = true;
         self
@@ -287,19 +286,19 @@ impl Scenario {
         self.audience(Audience::Oracle)
     }
 
-    /// Says why some expectations are not for everyone.
+    /// Records why some expectations differ for Alertmanager.
     pub fn differs_on_oracle(mut self, reason: &'static str) -> Self {
         self.differs_on_oracle = Some(reason);
         self
     }
 
-    /// Says why Alertmanager cannot play this.
+    /// Skips the scenario on Alertmanager, for the given reason.
     pub fn skipped_on_oracle(mut self, reason: &'static str) -> Self {
         self.skipped_on_oracle = Some(reason);
         self
     }
 
-    /// Says why only the simulator can play this.
+    /// Restricts the scenario to the simulator, for the given reason.
     pub fn simulated_only(mut self, reason: &'static str) -> Self {
         self.simulated_only = Some(reason);
         self
@@ -322,7 +321,8 @@ impl Scenario {
         names
     }
 
-    /// Returns when the play ends: as told, or a moment after the last thing that happens.
+    /// Returns when the run ends: at [`until`](Self::until) or shortly after the last step or
+    /// expectation, whichever is later.
     pub fn end(&self, oracle: bool) -> f64 {
         let steps = self.steps.iter().map(|timed| timed.at);
         let expected = self.expected.iter().filter(|e| e.audience.includes(oracle));
@@ -343,7 +343,7 @@ impl Scenario {
         out
     }
 
-    /// Adds a step at the time reached.
+    /// Adds a step at the current time.
     pub fn step(mut self, step: Step) -> Self {
         self.steps.push(Timed { at: self.now, step, audience: Audience::All });
         self.last = Last::Step;

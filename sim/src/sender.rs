@@ -1,5 +1,5 @@
-//! A sender of alerts as Prometheus is one: what fires is posted at once and every minute, with an
-//! end four minutes ahead, and what is over is posted for a quarter of an hour.
+//! An alert sender that behaves like Prometheus. A firing alert is posted immediately and then
+//! every minute, with `endsAt` four minutes ahead. A resolved alert is posted for 15 minutes.
 
 use std::time::Duration;
 
@@ -11,15 +11,15 @@ use crate::{
     host::HostId,
 };
 
-/// How often everything is posted again.
+/// The resend interval.
 const ROUND: Duration = Duration::from_secs(60);
-/// How far ahead the end of an alert lies that is posted again and again.
+/// The validity period of an alert that is resent.
 const AHEAD: Duration = Duration::from_secs(240);
-/// How far ahead the end of an alert lies that is posted once.
+/// The validity period of an alert that is posted once.
 const FAR_AHEAD: Duration = Duration::from_secs(86_400);
-/// How long it is said that an alert is over.
+/// How long a resolved alert is resent.
 const TELLS_RESOLVED: Duration = Duration::from_secs(15 * 60);
-/// A round that never comes.
+/// The resend time of a sender that never resends.
 const NEVER: Instant = Instant::from_nanos(u64::MAX);
 
 /// An alert that is posted.
@@ -41,33 +41,32 @@ pub struct Sender {
 }
 
 impl Sender {
-    /// Makes a sender that posts to some hosts of a fleet, given by their numbers. Its rounds begin
-    /// now.
+    /// Creates a sender that posts to the hosts with these numbers. Its resend interval starts now.
     pub fn new(fleet: &Fleet, numbers: &[usize]) -> Self {
         let hosts = numbers.iter().map(|&number| fleet.host(number)).collect();
         let next_round = fleet.world.now() + ROUND;
         Self { hosts, rules: Vec::new(), ahead: AHEAD, next_round }
     }
 
-    /// Makes a sender that says each word once, with ends a day ahead.
+    /// Creates a sender that posts each change once, with `endsAt` a day ahead.
     pub fn once(fleet: &Fleet, numbers: &[usize]) -> Self {
         Self { ahead: FAR_AHEAD, next_round: NEVER, ..Self::new(fleet, numbers) }
     }
 
-    /// Returns how far ahead the end of what fires lies when it is posted.
+    /// Returns the validity period of a firing post.
     pub fn ahead(&self) -> Duration {
         self.ahead
     }
 
-    /// Returns when everything is posted again.
+    /// Returns the time of the next resend.
     pub fn next_round(&self) -> Instant {
         self.next_round
     }
 
-    /// Lets an alert fire from now on, and posts it. Returns the hosts that took it.
+    /// Starts firing an alert and posts it. Returns the hosts that accepted it.
     ///
     /// # Errors
-    /// That a host refuses it.
+    /// A host rejects the post.
     pub fn fire(
         &mut self,
         fleet: &mut Fleet,
@@ -82,10 +81,10 @@ impl Sender {
         self.post(fleet, &[rule])
     }
 
-    /// Lets an alert end now, and posts that. Returns the hosts that took it.
+    /// Resolves an alert and posts it. Returns the hosts that accepted it.
     ///
     /// # Errors
-    /// That it does not fire, or that a host refuses it.
+    /// The alert is not firing, or a host rejects the post.
     pub fn end(
         &mut self,
         fleet: &mut Fleet,
@@ -101,10 +100,10 @@ impl Sender {
         self.post(fleet, &[rule])
     }
 
-    /// Posts everything again. Returns the hosts that took it.
+    /// Resends all alerts. Returns the hosts that accepted them.
     ///
     /// # Errors
-    /// That a host refuses it.
+    /// A host rejects the post.
     pub fn round(&mut self, fleet: &mut Fleet) -> Result<Vec<HostId>, String> {
         let now = fleet.world.now();
         self.next_round = self.next_round + ROUND;
@@ -113,10 +112,10 @@ impl Sender {
         self.post(fleet, &rules)
     }
 
-    /// Runs the world for some seconds, with every round that comes.
+    /// Advances the simulation, resending alerts whenever that is due.
     ///
     /// # Errors
-    /// That a host refuses a post.
+    /// A host rejects a post.
     pub fn run(&mut self, fleet: &mut Fleet, seconds: f64) -> Result<(), String> {
         let until = fleet.world.now() + Duration::from_secs_f64(seconds);
         while self.next_round <= until {
@@ -127,7 +126,7 @@ impl Sender {
         Ok(())
     }
 
-    /// Posts alerts to the hosts that run; the others do not hear of them.
+    /// Posts alerts to the running hosts; the others miss them.
     fn post(&self, fleet: &mut Fleet, rules: &[Rule]) -> Result<Vec<HostId>, String> {
         let mut took = Vec::new();
         if rules.is_empty() {
@@ -157,7 +156,7 @@ impl Sender {
             let answer = fleet.world.request(host, "POST", "/api/v2/alerts", body.as_bytes())?;
             match answer.status {
                 _ if fleet::has_taken_alerts(&answer) => took.push(host),
-                // It is on its way down.
+                // The host is shutting down.
                 503 => {}
                 status => {
                     let text = String::from_utf8_lossy(&answer.body);

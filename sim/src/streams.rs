@@ -1,5 +1,5 @@
-//! Streams between hosts: what TCP makes of the network. Pieces keep their order; a cut delays
-//! them until somebody gives up.
+//! Simulated TCP streams between hosts. Segments keep their order, and a partition delays them
+//! until a timeout.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -26,7 +26,7 @@ impl Side {
     }
 }
 
-/// Something on its way to one side.
+/// A segment in transit to one side.
 #[derive(Debug)]
 pub(crate) enum Piece {
     Open,
@@ -41,15 +41,15 @@ pub(crate) enum Piece {
 pub(crate) struct End {
     pub(crate) host: HostId,
     pub(crate) run: u32,
-    /// How the node calls it; `None` until it was accepted.
+    /// The node's id for the stream; `None` until it is accepted.
     pub(crate) id: Option<StreamId>,
     /// Whether the node has closed its side.
     pub(crate) has_closed: bool,
-    /// What is on its way to this side.
+    /// The segments in transit to this side.
     inbound: VecDeque<Piece>,
-    /// When the last of it arrives.
+    /// When the last of them arrives.
     last_at: Instant,
-    /// Since when nothing arrives.
+    /// Since when a fault has blocked this side.
     pub(crate) stuck_since: Option<Instant>,
 }
 
@@ -82,7 +82,7 @@ impl Connection {
         }
     }
 
-    /// Puts a piece on its way to a side, behind everything that is; returns when it arrives.
+    /// Queues a segment for one side, after those in transit, and returns when it arrives.
     pub(crate) fn put(&mut self, to: Side, piece: Piece, at: Instant) -> Instant {
         let end = self.end(to);
         end.inbound.push_back(piece);
@@ -120,7 +120,7 @@ impl Streams {
         self.count
     }
 
-    /// Gives the listener's side the id it gets by being accepted.
+    /// Accepts a connection, and returns the stream id of the listener's side.
     pub(crate) fn accept(&mut self, number: u64, run: u32) -> Option<StreamId> {
         let connection = self.connections.get_mut(&number)?;
         self.accepted += 1;
@@ -156,7 +156,7 @@ impl Streams {
     }
 }
 
-/// Returns where a host takes gossip.
+/// Returns the gossip address of a host.
 pub(crate) fn address(host: HostId) -> SocketAddr {
     let [_, b, c, d] = (host.0 + 1).to_be_bytes();
     SocketAddr::from(([10, b, c, d], 9094))

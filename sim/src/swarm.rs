@@ -1,11 +1,10 @@
-//! Runs drawn from a seed: a cluster, a pair of Prometheus servers, and whatever goes wrong.
+//! Swarm testing: seeded runs with a cluster, a pair of Prometheus servers and random faults.
 //!
-//! Each seed draws its own mix of faults ([`Mix`]), so that some runs meet one kind alone and
-//! others all of them, and the [`Settings`] they meet. A run has two phases. In the *safety* phase
-//! the faults act; then everything heals, and in the *liveness* phase the nodes must agree and tell
-//! what is left to tell. The checkers read what the receivers were told and hold it against what
-//! was true and what each member had heard of it, and [compare](crate::compare) it with the
-//! reference model.
+//! Each seed selects its own [`Settings`] and mix of faults ([`Mix`]), so that some runs have one
+//! kind of fault and others all of them. A run has two phases. In the *safety* phase the faults
+//! act. Then everything heals, and in the *liveness* phase the nodes must converge and deliver all
+//! pending notifications. The checkers test the notifications against the ground truth and the
+//! posts that each member received, and [compare](crate::compare) them with the reference model.
 
 mod causes;
 mod check;

@@ -1,14 +1,15 @@
 //! Worst-case durations that follow from the settings alone.
 //!
 //! They decide how long a run lasts and how old the content of a request can be. The
-//! [courses](crate::courses), whose reloads the reference model cannot play, also use them as a
-//! latency bound. An alert that fires, is not muted and has reached a member is delivered within
+//! [fault scenarios](crate::courses), whose reloads the reference model cannot play, also use them
+//! as a latency bound. An alert that fires, is not muted and has reached a member is delivered
+//! within
 //!
 //! > S + max(w, i) + F + (p + 1) · T + Q + D
 //!
-//! where *w* and *i* are `group_wait` and `group_interval`, *T* is `--cluster.peer-timeout` and
-//! *p* the member's position among the live ones. *F* is the longest flush, *Q* the wait for a
-//! slot, *D* the response time, and *S* the rest of the wait after a start.
+//! where *w* and *i* are `group_wait` and `group_interval`, *T* is `--cluster.peer-timeout` and *p*
+//! the member's position among the live ones. *F* is the longest flush, *Q* the wait for a slot,
+//! *D* the response time, and *S* the rest of the wait after a start.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use campana_core::time::Instant;
 use crate::rules::{FLUSH_TIMEOUT_MIN, SLOTS};
 
 /// The margin of every bound, for gossip, requests in flight and the wait for objections to a
-/// claim.
+/// lease.
 pub const SLACK: Duration = Duration::from_secs(5);
 
 /// The settings that the bound depends on.
@@ -33,25 +34,25 @@ pub struct Settings {
     pub start_delay: Duration,
     /// `--dispatch.warm-up`.
     pub warm_up: Duration,
-    /// `--cluster.settle-timeout`; zero for a program that does not gossip.
+    /// `--cluster.settle-timeout`; zero if clustering is off.
     pub settle_timeout: Duration,
 }
 
-/// Where the member stands that is to tell, and what stands between it and the receiver.
+/// A sender's position in the cluster, and the load and latency of its integration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stand {
-    /// The member's position among those that live, from 0. `None` for a member that is alone and
-    /// waits for nobody.
+    /// The member's position among the live members, from 0. `None` without peers, when there is no
+    /// peer wait.
     pub position: Option<u32>,
-    /// How many groups the integration is told of.
+    /// The number of groups that notify the integration.
     pub groups: u64,
-    /// How long the receiver takes to answer.
+    /// The receiver's response time.
     pub answer: Duration,
 }
 
 impl Settings {
-    /// Returns how long after it reached a member an alert is told at the latest, where the member
-    /// has not just started.
+    /// Returns the maximum latency from an alert's arrival to its delivery, at a member that has
+    /// not just started.
     pub fn bound(&self, stand: &Stand) -> Duration {
         let tick = self.group_wait.max(self.group_interval);
         tick + self.flush_max(stand) + self.turns(stand) + queue(stand) + stand.answer
@@ -69,14 +70,14 @@ impl Settings {
         self.start_delay.max(self.warm_up).max(self.settle_timeout)
     }
 
-    /// Returns how long a flush lasts at the longest: what it could not tell until then, the next
-    /// one tells.
+    /// Returns the maximum duration of a flush. Anything undelivered by then is left to the next
+    /// flush.
     pub fn flush_max(&self, stand: &Stand) -> Duration {
         self.group_interval.max(FLUSH_TIMEOUT_MIN) + self.turns(stand)
     }
 
-    /// Returns how long a member leaves news to those before it and then to objections: each
-    /// position has one timeout, and so has the member itself.
+    /// Returns how long a member waits for the peers before it and then for objections: one peer
+    /// timeout per position, plus one for itself.
     pub fn turns(&self, stand: &Stand) -> Duration {
         match stand.position {
             Some(position) => self.peer_timeout * (position + 1),
@@ -85,7 +86,7 @@ impl Settings {
     }
 }
 
-/// Returns how long a notification waits at most for one of its integration's places.
+/// Returns the maximum wait for one of the integration's concurrency slots.
 pub fn queue(stand: &Stand) -> Duration {
     let rounds = stand.groups.div_ceil(SLOTS as u64);
     stand.answer * u32::try_from(rounds).unwrap_or(u32::MAX)

@@ -1,11 +1,11 @@
-//! The fingerprint of a run: two runs of one seed must have the same.
+//! The trace of a run. Two runs of one seed must have the same digest.
 
 use std::fmt;
 
 use campana_core::time::Instant;
 use xxhash_rust::xxh64::Xxh64;
 
-/// A running hash over everything that happens, and the lines themselves when they are kept.
+/// A running hash over all events, and optionally their lines.
 #[derive(Clone)]
 pub struct Trace {
     hash: Xxh64,
@@ -25,12 +25,12 @@ impl Trace {
         Self { hash: Xxh64::new(0), count: 0, lines: None }
     }
 
-    /// Keeps the lines from now on, for someone who looks for the first difference of two runs.
+    /// Keeps the lines from now on, to find the first difference between two runs.
     pub fn keep_lines(&mut self) {
         self.lines.get_or_insert_default();
     }
 
-    /// Adds one thing that happened.
+    /// Records an event.
     pub fn note(&mut self, at: Instant, what: fmt::Arguments<'_>) {
         self.count += 1;
         self.hash.update(&at.as_nanos().to_le_bytes());
@@ -41,7 +41,7 @@ impl Trace {
         self.hash.update(b"\n");
     }
 
-    /// Adds a block of bytes to the last thing.
+    /// Hashes a payload as part of the last event.
     pub fn note_bytes(&mut self, bytes: &[u8]) {
         self.hash.update(bytes);
     }

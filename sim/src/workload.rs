@@ -1,5 +1,5 @@
-//! Random configurations, alerts and faults for servers that record history. What their receivers
-//! get is the truth for checks of history, replay and what-if.
+//! Random configurations, alerts and faults for servers that record history. The notifications that
+//! their receivers get are the ground truth for checks of history, replay and what-if.
 
 mod setup;
 
@@ -21,7 +21,7 @@ const UNRELIABLE: &str = "a1";
 /// Seconds without alerts at the end, in which every notification is sent.
 const QUIET: f64 = 700.0;
 
-/// What a workload has besides alerts and silences.
+/// The kinds of faults that a workload includes.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Faults {
     /// Flags other than the defaults, and sometimes clustering without peers.
@@ -107,7 +107,7 @@ impl Senders {
 }
 
 impl Workload {
-    /// Draws the workload of a seed.
+    /// Generates the workload of a seed.
     pub fn new(seed: u64, faults: Faults) -> Self {
         let chance = &mut Chance::new(seed, 0);
         let setup = Setup::new(chance);
@@ -125,7 +125,7 @@ impl Workload {
         let gossips = faults.flags && chance.happens(0.15);
         let mut events = events(chance, &setup, faults);
         if flags.iter().any(|flag| flag.starts_with("--data.retention")) {
-            // A host takes a silence that is gone after a restart for lost data.
+            // A host would report a silence that was collected before a restart as lost data.
             events.retain(|(_, event)| !matches!(event, Event::Silence(..)));
         }
         Self { setup, seed, flags, gossips, events }
@@ -166,7 +166,7 @@ impl Workload {
                     for id in silences.drain(..) {
                         if fleet.has_silence(0, &id) {
                             fleet.expire(0, &id)?;
-                            // History takes what has the same time for one turn.
+                            // History treats events with the same timestamp as one turn.
                             fleet.run(0.001);
                         }
                     }
@@ -261,7 +261,7 @@ fn post(
     Ok(())
 }
 
-/// Returns what the webhooks accepted, in the order of time.
+/// Returns the notifications that the webhooks accepted, in order of time.
 pub fn accepted(fleet: &Fleet) -> Vec<Accepted> {
     let of_hook = |(_, _, hook): (_, _, &'static str)| {
         fleet.notices(hook).into_iter().map(move |notice| {

@@ -1,4 +1,5 @@
-//! The loop: takes the next thing from the heap, lets it happen, and puts what follows.
+//! The simulation loop: takes the next event from the queue, processes it and schedules its
+//! effects.
 
 mod gossip;
 
@@ -28,12 +29,12 @@ use crate::{
 
 /// Where the monotonic clock begins; not zero, so that nothing relies on that.
 pub(crate) const START: Instant = Instant::from_nanos(1_000_000_000_000);
-/// Rounds without the clock moving after which a run counts as stuck.
+/// The number of rounds without the clock advancing after which a run counts as stuck.
 const ROUNDS_MAX: u32 = 100_000;
-/// How long a caller waits for its answer.
+/// The timeout for an API call or a shutdown.
 const CALL_PATIENCE: Duration = Duration::from_secs(60);
 
-/// Hosts, receivers and what is to come.
+/// A simulation: hosts, receivers, the network and the event queue.
 #[derive(Debug)]
 pub struct World {
     now: Instant,
@@ -47,36 +48,36 @@ pub struct World {
     trace: Trace,
 }
 
-/// What a host sends to a receiver.
+/// A message from a host to a receiver.
 #[derive(Debug)]
 enum Sent {
     Mail(Box<Session>),
     Request(Box<Exchange>),
 }
 
-/// Something to come.
+/// A scheduled event.
 #[derive(Debug)]
 enum Thing {
     /// A request reaches its receiver.
     Arrives { host: HostId, run: u32, id: SendId, sent: Sent },
-    /// Something happens to a node.
+    /// A node gets an input.
     Input { host: HostId, run: u32, input: Box<Input> },
-    /// A packet that something held up tries again.
+    /// A packet that a fault held back is tried again.
     Held { from: HostId, to: HostId, bytes: Vec<u8> },
     /// A packet arrives.
     Packet { from: HostId, to: HostId, bytes: Vec<u8> },
-    /// A piece of a stream arrives.
+    /// A stream segment arrives.
     Piece { number: u64, to: StreamSide },
-    /// What was written to a file is to be on the disk.
+    /// An append to a file completes.
     Syncs { host: HostId, run: u32, append: Append, result: Result<(), String> },
-    /// A file is to be on the disk.
+    /// A save of a file completes.
     Saves { host: HostId, run: u32, save: Box<Output> },
-    /// A host wants a turn.
+    /// A host's timer expires.
     Wakes { host: HostId, run: u32 },
 }
 
 impl World {
-    /// Makes an empty world. All chance comes from the seed.
+    /// Creates an empty world. All randomness derives from the seed.
     pub fn new(seed: u64) -> Self {
         Self {
             now: START,
@@ -90,10 +91,10 @@ impl World {
         }
     }
 
-    /// Adds a host and starts its program.
+    /// Adds a host and starts its process.
     ///
     /// # Errors
-    /// What is wrong with its flags or its configuration.
+    /// The host's flags or configuration are invalid.
     pub fn add_host(&mut self, spec: HostSpec) -> Result<HostId, String> {
         let id = HostId(u32::try_from(self.hosts.len()).expect("worlds are small"));
         self.hosts.push(Host::new(id, spec)?);
@@ -101,10 +102,10 @@ impl World {
         Ok(id)
     }
 
-    /// Starts the program of a host that does not run.
+    /// Starts the process of a host that is down.
     ///
     /// # Errors
-    /// What is wrong with its files.
+    /// The host's files are invalid, or it has lost acknowledged state.
     pub fn start(&mut self, id: HostId) -> Result<(), String> {
         let now = self.now;
         let seed = self.seed;
@@ -115,24 +116,24 @@ impl World {
         Ok(())
     }
 
-    /// Ends the program of a host without a warning.
+    /// Kills the process of a host.
     pub fn kill(&mut self, id: HostId) {
         self.trace.note(self.now, format_args!("{id:?} is killed"));
         self.break_streams_of(id);
         self.host_mut(id).crash();
     }
 
-    /// Takes the power of a host away: the program ends, and what was not synced may be lost.
+    /// Cuts a host's power: the process dies, and unsynced writes may be lost.
     pub fn cut_power(&mut self, id: HostId) {
         self.kill(id);
         let mut chance = Chance::new(self.seed ^ self.now.as_nanos(), 9);
         self.host_mut(id).disk.lose_power(&mut chance);
     }
 
-    /// Ends the program of a host as a service manager does, and waits for its end.
+    /// Shuts a host's process down gracefully, and waits until it has exited.
     ///
     /// # Errors
-    /// That it does not end.
+    /// The process does not exit in time.
     pub fn stop(&mut self, id: HostId) -> Result<(), String> {
         self.put(id, Input::Shutdown);
         let until = self.now + CALL_PATIENCE;
@@ -144,7 +145,7 @@ impl World {
         Ok(())
     }
 
-    /// Asks the program of a host to end, and does not wait for it.
+    /// Starts a graceful shutdown of a host's process, without waiting for it.
     pub fn ask_to_stop(&mut self, id: HostId) {
         self.put(id, Input::Shutdown);
     }
@@ -174,10 +175,10 @@ impl World {
         self.host_mut(id).write_config(text);
     }
 
-    /// Makes a request to a host and runs the world until it is answered.
+    /// Sends a request to a host and runs the simulation until the response.
     ///
     /// # Errors
-    /// That the host does not run, or that no answer comes.
+    /// The host is down or does not respond in time.
     pub fn request(
         &mut self,
         id: HostId,
@@ -233,16 +234,16 @@ impl World {
         }
     }
 
-    /// Runs until a time of the world's clock.
+    /// Runs until a simulated time.
     ///
     /// # Panics
-    /// When the world is stuck: things happen for ever and the clock does not move.
+    /// If the simulation is stuck: events keep occurring without the clock advancing.
     pub fn run_until(&mut self, until: Instant) {
         while self.step(until) {}
         self.now = self.now.max(until);
     }
 
-    /// Runs for a while; panics as [`Self::run_until`].
+    /// Runs for a duration; panics like [`Self::run_until`].
     pub fn run_for(&mut self, span: Duration) {
         self.run_until(self.now + span);
     }
@@ -257,7 +258,7 @@ impl World {
         self.now.since(START)
     }
 
-    /// Returns how old the world was at a time of its clock.
+    /// Returns the time from the start of the simulation until `at`.
     pub fn age_at(&self, at: Instant) -> Duration {
         at.since(START)
     }
@@ -267,7 +268,7 @@ impl World {
         self.host(id).now(self.now).wall
     }
 
-    /// Returns the receivers and what they got.
+    /// Returns the receivers and their recorded requests.
     pub fn receivers(&self) -> &Receivers {
         &self.receivers
     }
@@ -277,7 +278,7 @@ impl World {
         &mut self.receivers
     }
 
-    /// Returns a host's disk, to break it.
+    /// Returns a host's disk, to inject faults.
     pub fn disk_mut(&mut self, id: HostId) -> &mut crate::Disk {
         &mut self.host_mut(id).disk
     }
@@ -319,13 +320,13 @@ impl World {
         self.trace.keep_lines();
     }
 
-    /// Returns what is under way on a host, in words.
+    /// Describes the pending work of a host.
     pub fn pending(&self, id: HostId) -> String {
         self.host(id).node.as_ref().map_or_else(|| "it does not run".into(), |node| node.pending())
     }
 
-    /// Lets everything of the next time happen, if that is not after `until`. Returns whether there
-    /// was anything.
+    /// Processes all events of the next instant, unless that is after `until`. Returns whether
+    /// there were any.
     fn step(&mut self, until: Instant) -> bool {
         let Some(at) = self.heap.next_at().filter(|&at| at <= until) else { return false };
         self.now = self.now.max(at);
@@ -333,7 +334,7 @@ impl World {
         true
     }
 
-    /// Lets everything happen that is due now, and what follows from it at once.
+    /// Processes all events that are due now, including those that they cause immediately.
     fn settle(&mut self) {
         for _ in 0..ROUNDS_MAX {
             let mut dirty = BTreeSet::new();
@@ -352,11 +353,11 @@ impl World {
         panic!("the clock does not move (seed {}): {pending:?}", self.seed);
     }
 
-    /// Lets one thing happen; returns the host whose node has to know.
+    /// Processes one event, and returns the host whose node needs a turn.
     fn happen(&mut self, thing: Thing) -> Option<HostId> {
         let now = self.now;
         let (host, run) = match thing {
-            // It was sent; that its sender has died since does not stop it.
+            // The request was already sent, so it arrives even if its sender has died since.
             Thing::Arrives { host, run, id, sent } => {
                 self.arrive(host, run, id, sent);
                 return None;
@@ -461,12 +462,12 @@ impl World {
         let Host { disk, node, confirmed, .. } = self.host_mut(host);
         node.iter().for_each(|node| confirmed.append_begins(append.id, node));
         let result = disk.append(&append.file, append.offset, &append.bytes);
-        // A write is quicker than a sync, and may be answered before one that began earlier.
+        // A write is faster than a sync, and may complete before a sync that began earlier.
         let at = if append.sync { file_at } else { self.now + file_at.since(self.now) / 4 };
         self.heap.push(at, Thing::Syncs { host, run, append, result });
     }
 
-    /// Carries out what no run is about.
+    /// Completes outputs whose I/O is not simulated in detail: gRPC calls and recorded files.
     fn take_lightly(&mut self, host: HostId, run: u32, output: &Output, at: Instant) {
         let input = match output {
             Output::Grpc(send, ..) => Input::Sent(*send, Ok(Default::default())),
@@ -565,7 +566,7 @@ impl World {
         self.heap.push(given_up.max(now), Thing::Input { host, run, input });
     }
 
-    /// Puts an input and lets it happen at once.
+    /// Queues an input and processes it immediately.
     fn put(&mut self, id: HostId, input: Input) {
         let run = self.host(id).run;
         self.heap.push(self.now, Thing::Input { host: id, run, input: Box::new(input) });

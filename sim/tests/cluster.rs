@@ -1,4 +1,4 @@
-//! Named cases of clusters: who sends, who stays quiet, and what a fault changes.
+//! Cluster tests: which member sends, which ones deduplicate, and the effect of faults.
 
 use std::time::Duration;
 
@@ -63,15 +63,15 @@ fn both_sides_of_a_partition_send_and_agree_afterwards() {
     assert_eq!(told(&fleet).len(), 2, "nobody repeats");
 }
 
-/// Alertmanager's issues 1005 and 4008: a node whose wait ends after the others told the end must
-/// not tell the beginning again.
+/// Alertmanager issues 1005 and 4008: a node whose peer wait ends after another one sent the
+/// resolution must not send the alert as firing again.
 #[test]
 fn an_end_between_two_flushes_is_not_contradicted() {
     for after in [0.0, 3.0, 7.0, 14.0, 20.0, 29.0] {
         let mut fleet = fleet(3);
         fleet.post_all("Down", "a", None).expect("posted");
         fleet.run(6.0 + after);
-        // The hosts hear of the end one after the other.
+        // The hosts receive the resolution one after the other.
         for number in 0..3 {
             fleet.post(number, "Down", "a", Some(0.0)).expect("posted");
             fleet.run(4.0);
@@ -81,7 +81,7 @@ fn an_end_between_two_flushes_is_not_contradicted() {
     }
 }
 
-/// A node whose wait ends must not take the moment to tell what has changed since the tick.
+/// A node whose peer wait ends must not send changes that occurred after its tick.
 #[test]
 fn an_alert_that_joins_a_group_waits_for_the_next_tick() {
     let mut fleet = fleet(3);
@@ -109,7 +109,7 @@ fn after_an_outage_of_the_receiver_one_node_delivers() {
     }
 }
 
-/// Who cannot reach the receiver must not keep the others from it.
+/// A member that cannot reach the receiver must not keep the others from sending.
 #[test]
 fn one_node_that_reaches_the_receiver_is_enough() {
     for (way, interval) in
@@ -143,7 +143,7 @@ fn a_silence_reaches_everybody_within_two_ticks() {
     assert_eq!(told(&fleet), []);
 }
 
-/// What was muted while a node waited for its turn was not told, and must not be logged as told.
+/// An alert that was muted during the peer wait was not sent, and must not be logged as notified.
 #[test]
 fn an_end_that_is_muted_during_the_wait_is_not_logged_as_told() {
     let mut fleet = fleet(3);
@@ -224,8 +224,8 @@ fn the_same_seed_gives_the_same_trace() {
     assert_ne!(digest(1), digest(2));
 }
 
-/// What a host with a fast clock logged is from the future for everybody else, and still gives way
-/// to what the others decide after it.
+/// The log entries of a host with a fast clock are in the future for its peers, but later decisions
+/// must still replace them.
 #[test]
 fn a_fast_clock_freezes_no_entry() {
     for hour_ahead in 0..2u32 {
@@ -254,11 +254,11 @@ fn a_fast_clock_freezes_no_entry() {
             assert_eq!(last, Some(status), "{:?}", told(&fleet));
         }
         assert_eq!(told(&fleet).len(), 4, "each once: {:?}", told(&fleet));
-        // Nor does it keep a silence from being ended by another host.
+        // The fast clock also does not keep another host from expiring its silence.
         fleet.expire(2, &silence).expect("ended");
         fleet.run(1.0);
         fleet.world.start(fast).expect("it starts");
-        // It remembers the alert as firing, by its own clock; its senders repeat the end.
+        // By its own clock the restored alert still fires; the senders repeat the resolution.
         fleet.post_all("Down", "a", Some(-1.0)).expect("posted");
         fleet.settle(3, Duration::from_secs(120)).expect("they settle");
         fleet.run(90.0);
@@ -267,8 +267,8 @@ fn a_fast_clock_freezes_no_entry() {
     }
 }
 
-/// A cluster of three that is cut into one and two: both sides tell, and what each of them learned
-/// meanwhile is known to all afterwards.
+/// A cluster of three is partitioned into one and two. Both sides notify, and their state converges
+/// after healing.
 #[test]
 fn a_cluster_cut_two_to_one_tells_twice_and_heals() {
     for alone in 0..3 {
@@ -303,7 +303,7 @@ fn a_cluster_cut_two_to_one_tells_twice_and_heals() {
     }
 }
 
-/// The first in line dies while the others wait for their turns: the next one tells, once.
+/// The first member dies during the peer wait of the others. The next one notifies, once.
 #[test]
 fn a_sender_killed_mid_wait_loses_nothing() {
     for after in [4.0, 5.5, 8.0, 15.0, 19.0] {

@@ -1,5 +1,5 @@
-//! A handful of courses and a thin slice of the grid; `campana-sim courses` and `campana-sim grid`
-//! play them all.
+//! A few random fault scenarios and a sample of the grid. `campana-sim courses` and
+//! `campana-sim grid` run the full sets.
 
 use campana_sim::courses::{Course, draw, grid, play};
 
@@ -19,7 +19,7 @@ fn courses_keep_the_law() {
     assert_lawful((1..=60).map(draw));
 }
 
-/// What went wrong in one course of 12,000 once.
+/// Regression seeds. About one scenario in 12,000 had a violation.
 #[test]
 fn courses_that_broke_the_law_keep_it() {
     assert_lawful([26_667, 33_608, 35_526, 35_865].into_iter().map(draw));

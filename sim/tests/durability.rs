@@ -1,4 +1,4 @@
-//! Power that fails at any moment, on disks that tear what was not synced.
+//! Power loss at random times, on disks that tear unsynced writes.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ route: {receiver: pager, group_by: [alertname], group_wait: 2s, group_interval: 
 receivers: [{name: pager, webhook_configs: [{url: 'http://pager/'}]}]
 ";
 
-/// Silences and log entries are checked at every start of a host, whatever the flags; alerts here.
+/// Every start of a host checks silences and log entries, with any flags. This test checks alerts.
 #[test]
 fn nothing_that_was_confirmed_is_lost_when_the_power_fails() {
     for seed in 0..40 {

@@ -1,4 +1,5 @@
-//! Forecasts against what the simulated server then sends, for random configurations and alerts.
+//! Compares forecasts with the notifications that the simulated server then sends, for random
+//! configurations and alerts.
 
 mod seeds;
 
@@ -14,7 +15,7 @@ const HOOKS: [(&str, &str, &str); 3] =
     [("a", "webhook[0]", "a0"), ("b", "webhook[0]", "b0"), ("a", "webhook[1]", "a1")];
 const UNRELIABLE: &str = "a1";
 
-/// How long after the forecast the server is watched, in seconds.
+/// How long the server is observed after the forecast, in seconds.
 const WATCHED: f64 = 5400.0;
 const FAR: f64 = 1e6;
 

@@ -1,5 +1,5 @@
-//! History, replay and what-if against what the receivers of a simulated server got, for random
-//! workloads. A difference that the answer does not announce is a failure.
+//! Compares history, replay and what-if with the notifications that a simulated server's receivers
+//! got, for random workloads. A difference that the result does not announce is a failure.
 
 mod seeds;
 
@@ -23,7 +23,7 @@ use campana_sim::{
 };
 use seeds::for_each_seed;
 
-/// The most that a request and its response take, in microseconds.
+/// The maximum round-trip time of a request, in microseconds.
 const LATENCY: i64 = 100_000;
 
 const ALL: Faults =

@@ -1,4 +1,4 @@
-//! Mails on virtual time: handed in once, again after a refusal, and given up when nothing answers.
+//! Email on virtual time: sent once, retried after a rejection, and timed out if the server hangs.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ receivers:
 ";
 const POST: &str = "post:587";
 
-/// A world in which an alert fires, and what the mail server does.
+/// Returns a world with one firing alert and a mail server with the given behaviour.
 fn world(behaviour: Option<Behaviour>) -> World {
     let mut world = World::new(1);
     let host = world.add_host(HostSpec::new(CONFIG)).expect("valid");

@@ -15,7 +15,7 @@ fn resident() -> u64 {
     kib * 1024
 }
 
-/// `CAMPANA_OUTAGE_GROUPS=10000` plays it large, which wants a release build.
+/// `CAMPANA_OUTAGE_GROUPS=10000` runs a large variant, which needs a release build.
 #[test]
 fn a_receiver_that_fails_for_an_hour_is_told_everything_afterwards_and_costs_no_more() {
     let wanted = env::var("CAMPANA_OUTAGE_GROUPS").ok();
@@ -28,7 +28,7 @@ fn a_receiver_that_fails_for_an_hour_is_told_everything_afterwards_and_costs_no_
     }
     fleet.run(600.0);
     let early = resident();
-    // Whoever watches: posts and silences are taken as ever meanwhile.
+    // Posts and silences are still accepted during the outage.
     for step in 0..5 {
         fleet.run(600.0);
         fleet.post_all("Group0", "a", day).expect("posted");
@@ -37,7 +37,7 @@ fn a_receiver_that_fails_for_an_hour_is_told_everything_afterwards_and_costs_no_
     let late = resident();
     println!("{groups} groups: {early} bytes after ten minutes, {late} after an hour");
     assert!(fleet.notices(PAGER).is_empty());
-    // The log of the simulator grows with every notification that failed; the node does not.
+    // The simulator's log grows with every failed notification; the node does not.
     let events = (groups * 12 * 2048) as u64;
     assert!(late < early * 2 + events, "{early} bytes after ten minutes, {late} after an hour");
 

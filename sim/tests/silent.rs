@@ -1,5 +1,5 @@
-//! Faults after which a page was silent or told a false end, one test for each: who must be told
-//! what, and when.
+//! Regression tests for faults that once caused a lost notification or a false resolution. Each
+//! checks the content, sender and time of the notifications.
 
 use std::{fmt::Write as _, ops::RangeInclusive, time::Duration};
 
@@ -10,10 +10,10 @@ use campana_sim::{
 };
 use serde_json::{Value, json};
 
-/// What a receiver must be told: in which seconds, by which host, and the text of [`said`].
+/// An expected notification: its window in seconds, its sender, and the output of [`describe`].
 type Expected<'a> = (RangeInclusive<f64>, u32, &'a str);
 
-/// Writes what a notice says.
+/// Formats the alerts of a notification.
 fn said(notice: &Notice) -> String {
     let mut text = String::new();
     for (status, alerts) in [("firing", &notice.firing), ("resolved", &notice.resolved)] {
@@ -25,7 +25,7 @@ fn said(notice: &Notice) -> String {
     text
 }
 
-/// Asserts everything that a receiver was told and took since a moment.
+/// Asserts the complete list of notifications that a receiver accepted since a time.
 #[track_caller]
 fn assert_told(fleet: &Fleet, receiver: &str, since: Instant, expected: &[Expected<'_>]) {
     let notices = fleet.notices(receiver);
@@ -53,7 +53,7 @@ fn receiver(name: &str, hosts: &[&str]) -> String {
     format!("- {{name: {name}, webhook_configs: [{}]}}\n", hooks.join(", "))
 }
 
-/// A receiver that takes everything and thinks for some seconds.
+/// Returns a behaviour that responds with 200 after some seconds.
 fn answers_after(seconds: f64) -> Behaviour {
     Behaviour::Answers { status: 200, headers: Vec::new(), after: Duration::from_secs_f64(seconds) }
 }
@@ -65,9 +65,9 @@ fn request(fleet: &mut Fleet, target: &str, body: &Value) {
     assert_eq!(answer.expect("it answers").status, 200);
 }
 
-// --- places of a receiver ---
+// --- concurrency slots ---
 
-/// Who is told by one webhook waits for nobody who is told by another.
+/// The notifications of one webhook never wait for those of another.
 #[test]
 fn a_webhook_that_hangs_keeps_no_other_from_its_notifications() {
     let config = setup("repeat_interval: 4h", &receiver("team", &["dead", PAGER]));
@@ -84,7 +84,8 @@ fn a_webhook_that_hangs_keeps_no_other_from_its_notifications() {
     assert!(last <= Duration::from_secs(35), "{last:?}");
 }
 
-/// Groups whose notifications hang leave room for the others, at the latest in the next flush.
+/// Groups whose notifications hang free their slots for the others, by the next flush at the
+/// latest.
 #[test]
 fn groups_that_hang_do_not_starve_the_others() {
     let config = setup("group_wait: 30s, group_interval: 1m", &receiver("team", &[PAGER]));
@@ -98,7 +99,7 @@ fn groups_that_hang_do_not_starve_the_others() {
         request(&mut fleet, "/api/v2/alerts", &(0..count).map(labels).collect());
         fleet.run(0.01);
     }
-    // group_wait or group_interval, the longest that a flush may last, and turns for a place.
+    // `group_wait` or `group_interval`, the longest flush, and the wait for a slot.
     fleet.world.run_until(since + Duration::from_secs(60 + 60 + 5));
     let mut told: Vec<String> = fleet.notices(PAGER).iter().map(said).collect();
     told.sort();
@@ -107,10 +108,10 @@ fn groups_that_hang_do_not_starve_the_others() {
     assert_eq!(told, all, "each once");
 }
 
-// --- turns among the members ---
+// --- peer waits and leases ---
 
 /// Fires one alert in a cluster of two whose first member cannot deliver, and expects the second to
-/// tell within these seconds.
+/// notify within the window `when`.
 #[track_caller]
 fn second_tells(
     peer_timeout: &str,
@@ -138,7 +139,7 @@ fn the_second_member_tells_when_flushes_are_shorter_than_turns() {
     }
 }
 
-/// The first member says that it is its turn, and dies.
+/// The first member takes the lease and dies.
 #[test]
 fn a_member_that_dies_in_its_turn_delays_by_one_turn() {
     let config = setup("group_wait: 0s, group_interval: 10s", &receiver("team", &[PAGER]));
@@ -183,17 +184,17 @@ fn short_peer_timeouts_end_no_outage_in_silence() {
         fleet.run(300.0);
         let told = fleet.notices(PAGER);
         let texts: Vec<String> = told.iter().map(said).collect();
-        // Of a turn that is shorter than a gossip tick the other one may hear too late.
+        // The peer may learn too late of a lease that is shorter than a gossip tick.
         let times = if seconds < 0.4 { 1..=2 } else { 1..=1 };
         assert!(times.contains(&texts.len()), "peer-timeout {peer_timeout}: {texts:?}");
         assert!(texts.iter().all(|text| text == "firing Down/a"), "{texts:?}");
-        // A tick, a flush under way, and two turns.
+        // A tick, a flush in progress, and the peer waits of both members.
         let bound = Duration::from_secs_f64(10.0 + 10.0 + 4.0 * seconds + 1.0);
         assert!(told[0].at.since(since) <= bound, "{:?}", told[0].at.since(since));
     }
 }
 
-/// The second member's flush comes first, and is put off while the first one is at it.
+/// The second member flushes first, and defers while the first member is sending.
 #[test]
 fn a_turn_taken_back_is_passed_on_at_once() {
     let config = setup("group_wait: 10s, group_interval: 5m", &receiver("team", &[PAGER]));
@@ -206,12 +207,12 @@ fn a_turn_taken_back_is_passed_on_at_once() {
     fleet.post(1, "Down", "a", Some(7200.0)).expect("posted");
     fleet.run(10.0);
     fleet.post(0, "Down", "a", Some(7200.0)).expect("posted");
-    // It flushes after 20 s and is refused for good after 28 s.
+    // The first member flushes after 20 s and gets a permanent error after 28 s.
     fleet.run(120.0);
     assert_told(&fleet, PAGER, since, &[(28.0..=30.0, 1, "firing Down/a")]);
 }
 
-// --- ends that are none ---
+// --- false resolutions ---
 
 #[test]
 fn a_restart_is_not_the_end_of_what_fires() {
@@ -222,7 +223,7 @@ fn a_restart_is_not_the_end_of_what_fires() {
             let mut sender = Sender::new(&fleet, &all);
             let since = fleet.world.now();
             sender.fire(&mut fleet, "Down", "a").expect("posted");
-            // The next round comes almost a minute after the start.
+            // The next resend comes almost a minute after the start.
             sender.run(&mut fleet, 62.0).expect("posted");
             let first = fleet.host(0);
             fleet.world.kill(first);
@@ -234,7 +235,7 @@ fn a_restart_is_not_the_end_of_what_fires() {
     }
 }
 
-/// What ended while the program was away is told when its sender says so.
+/// An alert that resolved during downtime is notified when its sender posts the resolution.
 #[test]
 fn an_end_during_a_restart_is_told_when_it_is_said() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
@@ -249,11 +250,11 @@ fn an_end_during_a_restart_is_told_when_it_is_said() {
     let since = fleet.world.now();
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 900.0).expect("posted");
-    // The sender's next round is after 58 s; the group's next tick at most 30 s later.
+    // The next resend is after 58 s; the group's next tick at most 30 s later.
     assert_told(&fleet, PAGER, since, &[(58.0..=90.0, 0, "resolved Down/a")]);
 }
 
-/// What nobody posts any more counts as firing for the span that its sender gave it.
+/// An alert that is no longer posted keeps firing for its validity period after the restart.
 #[test]
 fn an_end_that_lapsed_during_a_restart_is_told_after_its_span() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
@@ -288,9 +289,9 @@ fn an_alert_that_resolved_during_a_restart_is_delivered_and_then_resolved() {
     assert_told(&fleet, PAGER, since, &expected);
 }
 
-// --- what fires again ---
+// --- alerts that fire again ---
 
-/// The answer to the notification of the end comes after the alert fires again.
+/// The response to the resolved notification arrives after the alert fires again.
 #[test]
 fn an_alert_that_fires_while_its_end_is_being_told_is_told_again() {
     for members in [1, 2] {
@@ -303,7 +304,7 @@ fn an_alert_that_fires_while_its_end_is_being_told_is_told_again() {
         fleet.run(20.0);
         sender.end(&mut fleet, "Down", "a").expect("posted");
         fleet.run(16.0);
-        // Posted once: it has an end, so this is the only word of it for four minutes.
+        // The alert is not resent here, so this is its only post for four minutes.
         sender.fire(&mut fleet, "Down", "a").expect("posted");
         fleet.run(120.0);
         let expected = [
@@ -332,12 +333,12 @@ fn what_fires_again_after_a_kill_midway_is_told_again() {
     sender.run(&mut fleet, 5.0).expect("nobody hears it");
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 300.0).expect("posted");
-    // The sender's next round is 9 s after the start, the group's next tick at most 30 s later.
+    // The next resend is 9 s after the start, the group's next tick at most 30 s later.
     let expected = [(14.0..=16.0, 0, "resolved Down/a"), (31.0..=75.0, 0, "firing Down/a")];
     assert_told(&fleet, PAGER, since, &expected);
 }
 
-/// The receiver has taken the beginning, but the program died before it knew.
+/// The receiver accepted the firing notification, but the process died before the response.
 #[test]
 fn the_end_of_a_page_that_a_kill_cut_off_is_told() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
@@ -385,7 +386,7 @@ fn an_orderly_stop_while_an_end_is_being_told_tells_it_once() {
 
 // --- reloads ---
 
-/// A configuration for a while, during which an alert ends, and the old one again.
+/// An alert resolves under a temporary configuration, and then the old one is restored.
 #[test]
 fn what_fires_again_after_a_reload_there_and_back_is_told() {
     let old = config("5s", "30s", "4h");
@@ -398,7 +399,7 @@ fn what_fires_again_after_a_reload_there_and_back_is_told() {
     for between in [moved, renamed, regrouped] {
         assert_ne!(between, old);
         let mut fleet = Fleet::new(1, 1, &old).expect("it settles");
-        // Each word is said once.
+        // Each change is posted only once.
         let mut sender = Sender::new(&fleet, &[0]);
         sender.fire(&mut fleet, "Down", "a").expect("posted");
         fleet.run(20.0);
@@ -416,13 +417,14 @@ fn what_fires_again_after_a_reload_there_and_back_is_told() {
     }
 }
 
-/// Whoever was told the beginning hears the end, also when somebody else was told in between.
+/// A receiver that got the firing notification gets the resolution, even if another receiver was
+/// notified in between.
 #[test]
 fn the_first_receiver_hears_the_end_after_a_reload_there_and_back() {
     let old = config("5s", "30s", "4h");
     let other = old.replace(PAGER, "other").replace("team", "crew");
     let mut fleet = Fleet::new(1, 1, &old).expect("it settles");
-    // Each word is said once.
+    // Each change is posted only once.
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     fleet.run(20.0);
@@ -468,7 +470,7 @@ fn every_end_is_told_to_whom_wants_the_muted_ones() {
 #[test]
 fn what_ended_silenced_is_told_when_it_fires_again() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
-    // Each word is said once.
+    // Each change is posted only once.
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     fleet.run(20.0);
@@ -485,8 +487,8 @@ fn what_ended_silenced_is_told_when_it_fires_again() {
 
 // --- corrected configurations ---
 
-/// Loads a corrected configuration while one alert fires that the first one could not tell, and
-/// expects that a receiver is told of it within these seconds.
+/// Loads a corrected configuration while an alert fires that the first one could not deliver, and
+/// expects a notification within the window `when`.
 #[track_caller]
 fn correction_works(
     (wrong, right): (&str, &str),
@@ -530,7 +532,7 @@ fn a_corrected_address_is_used_at_once_after_a_reload() {
     correction_works((&wrong, &right), false, (PAGER, 0.0..=6.0));
 }
 
-/// The alerts are older than the program: they wait for its warm-up.
+/// The alerts are older than the process, so they wait for its warm-up.
 #[test]
 fn a_corrected_address_is_used_at_once_after_a_restart() {
     let wrong = setup(SLOW_ROUTE, &receiver("team", &["nobody"]));
@@ -569,7 +571,7 @@ fn what_a_silence_held_back_that_ended_during_a_restart_is_told_at_once() {
     assert_told(&fleet, PAGER, since, &[(0.0..=75.0, 0, "firing Down/a")]);
 }
 
-/// Nothing is wrong with the old configuration, so nothing happens, and ticks stay.
+/// Reloading an unchanged configuration sends nothing and keeps the group's timer.
 #[test]
 fn a_reload_that_changes_nothing_moves_no_tick() {
     let same = config("5s", "5m", "4h");
@@ -636,8 +638,8 @@ fn run_both(fleet: &mut Fleet, senders: &mut [Sender; 2], seconds: f64) {
     }
 }
 
-/// The alert ends for a member that gets no posts any more, and the others know better. Another
-/// webhook of the receiver hangs, so that the group tries again at each interval.
+/// The alert expires at a member that gets no more posts, while it still fires at the other.
+/// Another webhook of the receiver hangs, so that the group retries at each interval.
 #[test]
 fn a_member_that_hears_nothing_of_an_alert_ends_it_once_at_most() {
     let config = setup("group_wait: 5s, group_interval: 30s", &receiver("team", &[PAGER, "dead"]));
@@ -654,7 +656,7 @@ fn a_member_that_hears_nothing_of_an_alert_ends_it_once_at_most() {
     assert_eq!(told, ["firing Down/a", "resolved Down/a", "firing Down/a"]);
 }
 
-/// Its sender repeats the end for a quarter of an hour, while the group goes on.
+/// The sender repeats the resolution for 15 minutes, while the group keeps firing.
 #[test]
 fn an_end_that_is_repeated_is_told_once() {
     for members in [1, 2] {
@@ -665,7 +667,7 @@ fn an_end_that_is_repeated_is_told_once() {
         sender.fire(&mut fleet, "Down", "b").expect("posted");
         sender.run(&mut fleet, 20.0).expect("posted");
         sender.end(&mut fleet, "Down", "a").expect("posted");
-        // Others join: each is news, and none of them is news of the end.
+        // New alerts cause notifications, none of which may repeat the resolution.
         for joins in ["c", "d", "e"] {
             sender.run(&mut fleet, 130.0).expect("posted");
             sender.fire(&mut fleet, "Down", joins).expect("posted");
@@ -677,7 +679,8 @@ fn an_end_that_is_repeated_is_told_once() {
     }
 }
 
-/// Another member spoke last, of what it knows, and its record takes the other alert over.
+/// Another member notified last, with its own alert, and its log entry carries the first alert
+/// over.
 #[test]
 fn an_end_that_only_one_member_knows_is_told_after_another_one_spoke() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "4h")).expect("it settles");
@@ -694,7 +697,7 @@ fn an_end_that_only_one_member_knows_is_told_after_another_one_spoke() {
     assert_told(&fleet, PAGER, since, &expected);
 }
 
-/// The one that told dies as soon as the new one may tell.
+/// The member that notified dies as soon as the new member is ready to notify.
 #[test]
 fn a_member_that_joins_while_something_is_told_does_not_repeat_it() {
     let config = config("5s", "30s", "4h");
@@ -713,7 +716,7 @@ fn a_member_that_joins_while_something_is_told_does_not_repeat_it() {
     }
 }
 
-/// It may have told, and does not know: what the other one knows for sure holds.
+/// One member's delivery is unconfirmed, and the other's confirmed delivery takes precedence.
 #[test]
 fn what_a_member_could_not_tell_is_not_repeated_by_the_one_that_told_it() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "4h")).expect("it settles");
@@ -729,7 +732,7 @@ fn what_a_member_could_not_tell_is_not_repeated_by_the_one_that_told_it() {
     assert_told(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
 }
 
-/// What was told is remembered for two repeat intervals. While repeats fail that is too short.
+/// Log entries normally last for two repeat intervals, which is too short while repeats fail.
 #[test]
 fn a_member_that_starts_while_nothing_can_be_told_learns_what_was_told_long_ago() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "1m")).expect("it settles");
@@ -751,7 +754,8 @@ fn a_member_that_starts_while_nothing_can_be_told_learns_what_was_told_long_ago(
     assert_told(&fleet, PAGER, since, &[(460.0..=530.0, 1, "resolved Down/a")]);
 }
 
-/// Both told the end while they were apart, and the one that ran on told the next fire, too.
+/// Both members sent the resolution during a partition, and the surviving one also sent the next
+/// episode.
 #[test]
 fn a_start_does_not_end_what_fires_again_since_the_members_were_apart() {
     let flags = ["--dispatch.warm-up=0s"];
@@ -778,14 +782,14 @@ fn a_start_does_not_end_what_fires_again_since_the_members_were_apart() {
     let told: Vec<String> = fleet.notices(PAGER).iter().map(said).collect();
     let apart = ["firing Down/a", "resolved Down/a", "resolved Down/a", "firing Down/a"];
     assert_eq!(told[..4], apart);
-    // Which of the two the receiver heard last is not sure, so what fires is said again.
+    // It is unknown which of the two the receiver got last, so the firing alert is sent again.
     assert_eq!(told[4..], ["firing Down/a"]);
 }
 
-// --- other groups after a start ---
+// --- regrouping after a restart ---
 
-/// Starts the program anew with another configuration while an alert fires that was told, ends the
-/// alert after that, and returns what is told from the start on.
+/// Restarts with another configuration while a notified alert fires, and then resolves the alert.
+/// Returns the notifications since the restart.
 fn told_after_a_start_with(new: &dyn Fn(&str) -> String) -> Vec<String> {
     let old = config("5s", "30s", "4h");
     let new = new(&old);
@@ -814,7 +818,7 @@ fn a_route_that_is_written_anew_during_a_restart_repeats_nothing() {
     assert_eq!(told_after_a_start_with(&routed), ["resolved Down/a"]);
 }
 
-/// The group is another one, so its first notification is news to the receiver.
+/// The group is a different one, so its first notification is not a duplicate.
 #[test]
 fn a_group_that_is_made_otherwise_during_a_restart_tells_its_end() {
     let regrouped = |old: &str| old.replace("[alertname]", "[alertname, instance]");

@@ -1,5 +1,5 @@
-//! Alerts of a large organisation, split over clusters by a label (docs/SCALING.md): each is told
-//! by its own cluster, once, and a cluster that is lost takes no other with it.
+//! Alerts of a large organisation, sharded over clusters by a label (docs/SCALING.md). Each is
+//! notified once by its own cluster, and the loss of one cluster affects no other.
 
 use campana_sim::{
     Fleet,

@@ -1,4 +1,4 @@
-//! Members that join a cluster whose silences are more than one exchange carries.
+//! Members that join a cluster with more silences than one state exchange can carry.
 
 use std::time::Duration;
 
@@ -7,9 +7,9 @@ use campana_sim::{
     fleet::{PAGER, config},
 };
 
-/// Silences and the bytes of their comments: 25 MiB in all, above what Alertmanager 0.34 and
-/// campana's own former versions take. Without optimization few large ones take the time of many
-/// small ones.
+/// The number of silences. Their comments total 25 MiB, which exceeds the limit of Alertmanager
+/// 0.34 and of earlier campana versions. Debug builds use fewer and larger silences, which take as
+/// long as many small ones in a release build.
 const SILENCES: usize = if cfg!(debug_assertions) { 1600 } else { 30_000 };
 const COMMENT: usize = (25 << 20) / SILENCES;
 
@@ -35,8 +35,8 @@ fn count(fleet: &Fleet, number: usize) -> usize {
     fleet.world.node(fleet.host(number)).expect("it runs").view().silences.len()
 }
 
-/// Lets a host join and the silenced alert fire on every host. Returns how long it took to settle,
-/// and whether it said meanwhile that it is not ready.
+/// Joins a new host and fires the silenced alert on every host. Returns how long the host took to
+/// settle, and whether it reported itself as not ready meanwhile.
 fn join(fleet: &mut Fleet) -> (Duration, bool) {
     let number = fleet.join(HostSpec::new(config("5s", "30s", "4h"))).expect("it starts");
     let began = fleet.world.now();

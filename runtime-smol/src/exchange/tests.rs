@@ -15,8 +15,8 @@ use campana_host::log::Log;
 use super::*;
 use crate::names::Names;
 
-/// Answers one connection after the other with the given pieces, one per request, and returns what
-/// was asked. An empty piece closes the connection.
+/// Serves connections in sequence, with one of the given responses per request, and returns the
+/// requests. An empty response closes the connection.
 fn server(connections: Vec<Vec<String>>) -> (String, thread::JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}/hook?k", listener.local_addr().expect("bound"));
@@ -175,8 +175,8 @@ fn large_answers_are_cut() {
     assert_eq!(send(client, exchange(&url)).expect("an answer").body.len(), ANSWER_BYTES_MAX);
 }
 
-/// A server on TLS that speaks HTTP/2 where it is offered, and answers with the number of the
-/// connection and what it heard.
+/// Starts a TLS server that uses HTTP/2 if it is offered. It responds with the number of the
+/// connection and a summary of the request.
 fn tls_server(executor: &'static Executor<'static>) -> String {
     use hyper::{server::conn, service::service_fn};
     use rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _};

@@ -13,10 +13,10 @@ use std::{
 use super::{Course, draw, grid, play};
 use crate::crowd::{self, attempt};
 
-/// How many courses with a problem are printed.
+/// The maximum number of failed scenarios that are printed for each kind of violation.
 const SHOWN_MAX: usize = 200;
 
-/// What the words of a command line ask for.
+/// The command-line options.
 #[derive(Debug)]
 struct Asked {
     from: u64,
@@ -26,11 +26,11 @@ struct Asked {
     traces: bool,
 }
 
-/// Plays courses drawn from seeds: many to count, or one (`--seed`) to look at. Tells whether all
-/// is well.
+/// Runs random scenarios: many with a summary, or one (`--seed`) with its timeline. Returns whether
+/// all passed.
 ///
 /// # Errors
-/// What is wrong with the words.
+/// The arguments are invalid.
 pub fn courses_command(words: &[String]) -> Result<bool, String> {
     let asked = read(words, &["--from", "--count", "--seed", "--jobs"])?;
     if let Some(seed) = &asked.only {
@@ -41,10 +41,10 @@ pub fn courses_command(words: &[String]) -> Result<bool, String> {
     many(asked.count, asked.jobs, course).map_err(|error| error.to_string())
 }
 
-/// Plays the whole grid, or one of its courses (`--only`) to look at. Tells whether all is well.
+/// Runs the whole grid, or one scenario (`--only`) with its timeline. Returns whether all passed.
 ///
 /// # Errors
-/// What is wrong with the words.
+/// The arguments are invalid.
 pub fn grid_command(words: &[String]) -> Result<bool, String> {
     let asked = read(words, &["--only", "--jobs"])?;
     let courses = grid();
@@ -82,7 +82,7 @@ fn read(words: &[String], known: &[&str]) -> Result<Asked, String> {
     Ok(asked)
 }
 
-/// Plays one course and prints its timeline.
+/// Runs one scenario and prints its timeline.
 fn show(course: &Course, traces: bool) -> io::Result<bool> {
     let mut out = io::stdout().lock();
     writeln!(out, "{:?} {:?}", course.setup, course.file)?;
@@ -110,7 +110,7 @@ fn show(course: &Course, traces: bool) -> io::Result<bool> {
     }
 }
 
-/// Plays many courses side by side, and prints one line for each that has a problem.
+/// Runs many scenarios in parallel, and prints one line for each that fails.
 fn many(count: u64, jobs: u64, course: impl Fn(u64) -> Course + Sync) -> io::Result<bool> {
     let began = Instant::now();
     let told = AtomicUsize::new(0);

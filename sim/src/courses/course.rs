@@ -1,4 +1,4 @@
-//! What a course consists of: how the cluster is set up, the alerts, and what happens when.
+//! The definition of a fault scenario: cluster settings, alerts and timed events.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -6,17 +6,17 @@ use crate::receivers::Behaviour;
 
 /// The hosts of the webhooks that configurations name, in their order.
 pub const WEBHOOKS: [&str; 3] = ["pager", "second", "elsewhere"];
-/// What inhibits the other alerts of its instance where [`File::Inhibits`] is in force.
+/// The name of the alert that inhibits the others of its instance under [`File::Inhibits`].
 pub(super) const CAUSE: &str = "Cause";
-/// A host that nobody reaches.
+/// A host that refuses all connections.
 pub(super) const NOBODY: &str = "nobody";
-/// The wall clock shows 9:17 when a course begins.
+/// The wall clock shows 9:17 when a scenario begins.
 const BEGINS_AT_MINUTE: u32 = 9 * 60 + 17;
 
 /// The settings of a cluster.
 #[derive(Clone, Debug)]
 pub struct Setup {
-    /// How many members it has.
+    /// The number of members.
     pub members: u32,
     /// `--cluster.peer-timeout`.
     pub peer_timeout: Duration,
@@ -38,14 +38,14 @@ pub struct Setup {
     pub resolves_muted: bool,
     /// How many webhooks the receiver has: one or two.
     pub webhooks: usize,
-    /// From which to which minute of the course [`File::Quiet`] mutes everything.
+    /// The minutes of the scenario at which the mute interval of [`File::Quiet`] starts and ends.
     pub quiet: (u32, u32),
 }
 
-/// The configurations that a course changes between. They differ in one thing each.
+/// The configurations that a scenario can load. Each differs from `Plain` in one respect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum File {
-    /// Nothing is special.
+    /// The base configuration.
     Plain,
     /// An alert named `Cause` inhibits the other alerts of its instance.
     Inhibits,
@@ -57,13 +57,13 @@ pub enum File {
     Renamed,
     /// Each instance has a group of its own.
     Regrouped,
-    /// Another receiver with another webhook is told.
+    /// A different receiver with a different webhook is notified.
     Elsewhere,
     /// The address of the first webhook is wrong.
     Wrong,
 }
 
-/// An alert, who hears of it, and how often.
+/// An alert and how it is posted.
 #[derive(Clone, Debug)]
 pub struct Alert {
     /// Its `alertname`.
@@ -72,65 +72,65 @@ pub struct Alert {
     pub instance: &'static str,
     /// The numbers of the members that it is posted to.
     pub to: Vec<usize>,
-    /// Whether it is posted every minute, with an end four minutes ahead, and not once.
+    /// Whether it is posted every minute with `endsAt` four minutes ahead, instead of once.
     pub repeats: bool,
 }
 
 impl Alert {
-    /// Returns the name that notices have for it.
+    /// Returns `<alertname>/<instance>`, as used in a [`Notice`](crate::Notice).
     pub fn label(&self) -> String {
         format!("{}/{}", self.name, self.instance)
     }
 }
 
-/// Something that happens.
+/// An event of a scenario.
 #[derive(Clone, Debug)]
 pub enum Step {
     /// An alert begins to fire.
     Fire(usize),
-    /// An alert ends.
+    /// An alert resolves.
     End(usize),
-    /// A member dies.
+    /// A member is killed.
     Kill(usize),
-    /// A member is asked to end.
+    /// A member starts a graceful shutdown.
     Stop(usize),
     /// A member starts again.
     Start(usize),
     /// All members load this configuration.
     Load(File),
-    /// A member is asked for a silence of an instance, for some seconds.
+    /// A silence for an instance is created at a member, with a duration in seconds.
     Silence(usize, &'static str, f64),
-    /// A webhook treats requests in another way: those of one member, or all.
+    /// A webhook changes its behaviour, for one member or for all.
     Behave(Option<usize>, &'static str, Behaviour),
     /// A member's clock steps by some seconds.
     Clock(usize, i64),
-    /// A member and the others do not hear each other.
+    /// A member is partitioned from the others.
     Cut(usize),
-    /// All members hear each other again.
+    /// All partitions heal.
     Heal,
 }
 
-/// A course.
+/// A short scenario with faults.
 #[derive(Clone, Debug)]
 pub struct Course {
-    /// What to call it: the words that play it again.
+    /// The command-line arguments that reproduce the scenario.
     pub name: String,
-    /// Where the chance of the world comes from.
+    /// The seed of the simulation.
     pub seed: u64,
     /// The settings.
     pub setup: Setup,
-    /// The configuration at first.
+    /// The initial configuration.
     pub file: File,
     /// The alerts.
     pub alerts: Vec<Alert>,
-    /// What happens, in order, with the time since the beginning.
+    /// The events in order, each with its offset from the start.
     pub steps: Vec<(Duration, Step)>,
-    /// How long everything is watched after the last word was right.
+    /// How long the run continues after the last pending notification was delivered.
     pub watch: Duration,
 }
 
 impl File {
-    /// Returns the webhooks that are told under it.
+    /// Returns the reachable webhooks that this configuration notifies.
     pub(super) fn webhooks(self, setup: &Setup) -> &'static [&'static str] {
         match (self, setup.webhooks) {
             (Self::Elsewhere, _) => &WEBHOOKS[2..],
@@ -154,14 +154,14 @@ impl Setup {
         ]
     }
 
-    /// Writes a configuration file.
+    /// Returns the YAML of a configuration.
     pub(super) fn write(&self, file: File) -> String {
         let name = match file {
             File::Renamed => "crew",
             File::Elsewhere => "others",
             _ => "team",
         };
-        // All matchers mean the same: every alert.
+        // Both matchers match every alert.
         let matcher = if file == File::Moved { "instance=~\".+\"" } else { "alertname=~\".+\"" };
         let group_by = if file == File::Regrouped { "alertname, instance" } else { "alertname" };
         let mutes = if file == File::Quiet { "mute_time_intervals: [quiet], " } else { "" };
@@ -205,7 +205,7 @@ receivers:
     }
 }
 
-/// Writes a minute of the course as a time of the day.
+/// Formats a minute of the scenario as a time of day.
 fn clock(minute: u32) -> String {
     let minute = BEGINS_AT_MINUTE + minute;
     format!("{:02}:{:02}", minute / 60, minute % 60)

@@ -1,5 +1,5 @@
-//! Draws courses from seeds: what happens falls right before, during or after a flush, a delivery,
-//! or the turn of a member.
+//! Generates scenarios from seeds. Events fall just before, during or after a flush, a delivery, or
+//! the end of a member's peer wait.
 
 use std::time::Duration;
 
@@ -7,14 +7,14 @@ use super::course::{Alert, CAUSE, Course, File, Setup, Step, WEBHOOKS};
 use crate::{chance::Chance, receivers::Behaviour};
 
 const HOURS: Duration = Duration::from_secs(4 * 3600);
-/// The log remembers twice as long, which is more than any program is away.
+/// A short `repeat_interval`. Log entries last twice as long, which exceeds every downtime.
 const MINUTES: Duration = Duration::from_secs(180);
-/// How far from a moment that matters things happen, in milliseconds.
+/// The offsets of events from a critical moment, in milliseconds.
 const OFFSETS: [i64; 14] = [-1500, -300, -20, -1, 0, 1, 3, 5, 20, 50, 150, 600, 1100, 2500];
-/// How long a program is away, in milliseconds.
+/// The downtimes of a member, in milliseconds.
 const AWAY: [u64; 8] = [1, 500, 2_000, 10_000, 20_000, 70_000, 245_000, 310_000];
 
-/// Draws a course.
+/// Generates the scenario of a seed.
 pub fn draw(seed: u64) -> Course {
     let mut chance = Chance::new(seed, 20);
     let setup = setup(&mut chance);
@@ -68,7 +68,7 @@ struct Draw {
     chance: Chance,
     setup: Setup,
     steps: Vec<(Duration, Step)>,
-    /// The moments that matter.
+    /// The critical moments: flushes, responses and the ends of peer waits.
     moments: Vec<Duration>,
 }
 
@@ -92,7 +92,7 @@ impl Draw {
         names.into_iter().map(alert).collect()
     }
 
-    /// Draws when the first alert fires. Where a time interval mutes, a tick falls near its edge.
+    /// Chooses when the first alert fires. With a mute interval, a flush falls near its start.
     fn first(&mut self, file: File) -> Duration {
         let early = self.chance.between(Duration::from_millis(100), Duration::from_secs(3));
         if file != File::Quiet {
@@ -104,7 +104,7 @@ impl Draw {
         self.near(at).max(early)
     }
 
-    /// Finds the flushes of the first alert's group, and what follows from them.
+    /// Computes the critical moments from the flushes of the first alert's group.
     fn set_moments(&mut self, fires_at: Duration) {
         let slow = match self.chance.below(6) {
             0 => Duration::from_millis(50),
@@ -136,7 +136,7 @@ impl Draw {
         self.near(at)
     }
 
-    /// Lets an alert that fires end, and fire again.
+    /// Adds random resolutions and new episodes for a firing alert.
     fn live(&mut self, alert: usize, from: Duration) {
         let mut at = from;
         let mut fires = true;
@@ -152,7 +152,7 @@ impl Draw {
         }
     }
 
-    /// Draws something else that happens, and perhaps its end.
+    /// Adds a random fault, reload or silence, and possibly its end.
     fn disturb(&mut self, file: File) {
         let at = self.moment();
         let host = self.chance.below(u64::from(self.setup.members)) as usize;
@@ -208,7 +208,7 @@ impl Draw {
                 self.steps.push((at, Step::Cut(host)));
                 self.steps.push((later, Step::Heal));
             }
-            // It joins.
+            // The member joins late.
             _ => {
                 self.steps.push((Duration::ZERO, Step::Kill(host)));
                 self.steps.push((at, Step::Start(host)));

@@ -1,4 +1,4 @@
-//! What was true in a course, and what each member could know of it.
+//! The ground truth of a scenario, and the part of it that each member could know.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,53 +10,53 @@ use crate::{receivers::Behaviour, rules::EXPIRED_KEPT_MAX};
 /// Later than everything.
 pub(super) const NEVER: Instant = Instant::from_nanos(u64::MAX / 2);
 
-/// Something that is so from a moment on.
+/// A state change. Its `Debug` form appears in the timeline.
 #[derive(Clone, Debug)]
 pub(super) enum Fact {
     /// A member runs.
     Up(usize),
-    /// A member does not run, or is on its way down.
+    /// A member is down or shutting down.
     Down {
-        /// Which.
+        /// The member.
         host: usize,
-        /// Whether nobody asked it.
+        /// Whether it was killed rather than stopped gracefully.
         is_killed: bool,
     },
-    /// An alert fires, or is over.
+    /// An alert fires (`true`) or resolves.
     Fires(usize, bool),
-    /// A member has heard of an alert.
+    /// A member accepted a post of an alert.
     Word {
-        /// Which.
+        /// The member.
         host: usize,
-        /// Of which.
+        /// The alert.
         alert: usize,
-        /// What it heard.
+        /// The content of the post.
         word: Word,
     },
-    /// A configuration is in force.
+    /// A configuration is loaded.
     Load(File),
-    /// A member has promised a silence of an instance that ends at a time.
+    /// A member acknowledged a silence for an instance, with its end time.
     Silence(usize, &'static str, Instant),
-    /// The way to a webhook, from one member or all.
+    /// A webhook changes its behaviour, for one member or for all.
     Way(Option<usize>, &'static str, Behaviour),
     /// A member's clock has stepped by some seconds.
     Clock(u64),
-    /// Some members hear others no more.
+    /// A partition begins.
     Cut,
-    /// All hear each other.
+    /// All partitions heal.
     Heal,
 }
 
-/// What a sender said of an alert.
+/// One post of an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Word {
     pub(super) at: Instant,
     pub(super) fires: bool,
-    /// When it is over without another word.
+    /// The `endsAt` of the post.
     pub(super) until: Instant,
 }
 
-/// Everything that was so, in order.
+/// All state changes of a scenario, in order.
 #[derive(Debug)]
 pub(super) struct Facts {
     pub(super) course: Course,
@@ -75,7 +75,7 @@ impl Facts {
         self.list.push((at, fact));
     }
 
-    /// Returns what was noted until a time, the latest first.
+    /// Returns the facts recorded up to a time, newest first.
     fn before(&self, at: Instant) -> impl Iterator<Item = &(Instant, Fact)> {
         self.list.iter().rev().filter(move |(when, _)| *when <= at)
     }
@@ -97,7 +97,7 @@ impl Facts {
         moments
     }
 
-    /// Returns since when a member runs.
+    /// Returns when a member started, if it runs at `at`.
     pub(super) fn up_since(&self, host: usize, at: Instant) -> Option<Instant> {
         let found = self.before(at).find_map(|(when, fact)| match fact {
             Fact::Up(it) if *it == host => Some(Some(*when)),
@@ -107,7 +107,7 @@ impl Facts {
         found.flatten()
     }
 
-    /// Returns since when an alert fires, or is over.
+    /// Returns whether an alert really fires, and since when.
     pub(super) fn truth(&self, alert: usize, at: Instant) -> (bool, Instant) {
         let found = self.before(at).find_map(|(when, fact)| match fact {
             Fact::Fires(it, fires) if *it == alert => Some((*fires, *when)),
@@ -116,7 +116,7 @@ impl Facts {
         found.unwrap_or((false, self.began))
     }
 
-    /// Returns the configuration in force, and since when.
+    /// Returns the active configuration and when it was loaded.
     pub(super) fn file(&self, at: Instant) -> (File, Instant) {
         let found = self.before(at).find_map(|(when, fact)| match fact {
             Fact::Load(file) => Some((*file, *when)),
@@ -125,7 +125,7 @@ impl Facts {
         found.expect("a configuration was loaded at first")
     }
 
-    /// Returns the last that a member heard of an alert.
+    /// Returns the last post of an alert that a member accepted.
     pub(super) fn word(&self, host: usize, alert: usize, at: Instant) -> Option<Word> {
         self.before(at).find_map(|(_, fact)| match fact {
             Fact::Word { host: to, alert: of, word } if (*to, *of) == (host, alert) => Some(*word),
@@ -133,19 +133,20 @@ impl Facts {
         })
     }
 
-    /// Tells whether an alert fires as far as a member can know: `None` when it never heard of it.
+    /// Returns whether an alert fires according to a member's posts, or `None` if that is unknown.
     pub(super) fn believes(&self, host: usize, alert: usize, at: Instant) -> Option<bool> {
         let word = self.word(host, alert, at)?;
-        // A member whose clock is behind takes the end for one to come, and keeps a later one that
-        // it knows: only who repeats the end is sure to be heard.
+        // A member whose clock is behind sees the resolution's `endsAt` in the future, and keeps
+        // the later `endsAt` that it already has. Only a repeated resolution is certain to take
+        // effect.
         if !word.fires && !self.course.alerts[alert].repeats && !self.skew().is_zero() {
             return None;
         }
         Some(word.fires && at < self.lapses(host, word))
     }
 
-    /// Returns when a word is worth nothing any more. A program that was away at that time takes it
-    /// for as long as the sender gave, from its start on.
+    /// Returns when a post expires at a member. If the member is down at that time, the post is
+    /// valid for another validity period after the restart.
     pub(super) fn lapses(&self, host: usize, word: Word) -> Instant {
         let span = word.until.since(word.at).min(EXPIRED_KEPT_MAX);
         let mut until = word.until;
@@ -174,7 +175,7 @@ impl Facts {
         way.map_or(Behaviour::answers(200), |way| (*way).clone())
     }
 
-    /// Returns how long a webhook takes to answer at most in this course, where it answers.
+    /// Returns the longest response time of a webhook in this scenario, not counting hangs.
     pub(super) fn slowest(&self, webhook: &str) -> Duration {
         let spans = self.list.iter().map(|(_, fact)| match fact {
             Fact::Way(_, to, Behaviour::Answers { after, .. }) if *to == webhook => *after,
@@ -183,8 +184,8 @@ impl Facts {
         spans.max().unwrap_or_default()
     }
 
-    /// Returns how far clocks can be from the senders'. What ends at a time ends so much later for
-    /// a member whose clock went back.
+    /// Returns the maximum skew between members and senders. Silences and alerts end that much
+    /// later at a member whose clock was set back.
     pub(super) fn skew(&self) -> Duration {
         let steps = self.list.iter().map(|(_, fact)| match fact {
             Fact::Clock(seconds) => *seconds,
@@ -193,7 +194,7 @@ impl Facts {
         Duration::from_secs(steps.sum())
     }
 
-    /// Tells whether anything may mute an alert at a time, as some member sees it.
+    /// Returns whether any member may consider an alert muted at a time.
     pub(super) fn may_be_muted(&self, alert: usize, at: Instant) -> bool {
         let it = &self.course.alerts[alert];
         let skew = self.skew();
@@ -205,7 +206,7 @@ impl Facts {
         is_silenced || self.is_quiet(at) || self.may_be_inhibited(alert, at)
     }
 
-    /// Tells whether a time interval mutes everything.
+    /// Returns whether a time interval mutes all alerts.
     pub(super) fn is_quiet(&self, at: Instant) -> bool {
         let (from, until) = self.quiet();
         self.file(at).0 == File::Quiet && from <= at && at < until
@@ -222,14 +223,14 @@ impl Facts {
         let skew = self.skew();
         let may_believe = |host| {
             let Some(word) = self.word(host, cause, at) else { return false };
-            // A clock that is behind takes the end for one to come.
+            // A clock that is behind sees the resolution's `endsAt` in the future.
             let is_fresh = !skew.is_zero() && at < word.at + skew;
             is_fresh || self.believes(host, cause, at) != Some(false)
         };
         self.file(at).0 == File::Inhibits && (self.truth(cause, at).0 || hosts.any(may_believe))
     }
 
-    /// Returns what can inhibit an alert.
+    /// Returns the alert that can inhibit this one.
     pub(super) fn cause(&self, alert: usize) -> Option<usize> {
         let alerts = &self.course.alerts;
         let is_cause =

@@ -1,5 +1,5 @@
-//! The grid: one alert, and every combination of settings with a fault on the way and something
-//! that happens during the first delivery.
+//! The grid: one alert, under every combination of settings, webhook fault, and event during the
+//! first delivery.
 
 use std::time::Duration;
 
@@ -8,15 +8,15 @@ use crate::receivers::Behaviour;
 
 /// When the alert fires.
 const FIRES_AT: Duration = Duration::from_secs(1);
-/// Who finds a fault on the way: nobody, all members at the first of two webhooks, or the first
-/// member at the only one.
+/// The scope of a fault: the first of two webhooks for all members, or the only webhook for the
+/// first member.
 const WHERE: [&str; 2] = ["webhook", "member"];
-/// What is wrong on the way.
+/// The webhook faults.
 const WAYS: [&str; 4] = ["hangs", "refuses", "fails", "slow"];
-/// What happens half a second after the first flush.
+/// The events that happen half a second after the first flush.
 const EVENTS: [&str; 6] = ["nothing", "kill", "stop", "reload", "back", "silence"];
 
-/// Returns every course of the grid, in order.
+/// Returns every scenario of the grid, in order.
 pub fn grid() -> Vec<Course> {
     let mut courses = Vec::new();
     for setup in setups() {
@@ -92,7 +92,7 @@ fn course(setup: &Setup, fault: Option<(&str, &'static str)>, event: &'static st
         "silence" => steps.push((at, Step::Silence(0, "a", 20.0))),
         _ => {}
     }
-    // It ends a minute after its first flush, and fires again another minute later.
+    // The alert resolves a minute after its first flush, and fires again a minute later.
     let ends_at = FIRES_AT + setup.group_wait + Duration::from_secs(60);
     steps.push((ends_at, Step::End(0)));
     steps.push((ends_at + Duration::from_secs(60), Step::Fire(0)));

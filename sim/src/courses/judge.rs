@@ -1,4 +1,4 @@
-//! Compares what webhooks were told with what was true, by the law.
+//! Checks the delivered notifications against the ground truth and the latency bound.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -16,34 +16,34 @@ use crate::{
     timing::{SLACK, Settings, Stand},
 };
 
-/// What a request that was on its way may have been decided before.
+/// The maximum time between the decision to send a request and its arrival.
 const IN_FLIGHT: Duration = Duration::from_millis(500);
-/// Until when a member that is gone may be counted by the others.
+/// How long peers may still count a member that is down.
 const MISSED_AFTER: Duration = Duration::from_secs(60);
-/// How long a silence may take to reach the others.
+/// The maximum time for a silence to reach the other members.
 const SPREADS: Duration = Duration::from_secs(5);
-/// How long news may take from member to member.
+/// The maximum time for a log entry to reach another member.
 const GOSSIPS: Duration = Duration::from_millis(400);
-/// How often senders repeat themselves.
+/// How often senders post their alerts again.
 const ROUND: Duration = Duration::from_secs(60);
 /// The default of `--cluster.settle-timeout`.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Something that is against the law.
+/// A violation of an invariant.
 #[derive(Clone, Debug)]
 pub(super) struct Problem {
     pub(super) at: Instant,
     pub(super) text: String,
 }
 
-/// What a webhook is to be told of an alert.
+/// The notification that a webhook is due for an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Need {
     Firing,
     Resolved,
 }
 
-/// Everything that one webhook was told and took.
+/// The notifications that one webhook accepted.
 struct Told<'a> {
     webhook: &'static str,
     notices: Vec<Notice>,
@@ -51,7 +51,7 @@ struct Told<'a> {
     labels: Vec<String>,
 }
 
-/// Returns everything that is against the law.
+/// Returns all violations, in order of time.
 pub(super) fn judge(facts: &Facts, fleet: &Fleet) -> Vec<Problem> {
     let mut problems = Vec::new();
     let end = fleet.world.now();
@@ -66,7 +66,7 @@ pub(super) fn judge(facts: &Facts, fleet: &Fleet) -> Vec<Problem> {
     problems
 }
 
-/// Tells whether a webhook is still to be told something.
+/// Returns whether any notification is still owed.
 pub(super) fn owes(facts: &Facts, fleet: &Fleet) -> bool {
     let now = fleet.world.now();
     let hosts = 0..facts.course.setup.members as usize;
@@ -78,7 +78,7 @@ pub(super) fn owes(facts: &Facts, fleet: &Fleet) -> bool {
     })
 }
 
-/// Returns the longest that the law gives anybody after the last step.
+/// Returns the longest latency bound of any member after the last step.
 pub(super) fn patience(facts: &Facts) -> Duration {
     let last = facts.course.setup.members as usize - 1;
     let slowest = WEBHOOKS.iter().map(|webhook| facts.slowest(webhook)).max().unwrap_or_default();
@@ -97,8 +97,8 @@ fn all_told<'a>(facts: &'a Facts, fleet: &Fleet) -> Vec<Told<'a>> {
 }
 
 impl Told<'_> {
-    /// Returns the last word on an alert until a time: whether it fires, when that was said, and by
-    /// whom.
+    /// Returns whether an alert was firing in its last notification up to a time, and when that
+    /// arrived.
     fn last(&self, alert: usize, at: Instant) -> Option<(bool, Instant)> {
         let label = &self.labels[alert];
         let before = self.notices.iter().rev().filter(|notice| notice.at <= at);
@@ -108,7 +108,7 @@ impl Told<'_> {
         })
     }
 
-    /// Returns what a member has to tell of an alert, and since when that is true.
+    /// Returns the notification that a member must send for an alert, and since when.
     fn need(&self, host: usize, alert: usize, at: Instant) -> Option<(Need, Instant)> {
         let facts = self.facts;
         let setup = &facts.course.setup;
@@ -125,21 +125,22 @@ impl Told<'_> {
         }
         let since = since.max(loaded).max(up);
         if fires {
-            // Who only heard of an earlier fire, whose end was told since, knows nothing of this
-            // one; and what is posted once may be over, if another member says so.
+            // A member that only got an earlier episode, whose resolution was delivered since, does
+            // not know this one. An alert that is posted once may yield to a peer's resolution.
             let heard = facts.word(host, alert, at)?.at;
             let is_old = heard < facts.truth(alert, at).1 || !facts.course.alerts[alert].repeats;
             let is_outdated = is_old
                 && self.last(alert, at).is_some_and(|(fires, told_at)| {
-                    // Whose clock is ahead seems to have told it later.
+                    // The log entry of a member whose clock is ahead looks newer.
                     !fires && heard < told_at + facts.skew()
                 });
-            // Who told its end and died before the answer is the only one who knows that.
+            // If the sender of the resolution died before the response, no other member knows of
+            // it.
             let is_hidden = self.last(alert, at).is_some_and(|(fires, told_at)| {
                 let has_died = self.teller_died(told_at).is_some_and(|teller| teller != host);
                 !fires && (has_died || self.is_unheard(host, told_at, at))
             });
-            // What another receiver told, this one knows nothing of.
+            // A receiver does not know the notifications of another receiver.
             let is_hidden = is_hidden
                 || self
                     .last(alert, at)
@@ -148,29 +149,29 @@ impl Told<'_> {
             return is_due.then_some((Need::Firing, since));
         }
         let (_, told_at) = self.last(alert, at).filter(|(fires, _)| *fires)?;
-        // A receiver that is gone hears nothing more, even if another one has its webhook.
+        // A removed receiver gets no resolution, even if another one has the same webhook.
         if !setup.sends_resolved || self.is_anothers(told_at, file) {
             return None;
         }
-        // Who told it and died before the answer, or was gone before this member came, is the only
-        // one who knows that it was told.
+        // No other member knows of the notification if its sender died before the response, or went
+        // down before this member started.
         if self.teller_died(told_at).is_some_and(|teller| teller != host)
             || self.is_unheard(host, told_at, at)
         {
             return None;
         }
-        // Where its sender did not reach everybody, a member may still say that it fires.
+        // If the resolution did not reach every member, one of them may still notify it as firing.
         let mut hosts = 0..setup.members as usize;
         if hosts.any(|other| facts.believes(other, alert, at) == Some(true)) {
             return None;
         }
-        // Who does not want the ends of muted alerts may never hear of them.
+        // Without `resolve_muted`, the resolution of a muted alert may never be sent.
         let was_muted = self.was_muted_between(alert, facts.truth(alert, at).1, at);
         let is_held = if setup.resolves_muted { facts.is_quiet(at) } else { was_muted };
         (!is_held).then_some((Need::Resolved, since))
     }
 
-    /// Tells whether another receiver told something than the one of a configuration.
+    /// Returns whether a notification may belong to a different receiver than that of `file`.
     fn is_anothers(&self, told_at: Instant, file: File) -> bool {
         let receiver = |file| matches!(file, File::Renamed | File::Elsewhere);
         let decided = Instant::from_nanos(told_at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
@@ -183,7 +184,7 @@ impl Told<'_> {
         files.any(|other| receiver(other) != receiver(file))
     }
 
-    /// Returns who told something and was killed before the others knew.
+    /// Returns the sender of a notification if it was killed before its peers could learn of it.
     fn teller_died(&self, told_at: Instant) -> Option<usize> {
         let teller = self.notices.iter().find(|notice| notice.at == told_at)?.from;
         let teller = self.host(teller);
@@ -195,7 +196,7 @@ impl Told<'_> {
         died.then_some(teller)
     }
 
-    /// Tells whether a webhook knows what it was to be told.
+    /// Returns whether the webhook has received the notification that it is due.
     fn is_met(&self, alert: usize, need: Need, _since: Instant, at: Instant) -> bool {
         match (need, self.last(alert, at)) {
             (Need::Firing, Some((fires, told_at))) => {
@@ -206,8 +207,8 @@ impl Told<'_> {
         }
     }
 
-    /// Tells whether an alert was over for so long since it was told as firing that it must be told
-    /// again.
+    /// Returns whether an alert stayed resolved for so long after its firing notification that the
+    /// new episode must be notified.
     fn is_outdated(&self, alert: usize, told_at: Instant, at: Instant) -> bool {
         let facts = self.facts;
         let (_, began) = facts.truth(alert, at);
@@ -224,7 +225,7 @@ impl Told<'_> {
         })
     }
 
-    /// What is due is told within the law's bound.
+    /// Checks that every due notification is delivered within the latency bound.
     fn check_bound(&self, alert: usize, end: Instant, problems: &mut Vec<Problem>) {
         let facts = self.facts;
         let mut moments = facts.moments();
@@ -233,7 +234,7 @@ impl Told<'_> {
         moments.sort_unstable();
         moments.dedup();
         for host in 0..facts.course.setup.members as usize {
-            // What is needed, since when, and whether it was looked at.
+            // The due notification, since when it is due, and whether it was checked.
             let mut open: Option<(Need, Instant, bool)> = None;
             for (index, &moment) in moments.iter().enumerate() {
                 let next = moments.get(index + 1).copied().unwrap_or(end);
@@ -269,7 +270,7 @@ impl Told<'_> {
         }
     }
 
-    /// Returns where a member stands since a time.
+    /// Returns a member's placement among the peers that may count as alive since a time.
     fn stand(&self, host: usize, since: Instant) -> Stand {
         let facts = self.facts;
         let is_counted = |other: &usize| {
@@ -312,14 +313,14 @@ impl Told<'_> {
         }
     }
 
-    /// Tells whether an alert was muted from its beginning on, as far as a member must know.
+    /// Returns whether a member must have known an alert as muted since it began to fire.
     fn was_muted(&self, host: usize, alert: usize, at: Instant) -> bool {
         let facts = self.facts;
         let began = match facts.truth(alert, at) {
             (true, began) => began,
             (false, ended) => facts.truth(alert, before(ended)).1,
         };
-        // What was under way since the fire before that may say so late.
+        // A flush from the previous episode may still be in progress.
         let stand = stand(facts, facts.course.setup.members as usize - 1, Duration::ZERO);
         let (_, ended) = facts.truth(alert, before(began));
         if ended > facts.began && ended + settings(facts).flush_max(&stand) > at {
@@ -376,10 +377,10 @@ impl Told<'_> {
             && resolution.is_some_and(|it| !self.is_anothers(it.at, facts.file(notice.at).0))
     }
 
-    /// Nothing is told twice unless a fault explains it.
+    /// Checks that no notification is duplicated unless a fault explains it.
     fn check_once(&self, problems: &mut Vec<Problem>) {
         let facts = self.facts;
-        // Of each alert, whether it was told as firing, and by which notice.
+        // For each alert, whether it was last notified as firing, and that notification.
         let mut known: BTreeMap<&str, (bool, &Notice)> = BTreeMap::new();
         for notice in &self.notices {
             let alerts = notice.firing.iter().map(|alert| (alert, true));
@@ -389,14 +390,14 @@ impl Told<'_> {
                 let (told, by) = known.get(alert.as_str())?;
                 (told == fires && !self.has_changed(alert, by.at, notice.at)).then_some(*by)
             });
-            // The latest of those that said the same, unless something is news.
+            // The earlier notifications with the same statuses; `None` if any alert has changed.
             let before = before.collect::<Option<Vec<&Notice>>>();
-            // One thing in it that had to be said again is enough.
+            // One alert that had to be sent again justifies the whole notification.
             let before = before.filter(|all| !all.iter().any(|it| self.is_explained(it, notice)));
             let before = before.and_then(|all| all.into_iter().max_by_key(|notice| notice.at));
-            // What was left out while it was muted is said again afterwards.
+            // An alert that was omitted while it was muted is sent again afterwards.
             let was_muted = |before: &Notice| {
-                // The first one was decided a moment before it arrived.
+                // The first notification was decided shortly before it arrived.
                 let from = Instant::from_nanos(before.at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
                 let labels = self.labels.iter().enumerate();
                 let mut named =
@@ -427,7 +428,7 @@ impl Told<'_> {
         }
     }
 
-    /// Tells whether something may have muted an alert for a moment.
+    /// Returns whether an alert may have been muted at any time in a period.
     fn was_muted_between(&self, alert: usize, from: Instant, until: Instant) -> bool {
         let from = from.max(self.facts.began);
         let moments = self.facts.moments().into_iter().chain([from]);
@@ -435,16 +436,16 @@ impl Told<'_> {
         moments.any(|moment| self.facts.may_be_muted(alert, moment))
     }
 
-    /// Tells whether an alert began or ended between two notices.
+    /// Returns whether an alert fired or resolved between two notifications.
     fn has_changed(&self, label: &str, from: Instant, until: Instant) -> bool {
         let alert = self.labels.iter().position(|known| known == label);
         let Some(alert) = alert else { return true };
         let since = self.facts.truth(alert, until).1;
-        // The first of them may have been decided before, and have arrived after.
+        // The first one may have been decided before the change and have arrived after it.
         since + IN_FLIGHT > from && since > self.facts.began
     }
 
-    /// Tells whether a fault, a configuration or the time explains why something was told again.
+    /// Returns whether a fault, a reload or `repeat_interval` explains a repeated notification.
     fn is_explained(&self, before: &Notice, notice: &Notice) -> bool {
         let facts = self.facts;
         let setup = &facts.course.setup;
@@ -452,21 +453,21 @@ impl Told<'_> {
         let steps = facts.list.iter().filter(|(_, fact)| matches!(fact, Fact::Clock(_))).count();
         let is_slow = setup.members > 1
             && (slowest + GOSSIPS >= setup.peer_timeout || GOSSIPS * 2 > setup.peer_timeout);
-        // A notification may have waited for its turn since the flush.
+        // The first notification may have been delayed by the peer wait since its flush.
         let stand = stand(facts, setup.members as usize - 1, slowest);
         let flush_max = settings(facts).flush_max(&stand);
         let is_repeat = steps > 0 && setup.repeat_interval < Duration::from_secs(3600)
             || notice.at.since(before.at) + IN_FLIGHT + flush_max >= setup.repeat_interval;
         let flushed = Instant::from_nanos(before.at.as_nanos() - flush_max.as_nanos() as u64);
         let is_another = facts.list.iter().any(|(at, fact)| match fact {
-            // Another receiver, or other groups, know nothing of what was told.
+            // A new receiver or a new group has no log entry of earlier notifications.
             Fact::Load(file) if flushed < *at && *at <= notice.at => {
                 is_other(*file, facts.file(flushed.max(facts.began)).0)
             }
             _ => false,
         });
-        // Who was away while a configuration came that had been there before knows what was told
-        // under it then, and not what was told since.
+        // A member that was down when an earlier configuration came back has the old log entries of
+        // that configuration, but not those written since.
         let sender = self.host(notice.from);
         let has_missed = facts.list.iter().any(|(at, fact)| {
             matches!(fact, Fact::Load(_))
@@ -475,16 +476,16 @@ impl Told<'_> {
         });
         let has_moved = facts.list.iter().any(|(_, fact)| matches!(fact, Fact::Load(File::Moved)));
         let is_back = has_missed && has_moved;
-        // Who was killed while it told something does not know whether that arrived.
+        // A member that was killed while sending does not know whether the request arrived.
         let mut own = self.notices.iter().filter(|it| it.from == notice.from && it.at < notice.at);
         let was_cut_off = own.any(|own| self.teller_died(own.at) == Some(sender));
-        // Who returns from there brings its doubts along: of what it told, or was about to tell.
+        // After such a kill it gossips unconfirmed deliveries: those it sent or was about to send.
         let brings_doubts = (0..setup.members as usize).any(|member| {
             let up = facts.up_since(member, notice.at);
             let is_back = up.is_some_and(|up| up + SPREADS > before.at);
             is_back && self.was_killed_telling(member, notice.at, flush_max)
         });
-        // Members that could not hear each other told the opposite, and meet only now.
+        // Members that could not reach each other sent opposite statuses, and only now sync.
         let is_contradicted = self.notices.iter().filter(|it| it.at < before.at).any(|other| {
             let teller = self.host(other.from);
             let is_opposite = notice.firing.iter().any(|alert| other.resolved.contains(alert))
@@ -505,12 +506,12 @@ impl Told<'_> {
                     cut = false;
                     is_cut |= *at + MISSED_AFTER > before.at;
                 }
-                // What it told last may be in nobody's log.
+                // Its last notification may be in no member's log.
                 Fact::Down { host, is_killed: true } => {
                     let is_sender = *host == self.host(before.from);
                     is_cut_off |= is_sender && *at + IN_FLIGHT >= before.at && *at <= ended;
                 }
-                // What is under way when its address changes is cut off.
+                // A request in flight is cancelled when the webhook's URL changes.
                 Fact::Load(File::Wrong) if *at + IN_FLIGHT >= before.at && *at <= ended => {
                     is_cut_off = true;
                 }
@@ -530,8 +531,8 @@ impl Told<'_> {
             || is_contradicted
     }
 
-    /// Tells whether a member was killed before a time, and told something then or had news that it
-    /// may have been telling in vain.
+    /// Returns whether a member was killed before `until` while it was sending, or while it had a
+    /// change that it may have been trying to send.
     fn was_killed_telling(&self, member: usize, until: Instant, flush_max: Duration) -> bool {
         let told = self.notices.iter().filter(|it| it.at < until);
         let mut tellers = told.filter_map(|it| self.teller_died(it.at));
@@ -547,14 +548,14 @@ impl Told<'_> {
         tellers.any(|teller| teller == member) || killed.into_iter().any(has_news)
     }
 
-    /// Tells whether the senders of two notices ran at the same time between them, so that the
-    /// second could hear of the first.
+    /// Returns whether the senders of two notifications were both running at some time between
+    /// them, so that the second could learn of the first.
     fn have_met(&self, before: &Notice, notice: &Notice) -> bool {
         self.could_hear(self.host(notice.from), before, notice.at)
     }
 
-    /// Tells whether a member ran at the same time as the sender of a notice, before a time and
-    /// after the notice was answered: news of it is only there then.
+    /// Returns whether a member and the sender of a notification were both running at some time
+    /// before `until` and after the response, which is when the log entry is written.
     fn could_hear(&self, host: usize, notice: &Notice, until: Instant) -> bool {
         let teller = self.host(notice.from);
         let known_at = notice.at + self.facts.slowest(self.webhook) + GOSSIPS;
@@ -565,12 +566,12 @@ impl Told<'_> {
         })
     }
 
-    /// Tells whether a member cannot know what was told at a time.
+    /// Returns whether a member cannot know of the notification at `notified_at`.
     fn is_unheard(&self, host: usize, told_at: Instant, until: Instant) -> bool {
         let told = self.notices.iter().filter(|notice| notice.at == told_at);
         let mut others = told.filter(|notice| self.host(notice.from) != host);
         others.any(|notice| {
-            // Who is there yet will say so.
+            // A sender that is still running will gossip it.
             let is_there = self.facts.up_since(self.host(notice.from), until).is_some();
             !is_there && !self.could_hear(host, notice, until)
         })
@@ -581,7 +582,7 @@ impl Told<'_> {
     }
 }
 
-/// Tells whether two configurations have other receivers or other groups.
+/// Returns whether two configurations differ in their receivers or grouping.
 fn is_other(file: File, before: File) -> bool {
     let kind = |file| match file {
         File::Renamed => 1,
@@ -596,13 +597,13 @@ fn before(at: Instant) -> Instant {
     Instant::from_nanos(at.as_nanos() - 1)
 }
 
-/// Returns how much later an end is heard where clocks differ: once its sender has repeated it by
-/// the member's own clock.
+/// Returns the extra delay of a resolution under clock skew: it takes effect when the sender
+/// repeats it after the member's clock has passed its `endsAt`.
 fn late(facts: &Facts) -> Duration {
     if facts.skew().is_zero() { Duration::ZERO } else { facts.skew() + ROUND }
 }
 
-/// Returns what the law's bound depends on.
+/// Returns the settings that determine the latency bound.
 fn settings(facts: &Facts) -> Settings {
     let setup = &facts.course.setup;
     Settings {
@@ -615,7 +616,7 @@ fn settings(facts: &Facts) -> Settings {
     }
 }
 
-/// Returns where a member stands at a position among those that live.
+/// Returns the placement of a member at a position among the live ones.
 fn stand(facts: &Facts, position: usize, answer: Duration) -> Stand {
     let position = (facts.course.setup.members > 1).then_some(position as u32);
     Stand { position, groups: facts.course.alerts.len() as u64, answer }
@@ -626,8 +627,8 @@ mod tests {
     use super::{super::facts::Word, *};
     use crate::courses::{Alert, Course, grid};
 
-    /// A course of the grid in which nobody posts anything but the test, and what is believed to be
-    /// true: that one alert fires from the beginning on.
+    /// Returns facts that claim that one alert fires from the start. Nothing is posted, except by
+    /// the test itself.
     fn believed(fleet: &mut Fleet, course: &Course) -> Facts {
         let began = fleet.world.now();
         let mut facts = Facts::new(course.clone(), began);
@@ -673,7 +674,7 @@ mod tests {
     #[test]
     fn repeated_pages_are_found() {
         let (mut fleet, mut course) = alone();
-        // The program repeats itself every 20 s, which the judge is not told.
+        // The node repeats every 20 s, while the checker assumes one hour.
         course.setup.repeat_interval = Duration::from_secs(20);
         fleet.reload(&course.setup.write(File::Plain)).expect("a good configuration");
         course.setup.repeat_interval = Duration::from_secs(3600);

@@ -1,5 +1,5 @@
-//! Plays a course: everything happens when it should, then all faults end, and it is watched until
-//! every last word is right, or had time enough.
+//! Runs a fault scenario: executes its steps, heals all faults, and continues until no notification
+//! is owed or the latency bound has passed.
 
 use std::time::Duration;
 
@@ -18,39 +18,39 @@ use crate::{
     sender::Sender,
 };
 
-/// How old the world is when a course begins: the clock shows a full minute, and clusters have
-/// settled unless a start delay holds them back.
+/// The simulated time before a scenario begins. The clock then shows a full minute, and clusters
+/// have settled unless a start delay holds them back.
 const BEGINNING: Duration = Duration::from_secs(20);
-/// How often it is looked whether all is well at the end.
+/// How often the final phase checks for owed notifications.
 const LOOK: Duration = Duration::from_secs(5);
 
-/// What came of a course.
+/// The result of a scenario.
 #[derive(Clone, Debug)]
 pub struct Played {
-    /// What is wrong, in one line each.
+    /// The violations, one line each.
     pub problems: Vec<String>,
-    /// What happened when, in words.
+    /// The events as readable lines, in order.
     pub timeline: Vec<String>,
-    /// The fingerprint of everything that happened.
+    /// The digest of the trace.
     pub digest: u64,
-    /// How many notifications were taken.
+    /// The number of accepted notifications.
     pub told: usize,
 }
 
-/// A course under way.
+/// A scenario in progress.
 struct Player {
     fleet: Fleet,
     facts: Facts,
     /// One for each alert.
     senders: Vec<Sender>,
-    /// Starts that wait for the end of the last run.
+    /// The members that start as soon as their previous process has exited.
     starting: Vec<usize>,
 }
 
-/// Plays a course. The timeline has every log line, too, where `traces` says so.
+/// Runs a scenario. With `traces`, the timeline also has every log line.
 ///
 /// # Errors
-/// That the cluster cannot start, or refuses something.
+/// The cluster does not start, or rejects a request.
 pub fn play(course: &Course, traces: bool) -> Result<Played, String> {
     let mut player = Player::new(course, traces)?;
     let steps = course.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
@@ -93,7 +93,7 @@ impl Player {
         Ok(Self { fleet, facts, senders, starting: Vec::new() })
     }
 
-    /// Runs the world with everything that the senders post.
+    /// Runs the simulation, including the senders' periodic posts.
     fn run_until(&mut self, until: Instant) -> Result<(), String> {
         loop {
             let rounds = self.senders.iter().map(Sender::next_round).enumerate();
@@ -152,7 +152,7 @@ impl Player {
                     return Ok(());
                 }
                 let until = now + Duration::from_secs_f64(*seconds);
-                // It counts by its own clock.
+                // The member evaluates the silence by its own clock.
                 let ahead = self.fleet.world.clock_mut(hosts[*host]).offset_ns as f64 / 1e9;
                 self.fleet.silence_label(*host, ("instance", instance), *seconds + ahead)?;
                 self.facts.note(self.fleet.world.now(), Fact::Silence(*host, instance, until));
@@ -183,7 +183,7 @@ impl Player {
         Ok(())
     }
 
-    /// Starts the members that are to start and have ended.
+    /// Starts the waiting members whose previous process has exited.
     fn start_waiting(&mut self) -> Result<(), String> {
         for host in std::mem::take(&mut self.starting) {
             let id = self.fleet.host(host);
@@ -197,7 +197,7 @@ impl Player {
         Ok(())
     }
 
-    /// Notes who has heard what the sender of an alert says of it.
+    /// Records which members accepted a post of an alert.
     fn note_words(&mut self, alert: usize, took: &[HostId]) {
         let at = self.fleet.world.now();
         let (fires, since) = self.facts.truth(alert, at);
@@ -209,7 +209,7 @@ impl Player {
         }
     }
 
-    /// Ends every fault. The configuration stays.
+    /// Heals partitions and starts all members. The configuration stays.
     fn heal(&mut self) -> Result<(), String> {
         self.take(&Step::Heal)?;
         let now = self.fleet.world.now();
@@ -221,7 +221,8 @@ impl Player {
         Ok(())
     }
 
-    /// Runs until every last word is right and some time has passed, or the law's time is over.
+    /// Runs until no notification is owed or the latency bound has passed, and then for the
+    /// scenario's `watch` time.
     fn watch(&mut self) -> Result<(), String> {
         let last = self.fleet.world.now() + judge::patience(&self.facts);
         while self.fleet.world.now() < last {

@@ -11,11 +11,11 @@ use super::{Plan, report};
 
 const USAGE: &str = "usage: campana-sim membership [--nodes N]... [--seeds N] [--jobs N] [--write]";
 
-/// Measures membership as the words of a command line ask, and prints the tables or writes them to
-/// `sim/MEMBERSHIP.md` of the sources. Progress goes to the error output.
+/// Runs the measurements, and prints the tables or writes them to `sim/MEMBERSHIP.md` in the source
+/// tree. Progress goes to stderr.
 ///
 /// # Errors
-/// What is wrong with the words, or what went wrong, in words.
+/// The arguments are invalid, a measurement did not finish, or the output cannot be written.
 pub(crate) fn command(words: &[String]) -> Result<(), String> {
     let mut args = words.iter();
     let mut plan = Plan { sizes: Vec::new(), ..Plan::default() };

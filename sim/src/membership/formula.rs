@@ -1,10 +1,10 @@
-//! What the papers and the reference predict, for a protocol period of one second.
+//! The predictions of the papers and of memberlist, for a protocol period of one second.
 
 /// Suspicions last at least this many periods (times `log10 n` from ten members on).
 const SUSPICION_MULT: f64 = 4.0;
-/// And at most this many times as long, before anybody confirms them.
+/// The ratio of the maximum suspicion timeout, without confirmations, to the minimum.
 const SUSPICION_MAX_MULT: f64 = 6.0;
-/// Members that one gossip tick tells.
+/// The number of members that one gossip tick sends to.
 const FANOUT: f64 = 3.0;
 /// Seconds between two gossip ticks.
 const TICK: f64 = 0.2;
@@ -15,36 +15,36 @@ pub(super) fn swim_first_detection() -> f64 {
     1.0 / (1.0 - (-1.0_f64).exp())
 }
 
-/// The expected time to the first suspicion among `n` members that probe round-robin, each at times
-/// of its own, after a crash at any time: the least of `n - 1` waits uniform over a round of `n -
-/// 1` periods, `(n - 1) / n`, and the period that the probe takes.
+/// The expected time to the first suspicion among `n` members that probe round-robin and out of
+/// phase, after a crash at a random time. It is the minimum of `n - 1` waits that are uniform over
+/// a round of `n - 1` periods, `(n - 1) / n`, plus one period for the probe.
 pub(super) fn first_suspicion(n: usize) -> f64 {
     (n as f64 - 1.0) / n as f64 + 1.0
 }
 
-/// The least time of a suspicion: `4 max(1, log10 n)` periods.
+/// The minimum suspicion timeout: `4 max(1, log10 n)` periods.
 pub(super) fn suspicion_min(n: usize) -> f64 {
     SUSPICION_MULT * (n as f64).log10().max(1.0)
 }
 
-/// The time of a suspicion before any confirmation; the least one below four members, where too few
-/// could confirm it.
+/// The suspicion timeout without confirmations. Below four members too few could confirm, so it is
+/// the minimum.
 pub(super) fn suspicion_max(n: usize) -> f64 {
     if n < 4 { suspicion_min(n) } else { suspicion_min(n) * SUSPICION_MAX_MULT }
 }
 
-/// The time of a suspicion after one of the two confirmations that Lifeguard wants.
+/// The suspicion timeout after one of the two confirmations that Lifeguard expects.
 pub(super) fn suspicion_after_one(n: usize) -> f64 {
     let min = suspicion_min(n);
     let max = suspicion_max(n);
     max - (max - min) * 2.0_f64.ln() / 3.0_f64.ln()
 }
 
-/// The expected time from a crash to the first member that holds it dead.
+/// The expected time from a crash until the first member declares the crashed one dead.
 ///
-/// With Lifeguard the suspicion ends when two confirmed it, not before its least time and, after
-/// one confirmation, not after [`suspicion_after_one`]. Confirmations come as probes do, one a
-/// period: the second one after `t` with `P = (1 + t) e^-t`.
+/// With Lifeguard, the suspicion ends at the second confirmation, but not before the minimum
+/// timeout and, after one confirmation, not after [`suspicion_after_one`]. Confirmations arrive
+/// like probes, one per period: the second one comes after `t` with `P = (1 + t) e^-t`.
 pub(super) fn first_death(n: usize, lifeguard: bool) -> f64 {
     let base = first_suspicion(n) + suspicion_min(n);
     if !lifeguard || n < 4 {

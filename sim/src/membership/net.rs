@@ -1,7 +1,7 @@
-//! A network of clusters on virtual time, light enough for a thousand members.
+//! A virtual network of membership instances, cheap enough for a thousand members.
 //!
-//! One heap holds what arrives and when members wake. Arrivals come before timers of the same
-//! instant, as a runtime hands over inputs first.
+//! One heap holds arrivals and timers. Arrivals come before timers of the same instant, because a
+//! runtime also delivers inputs first.
 
 use std::{
     cmp::Reverse,
@@ -21,34 +21,34 @@ use campana_core::{
 /// 208 KiB by default and counts 768 bytes for a small packet.
 const WAITING_MAX: u32 = 277;
 
-/// What is wrong with a slow member. It goes round and round: `stopped`, then `running`, from a
-/// random point of the round on.
+/// The fault of a member. A stall alternates between `stopped` and `running`, starting at a random
+/// point of the cycle.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// It neither reads nor sends while stopped, but its timers run: the anomaly of the Lifeguard
     /// paper, which blocks at sending and receiving.
     Blocked {
-        /// How long it stands still.
+        /// The duration of each stall.
         stopped: Duration,
-        /// How long it runs.
+        /// The time between stalls.
         running: Duration,
     },
-    /// The whole process stands still, timers and all, as a machine that is starved or suspended.
+    /// The whole process stalls, including its timers, as on a starved or suspended machine.
     Paused {
-        /// How long it stands still.
+        /// The duration of each stall.
         stopped: Duration,
-        /// How long it runs.
+        /// The time between stalls.
         running: Duration,
     },
-    /// It loses this many in a thousand of the packets it sends and is sent. Streams arrive, as TCP
-    /// repeats.
+    /// It loses a share of its inbound and outbound packets. Streams are unaffected, because TCP
+    /// retransmits.
     Lossy {
-        /// Packets of a thousand.
+        /// The lost packets per thousand.
         permille: u16,
     },
 }
 
-/// What a fault does to one member.
+/// A member's fault and the start of its cycle.
 #[derive(Clone, Copy, Debug)]
 struct Sickness {
     fault: Fault,
@@ -56,7 +56,7 @@ struct Sickness {
 }
 
 impl Sickness {
-    /// Returns when the member runs again, if it stands still.
+    /// Returns when the member resumes, if it is stalled.
     fn stands_until(&self, now: Instant) -> Option<Instant> {
         let (Fault::Blocked { stopped, running } | Fault::Paused { stopped, running }) = self.fault
         else {
@@ -69,36 +69,36 @@ impl Sickness {
     }
 }
 
-/// What a member did that is worth measuring.
+/// A membership event to measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notice {
-    /// It takes `member` for one that is there.
+    /// A member considers another one alive.
     Joined {
-        /// Who notices.
+        /// The observer.
         by: usize,
-        /// Of whom.
+        /// The member that joined.
         member: usize,
     },
-    /// It takes `member` for dead.
+    /// A member considers another one dead.
     Left {
-        /// Who notices.
+        /// The observer.
         by: usize,
-        /// Of whom.
+        /// The member that is considered dead.
         member: usize,
     },
-    /// It began to suspect somebody.
+    /// A member began to suspect another one.
     Suspected {
-        /// Who suspects.
+        /// The observer.
         by: usize,
     },
-    /// It has settled.
+    /// A member has settled.
     Settled {
-        /// Who.
+        /// The member.
         by: usize,
     },
 }
 
-/// What was sent.
+/// Traffic counters.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Sent {
     /// Packets.
@@ -112,7 +112,7 @@ pub(crate) struct Sent {
 }
 
 impl Sent {
-    /// Returns what came after `earlier`.
+    /// Returns the traffic since `earlier`.
     pub(crate) fn since(self, earlier: Self) -> Self {
         Self {
             packets: self.packets - earlier.packets,
@@ -127,11 +127,11 @@ impl Sent {
 struct Member {
     cluster: Cluster,
     is_up: bool,
-    /// For which instant it stands in the heap.
+    /// The instant of its timer in the heap.
     wakes: Option<Instant>,
     suspected: u64,
     sickness: Option<Sickness>,
-    /// Packets that arrived while it stands still.
+    /// The number of packets that arrived during the current stall.
     waiting: u32,
     side: u8,
 }
@@ -144,8 +144,8 @@ enum Coming {
     Wake,
 }
 
-/// An entry of the heap: its order is its time, arrivals before timers, then as it was put. The
-/// last number says where the thing itself is.
+/// A heap entry, ordered by time, then arrivals before timers, then insertion. The last field is
+/// the event's slot in `pending`.
 type Place = (Instant, bool, u64, usize);
 
 /// The other end of a stream, and how long bytes take to it.
@@ -163,7 +163,7 @@ pub(crate) struct Net {
     lifeguard: bool,
     now: Instant,
     heap: BinaryHeap<Reverse<Place>>,
-    /// What comes, by the slots that the heap names.
+    /// The pending events, by the slots that the heap refers to.
     coming: Vec<Option<(usize, Coming)>>,
     free: Vec<usize>,
     ends: BTreeMap<(usize, StreamId), End>,
@@ -198,17 +198,17 @@ impl Net {
         self.now
     }
 
-    /// Returns what was sent so far.
+    /// Returns the traffic so far.
     pub(crate) fn sent(&self) -> Sent {
         self.sent
     }
 
-    /// Takes what members noticed since the last call, in order of time.
+    /// Takes the membership events since the last call, in order of time.
     pub(crate) fn take_notices(&mut self) -> Vec<(Instant, Notice)> {
         std::mem::take(&mut self.notices)
     }
 
-    /// Returns how many members one takes for there, itself included; 0 before it started.
+    /// Returns how many members one considers alive, itself included; 0 before it has started.
     pub(crate) fn view(&self, member: usize) -> usize {
         self.members[member].as_ref().map_or(0, |m| m.cluster.member_count())
     }
@@ -222,20 +222,19 @@ impl Net {
         number
     }
 
-    /// Draws a span below `span`.
+    /// Returns a random duration below `span`.
     pub(crate) fn draw(&mut self, span: Duration) -> Duration {
         span.mul_f64(self.rng.next_unit())
     }
 
-    /// Ends a member without a word. It keeps what it knew, and is never called again.
+    /// Crashes a member silently. It keeps its state and is never driven again.
     pub(crate) fn crash(&mut self, member: usize) {
         if let Some(member) = &mut self.members[member] {
             member.is_up = false;
         }
     }
 
-    /// Makes a member slow or lossy from now on, or sound again. A member that stands still on and
-    /// off is caught at a random point of its round.
+    /// Sets or clears a member's fault. A periodic stall starts at a random point of its cycle.
     pub(crate) fn set_fault(&mut self, member: usize, fault: Option<Fault>) {
         let round = match fault {
             Some(Fault::Blocked { stopped, running } | Fault::Paused { stopped, running }) => {
@@ -252,14 +251,14 @@ impl Net {
         }
     }
 
-    /// Puts a member on a side; only those of one side reach each other.
+    /// Assigns a member to a side of a partition; only members on the same side reach each other.
     pub(crate) fn set_side(&mut self, member: usize, side: u8) {
         if let Some(member) = &mut self.members[member] {
             member.side = side;
         }
     }
 
-    /// Lets time pass until `end` or until something is noticed, and tells whether it was.
+    /// Runs until `end` or the next membership event, and returns whether there was an event.
     pub(crate) fn run_until(&mut self, end: Instant) -> bool {
         while let Some(&Reverse((at, .., slot))) = self.heap.peek() {
             if at > end {
@@ -312,7 +311,7 @@ impl Net {
             Coming::Start(_) => return,
             Coming::Wake => {
                 member.wakes = None;
-                // The timer that it was for may have been moved.
+                // The deadline may have moved since this wake-up was scheduled.
                 if member.cluster.deadline().is_some_and(|next| next.at <= now) {
                     member.cluster.on_timeout(now);
                 }
@@ -321,7 +320,7 @@ impl Net {
         self.drain(to);
     }
 
-    /// Keeps what came to a member that stands still until it runs.
+    /// Defers an event for a stalled member until it resumes.
     fn put_off(&mut self, until: Instant, to: usize, mut coming: Coming) {
         let Some(member) = &mut self.members[to] else { return };
         match &mut coming {
@@ -358,7 +357,7 @@ impl Net {
         self.drain(number);
     }
 
-    /// Carries out what a member wants, and puts it to the heap for its next timer.
+    /// Executes a member's effects and schedules its next timer.
     fn drain(&mut self, by: usize) {
         let now = self.now;
         while let Some(effect) = self.members[by].as_mut().and_then(|m| m.cluster.poll()) {
@@ -400,7 +399,7 @@ impl Net {
             member.suspected = suspected;
             self.notices.push((now, Notice::Suspected { by }));
         }
-        // Who stood still may be late; what arrived meanwhile still comes first.
+        // After a stall the deadline may have passed; deferred arrivals still come first.
         if let Some(at) = member.cluster.deadline().map(|next| next.at.max(now))
             && member.wakes.is_none_or(|wakes| at < wakes)
         {
@@ -426,7 +425,7 @@ impl Net {
         self.rng.next_unit() * 1000.0 < f64::from(permille)
     }
 
-    /// Returns when what a member sends leaves it.
+    /// Returns when a member's outgoing data is sent: now, or at the end of its stall.
     fn leaves(&self, member: usize) -> Instant {
         let sickness = self.members[member].as_ref().and_then(|member| member.sickness);
         sickness.and_then(|s| s.stands_until(self.now)).unwrap_or(self.now)
@@ -451,12 +450,12 @@ impl Net {
                 return;
             };
             if self.members[other].is_none() {
-                // The machine is there, the program not yet.
+                // The machine is up, but the process has not started yet.
                 let at = self.now + self.delay();
                 let refused = StreamEvent::Failed("refused".into());
                 return self.put(at, by, Coming::Stream(id, refused));
             }
-            // Nobody answers: the TCP timeout of the one who calls ends it.
+            // An unreachable peer does not respond, so the caller's TCP timeout ends the attempt.
             let Some(to) = self.reach(by, to) else { return };
             self.count += 1;
             let theirs = StreamId::accepted(self.count);

@@ -9,10 +9,10 @@ use super::{Crash, Errors, Fault, Life, Unfinished, err, formula, live};
 pub(crate) struct Plan {
     /// Sizes of clusters.
     pub(crate) sizes: Vec<usize>,
-    /// Seeds of clusters up to 10 members; above, a fifth of it, a tenth with faults, and from 500
-    /// members on a fiftieth; at least one.
+    /// The number of seeds for up to 10 members. Larger clusters use a fifth of it (a tenth with
+    /// faults), and from 500 members on a fiftieth, but at least one.
     pub(crate) seeds: u64,
-    /// Whether plain SWIM and Lifeguard are measured side by side, on two cores.
+    /// Whether plain SWIM and Lifeguard are measured in parallel, on two cores.
     pub(crate) side_by_side: bool,
 }
 
@@ -32,7 +32,7 @@ impl Plan {
         (self.seeds / part).max(1)
     }
 
-    /// Returns the words of the command line that ask for this plan, beyond the defaults.
+    /// Returns the non-default command-line options that reproduce this plan.
     fn options(&self) -> String {
         let default = Self::default();
         let mut options = String::new();
@@ -55,13 +55,13 @@ impl Plan {
     }
 }
 
-/// How long faulty members are watched.
+/// How long clusters with faulty members are observed.
 const FAULT_SPAN: Duration = Duration::from_secs(300);
-/// Clusters above this size are watched with one fault only, and for [`FAULT_SPAN_SHORT`]: with a
-/// thousand members that takes half an hour.
+/// Larger clusters are observed with one fault only, and for [`FAULT_SPAN_SHORT`]. With a thousand
+/// members, even that takes half an hour.
 const FAULTY_LONG_MAX: usize = 500;
 const FAULT_SPAN_SHORT: Duration = Duration::from_secs(60);
-/// Who uses what, in the tables' order.
+/// The two detectors, in table order: whether Lifeguard is on, and the name.
 const ARMS: [(bool, &str); 2] = [(false, "SWIM"), (true, "Lifeguard")];
 
 const fn secs(n: u64) -> Duration {
@@ -77,11 +77,11 @@ const FAULTS: [(&str, Fault); 5] = [
     ("40 % of packets lost", Fault::Lossy { permille: 400 }),
 ];
 
-/// Measures everything and returns it as Markdown. `progress` is told what is done; `clock` tells
-/// how much real time has passed.
+/// Runs all measurements and returns them as Markdown. `progress` receives progress messages, and
+/// `clock` returns the elapsed real time.
 ///
 /// # Errors
-/// A measurement did not come to an end.
+/// A measurement did not finish.
 pub(crate) fn report(
     plan: &Plan,
     mut progress: impl FnMut(&str),
@@ -304,7 +304,7 @@ fn line(out: &mut String, cells: &[String]) {
     let _ = writeln!(out, "| {} |", cells.join(" | "));
 }
 
-/// Values in order.
+/// A sorted sample.
 struct Spread {
     values: Vec<f64>,
 }

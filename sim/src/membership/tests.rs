@@ -1,4 +1,4 @@
-//! Membership of ten, held to the formulas.
+//! Checks a cluster of ten members against the formulas.
 
 use std::time::Duration;
 

@@ -14,7 +14,7 @@ pub struct AlertSpec {
     ends: Option<f64>,
 }
 
-/// Begins an alert with the label `alertname`.
+/// Creates an alert with the label `alertname`.
 pub fn alert(name: &str) -> AlertSpec {
     AlertSpec {
         labels: vec![("alertname".into(), name.into())],
@@ -25,7 +25,7 @@ pub fn alert(name: &str) -> AlertSpec {
 }
 
 impl AlertSpec {
-    /// Makes an alert of its labels, which need no `alertname`.
+    /// Creates an alert from its labels, which need not include `alertname`.
     pub fn of(labels: Vec<(String, String)>) -> Self {
         Self { labels, annotations: Vec::new(), starts: None, ends: None }
     }
@@ -47,24 +47,24 @@ impl AlertSpec {
         self
     }
 
-    /// Gives the start, such as `-60.0` for a minute ago.
+    /// Sets `startsAt`, such as `-60.0` for a minute ago.
     pub fn starts(mut self, seconds: f64) -> Self {
         self.starts = Some(seconds);
         self
     }
 
-    /// Gives the end; `0.0` means that it has just resolved.
+    /// Sets `endsAt`; `0.0` means that the alert has just resolved.
     pub fn ends(mut self, seconds: f64) -> Self {
         self.ends = Some(seconds);
         self
     }
 
-    /// Returns what the timeline calls it, see [`super::key_of`].
+    /// Returns the alert's name in the timeline, see [`super::key_of`].
     pub fn key(&self) -> String {
         super::expect::key(self.labels.iter().map(|(name, value)| (&**name, &**value)))
     }
 
-    /// Tells whether it is posted as ended.
+    /// Returns whether the alert is posted as resolved.
     pub fn is_resolved(&self) -> bool {
         self.ends.is_some_and(|ends| ends <= 0.0)
     }

@@ -1,4 +1,4 @@
-//! What must come.
+//! Expected notifications.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::{Audience, play::span_text, subset};
 
-/// When something must come, in seconds; both ends belong to it.
+/// The time window of an expectation, in seconds, including both bounds.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Window {
     /// Not before.
@@ -15,17 +15,18 @@ pub struct Window {
     pub to: f64,
 }
 
-/// At this very time: exact in the simulator, within the driver's tolerance elsewhere.
+/// Returns a window of one instant: exact in the simulator, within the driver's tolerance
+/// elsewhere.
 pub fn at(seconds: f64) -> Window {
     Window { from: seconds, to: seconds }
 }
 
-/// Between two times, where chance or a restart moves it.
+/// Returns a window between two times, for notifications that jitter or a restart can shift.
 pub fn between(from: f64, to: f64) -> Window {
     Window { from, to }
 }
 
-/// The end of a window that has none.
+/// The upper bound of an open-ended window.
 pub const ANY_TIME: f64 = 1e12;
 
 impl fmt::Display for Window {
@@ -41,22 +42,22 @@ impl fmt::Display for Window {
     }
 }
 
-/// A notification that must come.
+/// An expected notification.
 #[derive(Clone, Debug)]
 pub struct Expected {
-    /// Where.
+    /// The sink that must receive it.
     pub sink: String,
-    /// When.
+    /// The time window.
     pub window: Window,
-    /// What.
+    /// The expected content.
     pub told: Told,
-    /// At least so often in the window.
+    /// The minimum count in the window.
     pub least: usize,
-    /// At most so often in the window.
+    /// The maximum count in the window.
     pub most: usize,
     /// Whether `most` also holds if other notifications are allowed.
     pub is_capped: bool,
-    /// On which drivers.
+    /// The drivers that the expectation applies to.
     pub audience: Audience,
 }
 
@@ -73,7 +74,7 @@ impl Expected {
         }
     }
 
-    /// Returns how the timeline shows it.
+    /// Returns the expectation's line in the timeline.
     pub(super) fn text(&self) -> String {
         format!("expect  {}: {} {}", self.sink, self.told, self.window)
     }
@@ -89,7 +90,7 @@ pub enum Named {
 }
 
 impl Named {
-    /// Tells whether an alert of a webhook's body is meant.
+    /// Returns whether this identifies an alert of a webhook body.
     pub(super) fn is(&self, alert: &Value) -> bool {
         match self {
             Self::Key(key) => *key == key_of(alert),
@@ -122,12 +123,12 @@ pub struct Told {
     body: Option<Value>,
 }
 
-/// Expects exactly these alerts to be told as firing.
+/// Expects exactly these alerts to be notified as firing.
 pub fn firing<const N: usize>(alerts: [&str; N]) -> Told {
     Told { firing: sorted(&alerts), ..Told::default() }
 }
 
-/// Expects exactly these alerts to be told as resolved.
+/// Expects exactly these alerts to be notified as resolved.
 pub fn resolved<const N: usize>(alerts: [&str; N]) -> Told {
     firing([]).resolved(alerts)
 }
@@ -154,7 +155,7 @@ impl Told {
         self.group(labels.iter().map(|(n, v)| ((*n).to_owned(), (*v).to_owned())).collect())
     }
 
-    /// As [`group_labels`](Self::group_labels), of a map.
+    /// Like [`group_labels`](Self::group_labels), with a map.
     pub fn group(mut self, labels: BTreeMap<String, String>) -> Self {
         self.group_labels = Some(labels);
         self
@@ -178,7 +179,7 @@ impl Told {
         self
     }
 
-    /// Returns what differs in a webhook body, or `None` if it is as told.
+    /// Describes how a webhook body differs from the expectation; `None` if it matches.
     pub fn difference(&self, body: &Value) -> Option<String> {
         let is_told = are_all(&self.firing, &with_status(body, "firing"))
             && are_all(&self.resolved, &with_status(body, "resolved"));
@@ -248,9 +249,9 @@ fn with_status<'a>(body: &'a Value, status: &str) -> Vec<&'a Value> {
     alerts.filter(|alert| alert["status"] == status).collect()
 }
 
-/// Tells whether each name stands for an alert of its own, and none is left.
+/// Returns whether the names and the alerts can be matched one to one.
 fn are_all(named: &[Named], alerts: &[&Value]) -> bool {
-    /// Finds an alert for a name, and lets others take another one for it.
+    /// Assigns an alert to a name, reassigning other names if necessary (an augmenting path).
     fn place(
         at: usize,
         named: &[Named],

@@ -1,4 +1,4 @@
-//! Compares what came with what was expected, and shows both on one timeline.
+//! Compares received notifications with the expected ones, and shows both on one timeline.
 
 use std::fmt::Write as _;
 
@@ -11,25 +11,25 @@ use super::{Expected, alerts_of, play::span_text};
 pub struct Notice {
     /// Seconds on the scenario's timeline.
     pub at: f64,
-    /// Where.
+    /// The sink that received it.
     pub sink: String,
     /// The webhook's JSON.
     pub body: Value,
-    /// The status it was answered with; 0 for none.
+    /// The response status; 0 if there was no response.
     pub status: u16,
 }
 
-/// How far from its time a notification may come, in seconds.
+/// How far outside its window a notification may arrive, in seconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Tolerance {
-    /// Too soon by so much.
+    /// The tolerance before the window.
     pub early: f64,
-    /// Too late by so much.
+    /// The tolerance after the window.
     pub late: f64,
 }
 
 impl Tolerance {
-    /// Less than any difference that a scenario means: rounding of decimal seconds.
+    /// Allows only for the rounding of decimal seconds.
     pub const NONE: Self = Self { early: 1e-6, late: 1e-6 };
 
     fn admits(self, expected: &Expected, notice: &Notice) -> bool {
@@ -38,21 +38,21 @@ impl Tolerance {
     }
 }
 
-/// What a step of the play did, for the timeline.
+/// An executed step, for the timeline.
 #[derive(Clone, Debug)]
 pub struct Done {
     /// Seconds on the scenario's timeline.
     pub at: f64,
-    /// What was done.
+    /// A description of the step.
     pub text: String,
-    /// What was wrong with the outcome.
+    /// The error, if the step failed.
     pub failure: Option<String>,
 }
 
-/// Returns the timeline, marked where something is wrong, unless all is as expected.
+/// Checks the executed steps and the received notifications against the expectations.
 ///
 /// # Errors
-/// The marked timeline.
+/// The timeline, with each failure marked.
 pub fn judge(
     done: &[Done],
     expected: &[&Expected],
@@ -125,13 +125,13 @@ pub struct Line {
     /// Seconds on the scenario's timeline.
     pub at: f64,
     order: u8,
-    /// What happened, was expected or came.
+    /// A description of the step, expectation or notification.
     pub text: String,
-    /// What is wrong with it.
+    /// The failure, if any.
     pub mark: Option<String>,
 }
 
-/// Shows a timeline.
+/// Formats a timeline.
 pub fn show(lines: &[Line]) -> String {
     let mut out = String::new();
     for Line { at, text, mark, .. } in lines {
@@ -141,7 +141,7 @@ pub fn show(lines: &[Line]) -> String {
     out
 }
 
-/// Explains what keeps a notification from the expectation nearest in time.
+/// Explains why a notification does not match the expectation nearest in time.
 fn why_not(
     notice: &Notice,
     expected: &[&Expected],

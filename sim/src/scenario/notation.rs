@@ -1,5 +1,5 @@
-//! Scenarios in YAML, as users write tests of their configurations. docs/TESTING-CONFIGS.md teaches
-//! them.
+//! The YAML form of scenarios, in which users write configuration tests. See
+//! docs/TESTING-CONFIGS.md.
 
 mod documents;
 
@@ -19,15 +19,15 @@ use super::{
     SilenceSpec, Step, Timed, Told, Window, at, between,
 };
 
-/// When a test begins that does not say it: a Monday at midnight, UTC.
+/// The default start time of a test: a Monday at midnight, UTC.
 const BEGINS: Timestamp = Timestamp::from_parts(1_767_571_200, 0);
-/// How long an alert goes on that nobody resolves.
+/// The lifetime of an alert that the test never resolves.
 const LASTS: f64 = 10.0 * 366.0 * 86_400.0;
 /// For how long after the last event repeats count, if an expectation has no time.
 const REST: f64 = 3600.0;
-/// How long a silence lasts that does not say it.
+/// The default duration of a silence.
 const SILENCE_LASTS: f64 = 3600.0;
-/// What a run of a test needs: groups have their turns from the start.
+/// Disables the warm-up, so that groups flush from the start of a test.
 const FLAG: &str = "--dispatch.warm-up=0s";
 
 /// Reads files that a test names.
@@ -36,7 +36,7 @@ pub type ReadFile<'f> = dyn FnMut(&str) -> Result<String, String> + 'f;
 /// Finds and reads the template files that some patterns match.
 pub type Glob<'f> = dyn FnMut(&[String]) -> Result<Vec<TemplateFile>, String> + 'f;
 
-/// The surroundings of a test file.
+/// The environment in which a test file is read.
 pub struct Context<'a> {
     /// The path of the test file; paths in the file are relative to its directory.
     pub path: &'a str,
@@ -65,7 +65,7 @@ const MAY_BE_EMPTY: [&str; 11] = [
     "tests",
 ];
 
-/// The labels of an alert, and what else is said about it.
+/// An alert as written in a test file.
 struct Item {
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
@@ -80,7 +80,7 @@ impl Item {
     }
 }
 
-/// Tells whether an alert has some labels.
+/// Returns whether an alert has all of these labels.
 fn has(alert: &AlertSpec, labels: &BTreeMap<String, String>) -> bool {
     let is = |(name, value): (&String, &String)| {
         alert.labels().iter().any(|(known, it)| known == name && it == value)
@@ -88,10 +88,10 @@ fn has(alert: &AlertSpec, labels: &BTreeMap<String, String>) -> bool {
     labels.iter().all(is)
 }
 
-/// Reads the tests of a file. `config` takes the place of the configuration that they begin with.
+/// Reads the tests of a file. `config` replaces their initial configuration.
 ///
 /// # Errors
-/// Everything that is wrong, with its place.
+/// All problems in the file, with their locations.
 pub fn read(
     text: &str,
     config: Option<&str>,
@@ -110,7 +110,7 @@ pub fn read(
 /// Reads the tests of every YAML document of a file.
 ///
 /// # Errors
-/// Everything that is wrong, with its place.
+/// All problems in the file, with their locations.
 pub fn read_in(text: &str, mut context: Context<'_>) -> Result<Vec<Scenario>, Vec<Problem>> {
     const NO_TESTS: &str = "no tests found; add them under `tests:` or `routes:`";
     let log = RefCell::new(Vec::new());
@@ -176,7 +176,7 @@ fn texts(value: &At<'_>) -> Vec<String> {
     elements(value).iter().filter_map(At::text).map(str::to_owned).collect()
 }
 
-/// Returns a map of texts.
+/// Returns a map of strings.
 fn pairs(value: &At<'_>) -> BTreeMap<String, String> {
     let mut found = BTreeMap::new();
     let visited = value.entries(|name, at| {
@@ -192,7 +192,7 @@ fn pairs(value: &At<'_>) -> BTreeMap<String, String> {
     found
 }
 
-/// Reads alerts: a text is the name of one, a map its labels, or `labels:` and more.
+/// Reads alerts. Each is an alert name, a map of labels, or a map with `labels:` and further keys.
 fn items(value: &At<'_>) -> Vec<Item> {
     let read = |value: At<'_>| {
         let is_long = |entries: &[(Node, Node)]| {
@@ -220,7 +220,7 @@ fn items(value: &At<'_>) -> Vec<Item> {
     elements(value).into_iter().filter_map(read).collect()
 }
 
-/// Reads the labels by which alerts that were posted are named.
+/// Reads label sets that refer to posted alerts.
 fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
     let items = items(value);
     if items.iter().any(|item| item.lasts.is_some() || !item.annotations.is_empty()) {
@@ -251,7 +251,7 @@ fn time_zone(value: &At<'_>) -> Option<LocalZone> {
     zone
 }
 
-/// Reads a moment: a span after the beginning, or a time.
+/// Reads a point in time: a duration since the start, or an RFC 3339 timestamp.
 fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
     let text = value.text()?;
     if let Ok(stamp) = parse_rfc3339(text) {
@@ -273,7 +273,7 @@ fn moment(value: &At<'_>, begins: Timestamp) -> Option<f64> {
     }
 }
 
-/// Reads labels as a route's test has them: `team=db, severity=page`.
+/// Reads the labels of a routing test: `team=db, severity=page`.
 fn sample(value: &At<'_>, text: &str) -> Option<Vec<(String, String)>> {
     let matchers = match parse::matchers(Mode::default(), text) {
         Ok(parsed) => parsed.matchers,
@@ -388,7 +388,7 @@ impl Reader<'_, '_> {
         Some((scenario, setup))
     }
 
-    /// Reads a test of routing alone.
+    /// Reads a routing-only test.
     fn route(&self, labels: &str, receivers: &At<'_>, flags: &[String]) -> Option<Scenario> {
         let pairs = sample(receivers, labels)?;
         let (mut scenario, setup) = self.begin(receivers, labels, flags)?;
@@ -482,7 +482,7 @@ impl Reader<'_, '_> {
         Some(scenario)
     }
 
-    /// Reads an event: when, and the one thing that happens.
+    /// Reads an event: its time and exactly one action.
     fn event(
         &mut self,
         value: &At<'_>,
@@ -497,7 +497,7 @@ impl Reader<'_, '_> {
         let keys: Vec<&str> = ["at"].into_iter().chain(actions).collect();
         let complaints = value.complaints();
         let mut fields = fields(value, &keys);
-        // What has no time of its own happens right after the event above.
+        // An event without `at:` directly follows the previous one.
         let last = scenario.steps.last().map_or(0.0, |timed| timed.at);
         let time = match fields.remove("at") {
             Some(time) => moment(&time, begins),
@@ -596,7 +596,7 @@ impl Reader<'_, '_> {
     }
 }
 
-/// Refuses a test that passes with every configuration.
+/// Rejects a test that would pass with every configuration.
 fn check_substance(value: &At<'_>, scenario: &Scenario) {
     let checks_routes = scenario.steps.iter().any(|it| matches!(it.step, Step::Routed { .. }));
     if posted(scenario).is_empty() {
@@ -627,7 +627,7 @@ fn check_receivers(value: &At<'_>, names: &[String], setups: &[Setup]) {
     }
 }
 
-/// Reads a silence: its matchers, or these with a name and its times.
+/// Reads a silence: only matchers, or a map with matchers, a name and times.
 fn silence(value: &At<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> {
     let (texts, fields) = match &value.node.value {
         Value::Map(_) => {
@@ -668,7 +668,8 @@ fn silence(value: &At<'_>, time: f64, begins: Timestamp) -> Option<SilenceSpec> 
     Some(SilenceSpec::of(&name, matchers).starts(starts).ends(ends))
 }
 
-/// Reads alerts that fire together, each with where it goes: a test of routes and inhibition.
+/// Reads a test of routing and inhibition: alerts that fire together, each with its expected
+/// receivers.
 fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
     let mut posted = Vec::new();
     let mut checks = Vec::new();
@@ -699,7 +700,7 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
     }
 }
 
-/// Reads a notification that must come.
+/// Reads an expected notification.
 fn expectation(
     value: &At<'_>,
     begins: Timestamp,
@@ -714,7 +715,7 @@ fn expectation(
         references(value)
             .into_iter()
             .map(|wanted| {
-                // What stands in for a receiver has a label of its own.
+                // Alerts sent to a fallback receiver have this additional label.
                 let mut labels = wanted.clone();
                 labels.remove("undelivered");
                 if !posted.iter().any(|alert| has(alert, &labels)) {

@@ -1,4 +1,4 @@
-//! Plays a scenario on a target, whatever that is, and judges the outcome.
+//! Runs a scenario on a target and checks the outcome.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,60 +14,60 @@ use super::{
     subset,
 };
 
-/// Something that can play: a real program or a simulated one.
+/// A server that a scenario runs against: a real process or a simulated one.
 pub trait Target {
-    /// Lets time pass until so many seconds after the start.
+    /// Advances time until `to` seconds after the start.
     fn advance(&mut self, to: f64);
     /// Returns the time on the timeline.
     fn now(&self) -> f64;
     /// Returns the wall clock.
     fn wall(&self) -> Timestamp;
-    /// Makes a request and returns status and body.
+    /// Sends a request and returns the status and body.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// No response was received.
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Result<(u16, Vec<u8>), String>;
-    /// Changes a sink.
+    /// Changes how a sink responds.
     fn behave(&mut self, sink: &str, behaviour: Behaviour);
-    /// Replaces the configuration file; placeholders are still in it.
+    /// Replaces the configuration file. `text` still contains the sink placeholders.
     fn write_config(&mut self, text: &str);
-    /// Ends the program, orderly or not, and starts it again.
+    /// Stops the server, gracefully if `clean`, and starts it again.
     ///
     /// # Errors
-    /// What went wrong.
+    /// The server did not stop or did not start.
     fn restart(&mut self, clean: bool) -> Result<(), String>;
-    /// Loses a member of the cluster, or has it back.
+    /// Takes a cluster member down, or brings it back.
     ///
     /// # Errors
-    /// Why that is not possible.
+    /// The target has no such member, or it is already in that state.
     fn member(&mut self, number: u32, is_there: bool) -> Result<(), String> {
         let does = if is_there { "return" } else { "be lost" };
         Err(format!("member {number} cannot {does}: only the simulator has members"))
     }
-    /// Lets time pass until only repeats can follow.
+    /// Advances time until only repeats can follow.
     ///
     /// # Errors
-    /// Why that is not possible.
+    /// The target does not support this, or that time is too far ahead.
     fn run_on(&mut self) -> Result<(), String> {
         Err("only the simulator can continue until nothing new is sent".to_owned())
     }
-    /// Returns what the sinks got, and the errors that the program logged.
+    /// Returns the notifications that the sinks received and the errors that the server logged.
     fn outcome(&mut self) -> Outcome;
 }
 
-/// What a play left behind.
+/// The observations of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// What the sinks got, in order.
+    /// The notifications that the sinks received, in order.
     pub notices: Vec<Notice>,
     /// Log lines of level error.
     pub errors: Vec<String>,
 }
 
-/// Plays a scenario and tells what was wrong.
+/// Runs a scenario and checks its expectations.
 ///
 /// # Errors
-/// The timeline, with marks.
+/// The timeline, with each failure marked.
 pub fn play(
     scenario: &Scenario,
     target: &mut impl Target,
@@ -169,7 +169,7 @@ fn put_silence(
     Ok(())
 }
 
-/// Looks where an alert goes, and whether it is inhibited.
+/// Checks an alert's receivers and whether it is inhibited.
 fn check_routes(
     target: &mut impl Target,
     labels: &[(String, String)],
@@ -263,7 +263,7 @@ fn describe(step: &Step) -> String {
     }
 }
 
-/// Returns the time so many seconds later, or earlier when negative.
+/// Shifts a time by a number of seconds, which may be negative.
 pub fn shifted(at: Timestamp, seconds: f64) -> Timestamp {
     Timestamp::from_nanos(at.as_nanos().saturating_add((seconds * 1e9) as i64))
 }
@@ -274,7 +274,7 @@ pub fn span_text(seconds: f64) -> String {
     format!("{sign}{}", format_prometheus(Duration::from_secs_f64(seconds.abs().min(1e12))))
 }
 
-/// Returns a time as API bodies have it.
+/// Formats a time as RFC 3339, for API bodies.
 pub fn clock_text(at: Timestamp) -> String {
     let mut text = String::new();
     write_nanos(&mut text, Stamp::utc(at));

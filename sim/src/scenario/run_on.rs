@@ -11,7 +11,7 @@ const ENDLESS: Duration = Duration::from_secs(5 * 366 * 86_400);
 /// The resolution of time intervals.
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// A time for which a test has to continue.
+/// A duration for which a test has to continue.
 pub(super) struct Wait {
     pub(super) duration: Duration,
     /// Whether every pending notification is certain to be attempted in it.

@@ -1,4 +1,4 @@
-//! Plays scenarios in the simulator, on virtual time, to the nanosecond.
+//! Runs scenarios in the simulator, on virtual time with nanosecond precision.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -23,21 +23,21 @@ use super::{
 };
 use crate::{Clock, HostId, HostSpec, Received, World};
 
-/// How long a program is down between its end and its new start.
+/// The downtime of a restart.
 const DOWN: Duration = Duration::from_millis(200);
-/// How long a cluster has to come together before the play begins.
+/// The time that a cluster gets to settle before the scenario begins.
 const MEETING: Duration = Duration::from_secs(60);
-/// Missing notifications whose reason is looked for.
+/// The maximum number of missing notifications that are diagnosed.
 const REASONS_MAX: usize = 5;
 /// How often a test waits for pending notifications. One can lead to the next.
 const WAITS_MAX: usize = 8;
 /// How often coverage is observed. Time intervals change at whole minutes.
 const OBSERVATION: Duration = Duration::from_secs(60);
 
-/// Plays a scenario twice: the outcome must be right, and the runs must be the same.
+/// Runs a scenario twice. It must pass, and both runs must be identical.
 ///
 /// # Errors
-/// The timeline of what went wrong, with the log, or where the runs differ.
+/// The marked timeline with the log, or the first difference between the runs.
 pub fn run(scenario: &Scenario) -> Result<(), String> {
     let first = once(scenario)?;
     let second = once(scenario)?;
@@ -58,10 +58,10 @@ fn once(scenario: &Scenario) -> Result<World, String> {
     }
 }
 
-/// Plays a scenario, and says of what is missing why it did not come.
+/// Runs a scenario, and diagnoses why expected notifications are missing.
 ///
 /// # Errors
-/// The marked timeline; a single line if the play cannot begin.
+/// The marked timeline; a single line if the scenario cannot start.
 pub fn test(scenario: &Scenario) -> Result<(), String> {
     test_covering(scenario, None)
 }
@@ -95,20 +95,20 @@ pub fn test_covering(
     Err(show(&timeline))
 }
 
-/// Returns what receivers were told, in the order of time.
+/// Runs a scenario and returns its notifications, in order of time.
 ///
 /// # Errors
-/// Why the play cannot begin.
+/// The scenario cannot start, or a template file is missing.
 pub fn told(scenario: &Scenario) -> Result<Vec<Notice>, String> {
     let mut target = Simulated::begin(scenario)?;
-    // What fails while playing shows in what is told.
+    // Failed expectations do not matter here: the caller inspects the notifications.
     drop(play(scenario, &mut target, false, Tolerance::NONE));
     target.check_templates(scenario)?;
     Ok(target.outcome().notices)
 }
 
-/// Plays once more to the moment at which something should have come, and looks what the program
-/// knows about the alert then.
+/// Replays the scenario until a missing notification was due, and queries the server about the
+/// alert at that time.
 fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     let named = expected.told.named().next()?;
     let mut before = scenario.clone();
@@ -118,7 +118,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     before.runs_on = false;
     before.until = Some(until);
     let mut target = Simulated::begin(&before).ok()?;
-    // Its steps have been judged already.
+    // These steps have already been checked.
     drop(play(&before, &mut target, false, Tolerance::NONE));
     let alerts = target.json("/api/v2/alerts")?;
     let alerts = alerts.as_array()?;
@@ -164,7 +164,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     })
 }
 
-/// Lets every receiver be told by webhooks only, to a server of its own.
+/// Replaces every integration with a webhook, using one simulated server per receiver.
 fn to_servers(config: Config) -> Config {
     let mut config = doing(config, |receiver, integration| {
         let send_resolved = integration.send_resolved;
@@ -172,12 +172,13 @@ fn to_servers(config: Config) -> Config {
         let url = TemplateUrl(Secret::new(format!("http://{}/{path}", server(receiver))));
         Kind::Webhook(Box::new(WebhookConfig { send_resolved, url, ..WebhookConfig::default() }))
     });
-    // Files that the configuration names are elsewhere.
+    // The template files of the configuration are not on the simulated disk.
     config.templates.get_or_insert_with(template::Set::with_defaults);
     config
 }
 
-/// Names the server of a receiver: names of receivers may hold anything, those of hosts may not.
+/// Returns the host name of a receiver's server. It is hex-encoded, because receiver names may
+/// contain any character.
 fn server(receiver: &str) -> String {
     receiver.bytes().fold("receiver-".to_owned(), |mut name, byte| {
         write!(name, "{byte:02x}").expect("strings take everything");
@@ -196,7 +197,7 @@ struct Simulated {
     hosts: Vec<HostId>,
     sinks: Vec<String>,
     hears_receivers: bool,
-    /// The age of the world when the play began.
+    /// The simulated time at which the scenario began.
     begun: Duration,
     coverage: Option<Coverage>,
     checks_notifications: bool,
@@ -294,8 +295,8 @@ impl Simulated {
         text
     }
 
-    /// Returns what the receivers of the configuration took. What several integrations of one are
-    /// told of a group counts once, when the first of them took it.
+    /// Returns the notifications that the configuration's receivers accepted. A notification that
+    /// several integrations of one receiver accepted counts once, at the earliest time.
     fn heard(&self) -> Vec<Notice> {
         let mut received: Vec<(&str, &Received)> = Vec::new();
         for name in self.world.receivers().names() {
@@ -317,7 +318,7 @@ impl Simulated {
             match same {
                 Some((known, by)) => {
                     by.push(integration);
-                    // One that does not tell of what has ended tells of fewer.
+                    // An integration without `send_resolved` gets fewer alerts.
                     if count(&known.body) < count(&notice.body) {
                         known.body = notice.body;
                     }
@@ -347,8 +348,8 @@ fn count(body: &Value) -> usize {
     body["alerts"].as_array().map_or(0, Vec::len)
 }
 
-/// Tells whether two bodies tell of the same alerts, but for those that have ended if one of them
-/// tells of none.
+/// Returns whether two bodies have the same alerts. Resolved alerts are ignored if one body has
+/// none.
 fn is_same(a: &Value, b: &Value) -> bool {
     let prints = |body: &Value, status: &str| -> Vec<String> {
         let alerts = body["alerts"].as_array().into_iter().flatten();

@@ -1,4 +1,4 @@
-//! What happens to the program.
+//! The steps of a scenario.
 
 use std::time::Duration;
 
@@ -13,22 +13,22 @@ use super::{
 /// A step with its time.
 #[derive(Clone, Debug)]
 pub struct Timed {
-    /// Seconds since the program was ready.
+    /// Seconds since the server was ready.
     pub at: f64,
-    /// What happens.
+    /// The step.
     pub step: Step,
-    /// On which drivers.
+    /// The drivers that the step applies to.
     pub audience: Audience,
 }
 
-/// One thing that happens.
+/// One action of a scenario.
 #[derive(Clone, Debug)]
 pub enum Step {
     /// A sink changes its behaviour.
     Behave(String, Behaviour),
-    /// The silence of this name is ended.
+    /// The silence with this name is expired.
     ExpireSilence(String),
-    /// A member of the cluster is lost; they are counted from 1.
+    /// A cluster member is killed. Members are numbered from 1.
     Lose(u32),
     /// A sample of `/metrics` must have a value.
     Metric {
@@ -54,19 +54,19 @@ pub enum Step {
         path: String,
         /// The body; sent as JSON when it is not empty.
         body: String,
-        /// The status of the answer.
+        /// The expected response status.
         status: u16,
-        /// What the answer must contain.
+        /// The JSON that the response must contain.
         json: Value,
     },
-    /// The program ends, orderly or not, and starts again.
+    /// The server stops and starts again.
     Restart {
-        /// Whether it may save its state.
+        /// Whether the shutdown is graceful.
         clean: bool,
     },
-    /// A lost member is there again.
+    /// A killed member starts again.
     Return(u32),
-    /// An alert that was posted goes to these receivers, whatever their order.
+    /// A posted alert must be routed to these receivers, in any order.
     Routed {
         /// Its labels.
         labels: Vec<(String, String)>,
@@ -79,16 +79,16 @@ pub enum Step {
     Silence(SilenceSpec),
 }
 
-/// How a sink answers.
+/// How a sink responds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Behaviour {
-    /// With a status and an empty body, at once.
+    /// Immediately, with a status and an empty body.
     Answers(u16),
-    /// With 200, after a while.
+    /// With 200, after a delay.
     AnswersAfter(Duration),
     /// With a status and a `Retry-After` header of so many seconds.
     AsksToWait(u16, u32),
-    /// Takes requests and never answers.
+    /// Accepts requests and never responds.
     Hangs,
     /// Refuses connections.
     Refuses,
@@ -97,7 +97,7 @@ pub enum Behaviour {
 /// A silence to create or update.
 #[derive(Clone, Debug)]
 pub struct SilenceSpec {
-    /// What the scenario calls it; its id is the program's choice.
+    /// The silence's name in the scenario; the server assigns its id.
     pub name: String,
     matchers: Vec<Matcher>,
     starts: f64,
@@ -125,14 +125,14 @@ impl Matcher {
         self
     }
 
-    /// Negates it.
+    /// Negates the matcher.
     pub fn negated(mut self) -> Self {
         self.is_equal = false;
         self
     }
 }
 
-/// Begins a silence that starts now and ends in an hour.
+/// Creates a silence that starts now and ends in an hour.
 pub fn silence<const N: usize>(name: &str, matchers: [Matcher; N]) -> SilenceSpec {
     SilenceSpec { name: name.to_owned(), matchers: matchers.to_vec(), starts: 0.0, ends: 3600.0 }
 }
@@ -150,18 +150,18 @@ impl From<&campana_core::label::Matcher> for Matcher {
 }
 
 impl SilenceSpec {
-    /// Makes a silence of any matchers.
+    /// Creates a silence from a list of matchers.
     pub fn of(name: &str, matchers: Vec<Matcher>) -> Self {
         Self { matchers, ..silence(name, []) }
     }
 
-    /// Gives the start, in seconds from now.
+    /// Sets the start, in seconds from now.
     pub fn starts(mut self, seconds: f64) -> Self {
         self.starts = seconds;
         self
     }
 
-    /// Gives the end, in seconds from now.
+    /// Sets the end, in seconds from now.
     pub fn ends(mut self, seconds: f64) -> Self {
         self.ends = seconds;
         self

@@ -1,11 +1,11 @@
-//! Comparing JSON with what a test cares about.
+//! Partial matching of JSON values.
 
 use serde_json::Value;
 
-/// Returns where `actual` lacks something of `wanted`, or `None`.
+/// Describes the first part of `wanted` that `actual` lacks; `None` if it matches.
 ///
-/// Objects may have more keys than wanted; arrays must have as many elements, in order; the string
-/// `"*"` stands for anything that is there; `null` for anything or nothing.
+/// Objects may have additional keys. Arrays must have the same elements, in order. The string `"*"`
+/// matches any non-null value, and `null` matches any value or a missing one.
 pub fn difference(wanted: &Value, actual: &Value) -> Option<String> {
     compare("$", wanted, actual)
 }

@@ -1,4 +1,4 @@
-//! Why something was told that need not have been.
+//! Finds the cause of a redundant notification.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -10,31 +10,30 @@ use super::{
 };
 use crate::{host::HostId, notice::Notice, receivers::Behaviour, rules};
 
-/// What explains a duplicate, or an answer that came back.
+/// The cause of a duplicate, or of a flap: a resolved alert that was notified as firing again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Cause {
-    /// The first sender died, or was stopped, before its peers could know what it had told.
+    /// The first sender was killed or stopped before its peers could learn of its notification.
     SenderDied,
-    /// The second sender had just started and did not know yet.
+    /// The second sender had just started and had not synced the log yet.
     JustStarted,
-    /// The hosts could not hear each other, or had not found each other again.
+    /// The hosts were partitioned, or had not reconnected yet.
     Partition,
-    /// A member heard nothing from the Prometheus servers.
+    /// A member received no posts from the Prometheus servers.
     Deaf,
     /// Packets were lost or late.
     Network,
     /// The clocks differed.
     Clocks,
-    /// The receiver did not answer, or too late.
+    /// The receiver failed or responded too late.
     Receiver,
-    /// The receiver's answer, or the word of it, takes longer than the peer timeout.
+    /// The receiver's response, plus the gossip about it, takes longer than the peer timeout.
     Slower,
-    /// A notification in between was cut off, and may have been heard.
+    /// A notification in between was interrupted, and may have been delivered.
     CutOff,
-    /// The second sender heard of the alert just when the first one told it.
+    /// The second sender received the alert just when the first one notified it.
     HeardLate,
-    /// It was muted in between while others of its group were told: whether it still fires was
-    /// open.
+    /// The alert was muted while others of its group were notified, so its status was unknown.
     Muted,
     /// Nothing explains it.
     Unexplained,
@@ -57,7 +56,7 @@ impl Cause {
         Self::Unexplained,
     ];
 
-    /// Returns the cause in words.
+    /// Returns a description of the cause.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::SenderDied => "the sender died before its peers knew",
@@ -76,7 +75,7 @@ impl Cause {
     }
 }
 
-/// How long it takes to tell the peers, on a good network, besides gossip intervals.
+/// The time for a log entry to reach the peers on a good network, in addition to gossip intervals.
 const TELLS: Duration = Duration::from_secs(3);
 
 impl Runner {
@@ -97,7 +96,7 @@ impl Runner {
         })
     }
 
-    /// Says why `second` was told though `first` had been.
+    /// Returns why `second` was sent although `first` had been delivered.
     pub(super) fn explain(&self, told: &Told<'_>, first: &Notice, second: &Notice) -> Cause {
         let Mix { settings, link, resend, .. } = &self.mix;
         let between = Span { from: first.at, until: second.at };
@@ -110,18 +109,17 @@ impl Runner {
         if meets(&|what| matches!(what, Trouble::Down(id) if *id == first.from), heard) {
             return Cause::SenderDied;
         }
-        // It learns what was told by the first full exchange, which may fail once.
+        // A restarted member gets the log with its first push/pull, which may fail once.
         let fresh = between.widened(settings.notices, Duration::ZERO);
         if meets(&|what| matches!(what, Trouble::Down(id) if *id == second.from), fresh) {
             return Cause::JustStarted;
         }
-        // Others may have spoken in between, or just before.
+        // Other members may have sent in between, or just before.
         let around = between.widened(answers + passes, Duration::ZERO);
         let spoke = |notice: &&Notice| notice.group == first.group && around.has(notice.at);
         let senders: BTreeSet<HostId> =
             told.notices.iter().filter(spoke).map(|notice| notice.from).collect();
-        // What a member told of the group long before it was cut off counts, too, once it is heard
-        // again.
+        // Notifications for the group from long before a partition also matter once it heals.
         let said = told.notices.iter().chain(&told.unsure);
         let said = said.filter(|notice| notice.group == first.group && notice.at <= second.at);
         let tellers: BTreeSet<HostId> = said.map(|notice| notice.from).collect();
@@ -135,8 +133,8 @@ impl Runner {
         if meets(&is_between, fresh) {
             return Cause::Partition;
         }
-        // What a member does not hear of any more ends after four times the resend interval. It may
-        // have no way to say so, but its peers learn from the log what it believes.
+        // An alert that a member no longer receives expires after four resend intervals. The member
+        // may be unable to send that, but its peers learn its state from the log.
         let is_deaf = |what: &Trouble| matches!(what, Trouble::Deaf);
         let forgets = *resend * 5 + settings.timing.group_interval;
         if meets(&is_deaf, between.widened(forgets, Duration::ZERO))
@@ -150,8 +148,8 @@ impl Runner {
         {
             return Cause::Receiver;
         }
-        // Who has no way to the receiver uses up the time of those after it, whose turns may come
-        // together then: each tries when it has waited for all before it.
+        // A member that cannot reach the receiver uses up the peer wait of those after it. They may
+        // then send at the same time, because each has waited for all members before it.
         let has_no_way = |unsure: &Notice| {
             let is_third = ![first.from, second.from].contains(&unsure.from);
             let before = between.widened(settings.timing.peer_timeout, Duration::ZERO);
@@ -160,7 +158,7 @@ impl Runner {
         if first.from != second.from && told.unsure.iter().any(has_no_way) {
             return Cause::Receiver;
         }
-        // The next in line begins when its time has come, whatever is on its way.
+        // The next member sends when its peer wait ends, even if a log entry is in transit.
         let slowest = answers + link.delay + link.jitter + settings.gossip_interval * 5;
         if senders.len() > 1 && slowest >= settings.timing.peer_timeout {
             return Cause::Slower;

@@ -1,4 +1,4 @@
-//! The checkers: what was told against what was true.
+//! The checkers, which test the notifications against the ground truth.
 
 mod ends;
 mod muted;
@@ -26,39 +26,39 @@ use crate::{
     timing,
 };
 
-/// What the checkers found.
+/// The results of the checkers.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
-    /// Notifications that the receivers took.
+    /// The number of notifications that the receivers accepted.
     pub told: usize,
     /// The counts of the comparison with the reference model.
     pub comparison: Report,
-    /// Notifications that said nothing new, by cause.
+    /// Duplicate notifications, by cause.
     pub duplicates: BTreeMap<Cause, usize>,
-    /// Alerts told as firing after they were told as over, by cause.
+    /// Alerts notified as firing after their resolution without a new episode, by cause.
     pub flaps: BTreeMap<Cause, usize>,
-    /// Alerts told as over that fired, though the teller had to know.
+    /// Firing alerts that were notified as resolved, although the sender must have known better.
     pub false_ends: usize,
-    /// Alerts told as over that fired, where the teller could not know.
+    /// Firing alerts that were notified as resolved by a sender that could not know better.
     pub unheard: usize,
-    /// Everything that must not be, in words.
+    /// A description of each violation.
     pub problems: Vec<String>,
 }
 
-/// What one integration was told.
+/// The notifications that one integration received.
 pub(super) struct Told<'a> {
     pub(super) integration: &'a Integration,
-    /// Its place among the integrations.
+    /// The index of the integration.
     pub(super) index: usize,
-    /// What it took.
+    /// The accepted notifications.
     pub(super) notices: Vec<Notice>,
-    /// What reached it and was not answered, or not well: nobody knows whether it was heard.
+    /// The requests that got an error or no response, so that their delivery is unconfirmed.
     pub(super) unsure: Vec<Notice>,
-    /// What was said of each alert, by its name, in order.
+    /// The notified statuses of each alert, by its label, in order.
     words: BTreeMap<String, Vec<Said>>,
 }
 
-/// What a notification said of one alert.
+/// The status of one alert in a notification.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Said {
     pub(super) at: Instant,
@@ -108,7 +108,7 @@ fn seconds(runner: &Runner, at: Instant) -> f64 {
 }
 
 impl Runner {
-    /// Returns where a host stands among those that ran at some moment of a span, as they see it.
+    /// Returns a host's placement among the members that may count as alive during a period.
     pub(super) fn stand(&self, host: usize, told: &Told<'_>, span: Span) -> timing::Stand {
         let notices = self.mix.settings.notices;
         let around = span.widened(notices, Duration::ZERO);
@@ -124,8 +124,8 @@ impl Runner {
         }
     }
 
-    /// Returns how old what a notification says can be when it arrives: it waits for a place and is
-    /// on its way, and where the receiver had not taken it, it is said again until its flush ends.
+    /// Returns the maximum age of a notification's content on arrival. It waits for a slot and for
+    /// the network, and after a failure it is retried until its flush ends.
     pub(super) fn age_max(&self, told: &Told<'_>, host: usize, at: Instant) -> Duration {
         let now = Span { from: at, until: at };
         let stand = self.stand(host, told, now);
@@ -142,8 +142,8 @@ impl Runner {
         }
     }
 
-    /// Tells whether nobody knows at a time what was said before: every member that did is down, or
-    /// started from a disk that had not taken it while no other one ran that had heard of it.
+    /// Returns whether no member knows of a notification at `at`. Every member that knew is down,
+    /// or restarted from a disk without the entry while no informed peer was running.
     pub(super) fn is_forgotten(&self, said: &Said, at: Instant) -> bool {
         let changes = self.starts_and_ends(said.at, at);
         let has_heard = |host: usize, peer: usize, since: Instant| {
@@ -175,7 +175,7 @@ impl Runner {
         !knows.contains(&true)
     }
 
-    /// Returns when programs started and ended between two times, and which.
+    /// Returns the starts (`true`) and stops of all hosts between two times, in order.
     fn starts_and_ends(&self, from: Instant, until: Instant) -> Vec<(Instant, usize, bool)> {
         let runs = self.members.iter().enumerate();
         let runs = runs.flat_map(|(host, member)| member.runs.iter().map(move |run| (host, run)));
@@ -186,8 +186,8 @@ impl Runner {
         both
     }
 
-    /// Returns from when on a host can know what another one said: not before they hear each other,
-    /// and not while the one that said it is down.
+    /// Returns the time from which a host can know of a peer's notification: not during a partition
+    /// between them, and not while the sender is down.
     pub(super) fn can_know_from(&self, host: usize, said: &Said) -> Instant {
         let by = said.from.0 as usize;
         if by == host {
@@ -202,7 +202,7 @@ impl Runner {
         };
         let passes = self.mix.settings.gossip_interval * 5 + Duration::from_secs(3);
         let mut from = said.at;
-        // One trouble may begin before the other one ends.
+        // Disruptions can overlap.
         loop {
             let now = Span { from, until: from + passes };
             let troubles = self.truth.troubles.iter();
@@ -215,7 +215,7 @@ impl Runner {
         }
     }
 
-    /// Returns the alert that inhibits another while it fires, by its place.
+    /// Returns the index of the alert that inhibits this one while it fires.
     pub(super) fn source(&self, alert: &Alert) -> Option<usize> {
         let is_target = self.mix.inhibits && alert.name == "Group1";
         let is_source =
@@ -223,21 +223,21 @@ impl Runner {
         self.truth.alerts.iter().position(is_source).filter(|_| is_target)
     }
 
-    /// Returns when silences may mute an alert, and when what inhibits it fires in truth or for a
-    /// host.
+    /// Returns the periods in which a silence may mute an alert, or its inhibiting alert fires at
+    /// any member.
     pub(super) fn mutings(&self, alert: &Alert) -> Vec<Span> {
         let skew = self.truth.skew;
         let silences = self.truth.silences.iter().filter(|silence| silence.name == alert.name);
         let silences = silences.map(|silence| silence.span.widened(Duration::ZERO, skew));
         let source = self.source(alert);
         let sources = self.members.iter().filter_map(|member| Some(member.firing(source?)));
-        // One clock may see it fire for as much longer as another one sees it shorter.
+        // One clock may be behind by as much as another is ahead.
         let sources = sources.flatten().map(|span| span.widened(Duration::ZERO, skew * 2));
         silences.chain(sources).collect()
     }
 }
 
-/// Nothing is logged as an error unless a fault explains it.
+/// Checks that no error is logged unless a fault explains it.
 fn check_log(runner: &Runner, findings: &mut Findings) {
     let is_faulty = |it: &Integration| it.fault.is_some();
     let has_faulty = runner.mix.settings.integrations.iter().any(is_faulty);
@@ -247,7 +247,7 @@ fn check_log(runner: &Runner, findings: &mut Findings) {
             let is_explained = runner.truth.troubles.iter().any(|(_, trouble)| match event {
                 Event::NotifyFailed { .. } => match trouble {
                     Trouble::Receiver => true,
-                    // Who stands alone and is stopped cuts off what it has not told yet.
+                    // A member without peers cancels its pending notifications when it is stopped.
                     Trouble::Down(host) => *host == id,
                     _ => false,
                 },

@@ -1,4 +1,4 @@
-//! Draws what goes wrong, and when.
+//! Generates random faults and their times.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ const fn seconds(seconds: u64) -> Duration {
 }
 
 impl Runner {
-    /// Draws the faults between two times.
+    /// Schedules random faults between two times.
     pub(super) fn draw_faults(&mut self, from: Instant, until: Instant) {
         let kinds = self.mix.kinds;
         for kind in Kind::ALL.into_iter().filter(|kind| kinds.has(*kind)) {

@@ -1,4 +1,4 @@
-//! What each member was told by the senders, and when it ran: so what it had to know.
+//! The posts that each member received and its uptime, which determine what it must have known.
 
 use std::time::Duration;
 
@@ -7,18 +7,17 @@ use campana_core::time::Instant;
 use super::truth::{NEVER, Span};
 use crate::rules::EXPIRED_KEPT_MAX;
 
-/// From a start of the program to its end.
+/// One lifetime of a member's process.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Run {
     pub(super) span: Span,
-    /// What was heard later than this may be gone after the next start: the disk had no time for
-    /// it, or took nothing.
+    /// Posts after this time may be lost in the restart, because the disk was slow or failing.
     pub(super) safe_until: Instant,
     /// Whether the run ended with a graceful shutdown.
     pub(super) was_stopped: bool,
 }
 
-/// What a post that was taken said of an alert.
+/// An accepted post of one alert.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Word {
     pub(super) at: Instant,
@@ -30,17 +29,17 @@ pub(super) struct Word {
 #[derive(Clone, Debug)]
 pub(super) struct Member {
     pub(super) runs: Vec<Run>,
-    /// By the place of the alert in the truth.
+    /// The accepted posts, by alert index.
     pub(super) words: Vec<Vec<Word>>,
-    /// How far its clock is ahead at most: ends come earlier by this.
+    /// How far its clock can be ahead, which makes alerts expire earlier.
     pub(super) ahead: Duration,
-    /// Since when its disk takes nothing.
+    /// Since when its disk has been failing.
     broken_since: Option<Instant>,
-    /// Until when the state on a mended disk may be old.
+    /// Until when the state on a repaired disk may be stale.
     mended_at: Instant,
 }
 
-/// How long it takes until a mended disk has everything again.
+/// How long a repaired disk takes to hold the full state again.
 const MENDS: Duration = Duration::from_secs(30);
 
 impl Member {
@@ -62,8 +61,7 @@ impl Member {
         self.runs.push(Run { span, safe_until: NEVER, was_stopped: false });
     }
 
-    /// Notes that the program ends, or is asked to. What the disk could not keep in the time
-    /// `unsynced` before is lost.
+    /// Records that the process is killed or asked to stop. Writes of the last `unsynced` are lost.
     pub(super) fn ends(&mut self, now: Instant, unsynced: Duration) {
         let Some(run) = self.runs.last_mut().filter(|run| run.span.until == NEVER) else { return };
         run.span.until = now;
@@ -97,9 +95,8 @@ impl Member {
         self.words[alert].push(word);
     }
 
-    /// Returns when an alert counts as firing here, from a post that says so
-    /// until one that says that it is over, or until its sender was silent for as long as it gave
-    /// itself.
+    /// Returns the periods in which an alert fires at this member: from a firing post until a
+    /// resolved one, or until the last post expires.
     pub(super) fn firing(&self, alert: usize) -> Vec<Span> {
         let words = self.words.get(alert).map_or(&[][..], Vec::as_slice);
         let mut spans: Vec<Span> = Vec::new();
@@ -122,11 +119,11 @@ impl Member {
         last.is_none_or(|word| word.end.before(self.ahead) <= at)
     }
 
-    /// Returns when an alert ends of which nothing more is heard after a word. Time in which the
-    /// program did not run is no silence of the sender.
+    /// Returns when an alert expires if no further post follows. Downtime does not count against
+    /// its validity period.
     fn lapses(&self, word: &Word) -> Instant {
         let own = word.end.since(word.at);
-        // A clock that is ahead ends it early, perhaps before the program did.
+        // A clock that is ahead expires it early, perhaps before the process stopped.
         let mut end = word.end.before(self.ahead);
         let mut is_renewed = false;
         for pair in self.runs.windows(2) {
@@ -149,12 +146,12 @@ impl Member {
         end
     }
 
-    /// Tells whether what this member did at a time may be lost to it.
+    /// Returns whether this member may have lost the writes that it made at a time.
     pub(super) fn may_forget(&self, at: Instant) -> bool {
         self.runs.iter().any(|run| run.span.has(at) && at > run.safe_until)
     }
 
-    /// Returns when an alert was heard of first from a time on.
+    /// Returns the time of the first post of an alert at or after `from`.
     pub(super) fn heard_from(&self, alert: usize, from: Instant) -> Option<Instant> {
         let words = self.words.get(alert)?;
         words.iter().map(|word| word.at).find(|at| *at >= from)

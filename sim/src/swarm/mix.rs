@@ -1,4 +1,4 @@
-//! What a seed draws: the size of things, and which faults there are.
+//! The random parameters of a run: its size and its kinds of faults.
 
 use std::time::Duration;
 
@@ -10,16 +10,16 @@ use crate::{chance::Chance, network::Link};
 pub enum Kind {
     /// Packets are late, lost, repeated; streams break.
     Network,
-    /// Hosts are cut from each other, one way or both; or held up.
+    /// Traffic between hosts is dropped or held back, in one direction or both.
     Partitions,
-    /// Programs die or are stopped, or hosts lose power and what was not synced is lost or torn;
-    /// they start again from what is on the disk.
+    /// Processes are killed or stopped, or hosts lose power, which loses or tears unsynced writes.
+    /// They restart from their disks.
     Crashes,
     /// Wall clocks are wrong, drift and step; monotonic ones drift.
     Clocks,
     /// The receiver is slow, fails, refuses or hangs.
     Receivers,
-    /// Disks are slow, so that crashes come before saves, and take nothing for a while.
+    /// Disks are slow, so that crashes precede syncs, and fail writes for a while.
     Disks,
     /// The Prometheus servers restart.
     Prometheus,
@@ -65,7 +65,7 @@ impl Kinds {
     /// No kind.
     pub const NONE: Self = Self(0);
 
-    /// Tells whether a kind is in the set.
+    /// Returns whether a kind is in the set.
     pub const fn has(self, kind: Kind) -> bool {
         self.0 & (1 << kind as u8) != 0
     }
@@ -76,10 +76,10 @@ impl Kinds {
         Self(self.0 | (1 << kind as u8))
     }
 
-    /// Reads `all`, `none` or names separated by commas.
+    /// Parses `all`, `none` or comma-separated names.
     ///
     /// # Errors
-    /// The name that is unknown.
+    /// A name is unknown.
     pub fn read(text: &str) -> Result<Self, String> {
         match text {
             "all" => return Ok(Self::ALL),
@@ -101,12 +101,12 @@ impl std::fmt::Display for Kinds {
     }
 }
 
-/// What a seed has drawn.
+/// The random parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Mix {
     /// Which faults this run has.
     pub kinds: Kinds,
-    /// What packets meet.
+    /// The properties of links between hosts.
     pub link: Link,
     /// How long a request takes to the receiver.
     pub to_receiver: Duration,
@@ -116,7 +116,7 @@ pub struct Mix {
     pub groups: u64,
     /// Instances of each.
     pub instances: u64,
-    /// How long a Prometheus waits before it sends the same again.
+    /// The resend interval of Prometheus.
     pub resend: Duration,
     /// The probability that a post does not arrive.
     pub post_loss: f64,
@@ -132,14 +132,14 @@ const fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// The most hosts that a seed draws with the usual settings, and with drawn ones.
+/// The maximum number of hosts with the default settings.
 const NODES_MAX: u64 = 5;
-/// See [`NODES_MAX`].
+/// The maximum number of hosts with random settings.
 const NODES_MAX_DRAWN: u64 = 6;
 
 impl Mix {
-    /// Draws a mix, with so many hosts if that is given. Every allowed kind of fault is there in
-    /// half of the runs.
+    /// Generates a mix, with `nodes` hosts if that is given. Each allowed kind of fault is present
+    /// in half of the runs.
     pub fn draw(chance: &mut Chance, allowed: Kinds, nodes: Option<u32>) -> Self {
         let mut kinds = Kinds::NONE;
         for kind in Kind::ALL {
@@ -182,7 +182,7 @@ impl Mix {
             },
         }
     }
-    /// Draws settings, and how many hosts and groups there are with them; the rest stays.
+    /// Randomizes the settings and the numbers of hosts and groups; the rest is unchanged.
     pub fn draw_settings(&mut self, chance: &mut Chance, nodes: Option<u32>) {
         self.nodes = nodes.unwrap_or(1 + chance.below(NODES_MAX_DRAWN) as u32);
         if chance.happens(0.03) {

@@ -1,5 +1,5 @@
-//! A Prometheus server as its alert managers meet it: it evaluates its rules every so often, posts
-//! what is new at once and what fires again and again, and says for a while that something is over.
+//! A model of Prometheus as an alert sender. It evaluates its rules periodically, posts changes
+//! immediately, resends firing alerts, and resends resolved ones for a while.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -7,16 +7,16 @@ use campana_core::time::Instant;
 
 use super::truth::{Span, Truth};
 
-/// How long it says that an alert is over.
+/// How long a resolved alert is resent.
 const TELLS_RESOLVED: Duration = Duration::from_secs(15 * 60);
 
-/// What it knows of one alert.
+/// The server's state for one alert.
 #[derive(Clone, Copy, Debug)]
 struct Known {
     fire: Span,
-    /// When it saw it fire first.
+    /// When the server first saw the alert fire.
     since: Instant,
-    /// When it saw that it is over.
+    /// When the server saw the alert resolve.
     over: Option<Instant>,
     sent_at: Option<Instant>,
 }
@@ -28,7 +28,7 @@ pub(super) struct Prometheus {
     pub(super) is_down: bool,
 }
 
-/// One alert of a post: its place in the truth, its start, and its end.
+/// One alert of a post: its index in the ground truth, `startsAt` and `endsAt`.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Post {
     pub(super) alert: usize,
@@ -38,7 +38,7 @@ pub(super) struct Post {
 }
 
 impl Prometheus {
-    /// Evaluates the rules; returns what is to be posted.
+    /// Evaluates the rules and returns the alerts to post.
     pub(super) fn evaluate(&mut self, now: Instant, truth: &Truth, resend: Duration) -> Vec<Post> {
         let mut posts = Vec::new();
         for (index, alert) in truth.alerts.iter().enumerate() {

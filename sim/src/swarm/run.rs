@@ -1,4 +1,4 @@
-//! One run: what was drawn happens, then everything heals, then the checkers look.
+//! One swarm run: the faults act, everything heals, and the checkers run.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ const PATIENCE: Duration = Duration::from_secs(600);
 /// How long a post takes at most.
 const POST_DELAY_MAX: Duration = Duration::from_millis(500);
 
-/// What clocks drift apart at most in a run.
+/// The maximum clock drift during a run.
 const CLOCK_DRIFT_MAX: Duration = Duration::from_secs(3);
 
 /// The first group's alerts mute those of the second.
@@ -38,18 +38,18 @@ inhibit_rules:
   equal: [instance]
 ";
 
-/// What is to be run.
+/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
-    /// Where all chance comes from.
+    /// The seed of all randomness.
     pub seed: u64,
-    /// How many hosts there are; otherwise the seed draws it.
+    /// The number of hosts; random if `None`.
     pub nodes: Option<u32>,
-    /// Whether the seed draws flags and configuration, too. Otherwise they are the usual ones.
+    /// Whether flags and configuration are also random, instead of the defaults.
     pub draws_settings: bool,
     /// How long faults act.
     pub duration: Duration,
-    /// Which faults may be drawn.
+    /// The allowed kinds of faults.
     pub faults: Kinds,
     /// Whether the outcome has a timeline.
     pub timeline: bool,
@@ -57,33 +57,33 @@ pub struct Plan {
     pub traces: bool,
 }
 
-/// What a run showed.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The plan.
     pub plan: Plan,
-    /// What was drawn.
+    /// The random parameters.
     pub mix: Mix,
-    /// The fingerprint of everything that happened.
+    /// The digest of the trace.
     pub digest: u64,
-    /// What the checkers found.
+    /// The results of the checkers.
     pub findings: Findings,
-    /// What happened when, in words.
+    /// The events as readable lines, in order.
     pub timeline: Vec<String>,
-    /// How much time passed in the world.
+    /// The total simulated time.
     pub virtual_time: Duration,
-    /// From the end of the faults until all hosts see each other and know the same.
+    /// The time from the end of the faults until membership and state have converged.
     pub agreed_after: Option<Duration>,
     /// Bytes of gossip per host and second.
     pub bytes_per_second: f64,
 }
 
-/// Returns how long so many nanoseconds are, forwards or back.
+/// Converts the absolute value of a number of nanoseconds to a duration.
 pub(super) const fn ns(ns: i64) -> Duration {
     Duration::from_nanos(ns.unsigned_abs())
 }
 
-/// Something the outside does.
+/// An external event. Its `Debug` form appears in the timeline.
 #[derive(Clone, Debug)]
 pub(super) enum Action {
     Evaluate(usize),
@@ -103,7 +103,7 @@ pub(super) enum Action {
     Silence { host: usize, group: u64, seconds: u64 },
 }
 
-/// A run under way.
+/// A run in progress.
 #[derive(Debug)]
 pub(super) struct Runner {
     pub(super) plan: Plan,
@@ -117,11 +117,11 @@ pub(super) struct Runner {
     servers: [Prometheus; 2],
     put: Vec<(usize, Vec<FaultId>)>,
     deaf: Vec<bool>,
-    /// How far every host's clock goes wrong at most, by its number.
+    /// The maximum clock error of each host.
     pub(super) wrong: Vec<Duration>,
-    /// What every host heard, by its number.
+    /// The posts and uptime of each host.
     pub(super) members: Vec<Member>,
-    /// Since when nothing goes wrong any more.
+    /// When the cluster converged after healing.
     pub(super) healed_at: Instant,
     /// The inputs that the reference model needs and the other fields lack.
     pub(super) recording: Recording,
@@ -130,7 +130,7 @@ pub(super) struct Runner {
 /// Runs a plan.
 ///
 /// # Errors
-/// That the cluster could not even start.
+/// The cluster does not start.
 pub fn run(plan: Plan) -> Result<Outcome, String> {
     let mut runner = Runner::new(plan)?;
     let safe_until = runner.fleet.world.now() + plan.duration;
@@ -142,7 +142,7 @@ pub fn run(plan: Plan) -> Result<Outcome, String> {
     runner.compare_at_last();
     let findings = check::check(&runner);
     if !findings.problems.is_empty() {
-        // What was left to do says where to look.
+        // The pending work helps to locate the cause.
         for id in runner.fleet.hosts().to_vec() {
             let pending = runner.fleet.world.pending(id);
             runner.note(format!("pending at {id:?}: {pending}"));
@@ -230,8 +230,7 @@ impl Runner {
         })
     }
 
-    /// Returns how long it takes at most until everything is told, counted from the moment at which
-    /// nothing goes wrong any more.
+    /// Returns the maximum time from healing until all notifications are delivered.
     fn all_told_after(&self) -> Duration {
         let Mix { settings, resend, groups, nodes, .. } = &self.mix;
         let answers = settings.integrations.iter().map(|integration| integration.answer);
@@ -240,14 +239,14 @@ impl Runner {
             groups: *groups,
             answer: answers.max().unwrap_or_default() + self.mix.to_receiver * 2,
         };
-        // What nobody says any more ends after the time that its sender gave itself.
+        // An alert that is no longer posted expires after its validity period.
         let ends = *resend * 4 + EVALUATION;
         let start = settings.timing.start_max();
         let retry = rules::RETRY_INTERVAL_MAX;
         start + ends + settings.timing.bound(&stand) + retry + timing::SLACK * 2 + self.truth.skew
     }
 
-    /// Draws everything that will happen until a time.
+    /// Generates all events up to `until`.
     fn draw(&mut self, until: Instant) {
         let from = self.fleet.world.now();
         self.truth = Truth::draw(&mut self.chance, &self.mix, from, until);
@@ -270,7 +269,7 @@ impl Runner {
         }
     }
 
-    /// Lets happen what is on the agenda.
+    /// Executes the agenda up to `until`.
     fn run_until(&mut self, until: Instant) {
         while let Some(at) = self.agenda.next_at().filter(|&at| at <= until) {
             self.fleet.world.run_until(at);
@@ -301,7 +300,7 @@ impl Runner {
                     ids.iter().for_each(|id| world.network.lift(*id));
                 }
             }
-            // By turns the program dies and the power fails.
+            // Depending on the time, a kill is either a process crash or a power loss.
             Action::Kill(host) if world.now().as_nanos().is_multiple_of(2) => {
                 world.kill(hosts[host])
             }
@@ -326,10 +325,10 @@ impl Runner {
         }
     }
 
-    /// Notes what an action does to a program and its disk.
+    /// Records the effect of an action on a member's process and disk.
     fn note_run(&mut self, action: &Action) {
         let now = self.fleet.world.now();
-        // What is not synced is lost with the power, and the disk may be slow.
+        // A power loss discards unsynced writes, and the disk may be slow.
         let unsynced = Duration::from_secs(2) + self.mix.disk_delay * 2;
         match *action {
             Action::Kill(host) | Action::CutPower(host) => self.members[host].ends(now, unsynced),
@@ -414,7 +413,7 @@ impl Runner {
         let answer = self.fleet.silence(host, &name, seconds as f64);
         let promised = match &answer {
             Err(error) if error == "connection refused" => return,
-            // In force perhaps, but nobody promised.
+            // The silence may be active, but it was not acknowledged.
             Err(_) => None,
             Ok(_) => Some(self.fleet.world.now()),
         };
@@ -464,7 +463,7 @@ impl Runner {
         None
     }
 
-    /// News may be on its way at any moment, so agreement is looked for in several.
+    /// Checks that the hosts agree. Gossip may be in transit at any moment, so it tries repeatedly.
     fn compare_at_last(&mut self) {
         let mut result = Ok(());
         for _ in 0..60 {

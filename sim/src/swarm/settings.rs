@@ -1,5 +1,5 @@
-//! What a seed draws of settings: the cluster's flags, the times of the route, and the receiver's
-//! integrations with their ways.
+//! Random settings: the cluster's flags, the route's timers, and the receiver's integrations with
+//! their faults.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -20,7 +20,7 @@ pub struct Settings {
     pub gossip_interval: Duration,
     /// `--cluster.tcp-timeout`.
     pub tcp_timeout: Duration,
-    /// How long members need at most to see that one is gone, or back.
+    /// The maximum time for members to detect that a peer has failed or returned.
     pub notices: Duration,
     /// The receiver's integrations.
     pub integrations: Vec<Integration>,
@@ -33,14 +33,14 @@ pub struct Integration {
     pub server: String,
     /// `send_resolved`.
     pub send_resolved: bool,
-    /// How long the server takes to answer.
+    /// The server's response time.
     pub answer: Duration,
-    /// What is wrong with it during the whole run, and for which member only.
+    /// A fault that lasts the whole run, and the only member that it affects, if not all.
     pub fault: Option<(Behaviour, Option<u32>)>,
 }
 
 impl Integration {
-    /// Tells whether a member can reach it.
+    /// Returns whether a member can reach the integration.
     pub fn is_reached_by(&self, member: u32) -> bool {
         match &self.fault {
             Some((_, None)) => false,
@@ -54,7 +54,7 @@ impl Integration {
         format!("http://{}/hook", self.server)
     }
 
-    /// Returns how it treats requests when nothing is wrong.
+    /// Returns the server's behaviour without a fault.
     pub fn usual(&self) -> Behaviour {
         Behaviour::Answers { status: 200, headers: Vec::new(), after: self.answer }
     }
@@ -68,7 +68,7 @@ const fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// As the fleet's configuration and the command line have them without any flag.
+/// The default route timers and flags.
 const USUAL: timing::Settings = timing::Settings {
     group_wait: seconds(30),
     group_interval: seconds(300),
@@ -79,7 +79,7 @@ const USUAL: timing::Settings = timing::Settings {
 };
 
 impl Settings {
-    /// Returns the defaults, with the times of a route, and one integration that works.
+    /// Returns the default flags with the given route timers and one healthy integration.
     pub fn plain([group_wait, group_interval, repeat_interval]: [Duration; 3]) -> Self {
         let pager = Integration {
             server: PAGER.to_owned(),
@@ -99,7 +99,7 @@ impl Settings {
         }
     }
 
-    /// Draws settings for so many members and groups.
+    /// Generates random settings for the given numbers of members and groups.
     pub fn draw(chance: &mut Chance, nodes: u32, groups: u64) -> Self {
         let mut flags = Vec::new();
         // Half of the runs leave each flag as it is.
@@ -111,8 +111,8 @@ impl Settings {
             flags.push(format!("--{name}={}", span(value)));
             value
         };
-        // Hundreds of groups that flush every second, or whose turns change as fast, show nothing
-        // that a few do not, and take a hundred times as long.
+        // Hundreds of groups with very short intervals or peer timeouts reveal nothing that a few
+        // groups do not, and take a hundred times as long.
         let is_large = groups > 50;
         let timeouts = [millis(200), millis(500), seconds(1), seconds(5), seconds(30)];
         let timeouts = &timeouts[if is_large { 3 } else { 0 }..];
@@ -181,7 +181,7 @@ impl Settings {
         }
     }
 
-    /// Writes the configuration file without inhibition rules.
+    /// Returns the configuration file without inhibit rules.
     pub fn config(&self) -> String {
         let mut text = format!(
             "
@@ -224,7 +224,7 @@ impl Integration {
                 2 => Behaviour::Refuses,
                 _ => Behaviour::answers(503),
             };
-            // The first integration works for somebody where there is somebody else.
+            // The first integration always works for at least one member.
             let is_partial = nodes > 1 && (number == 0 || chance.happens(0.5));
             let only = is_partial.then(|| chance.below(u64::from(nodes)) as u32);
             (behaviour, only)
@@ -234,15 +234,15 @@ impl Integration {
     }
 }
 
-/// Returns how long members need at most to see that one is gone, by probes, or back, by the next
-/// attempt at it or the next full exchange, each of which may fail once.
+/// Returns the maximum time to detect a peer's failure (by probes) or return (by a reconnect or a
+/// push/pull, each of which may fail once).
 fn notices(probe_interval: Duration, reconnect: Duration, exchange: Duration) -> Duration {
     /// The longest suspicion, in probe intervals, and the probe before it.
     const SUSPICION: u32 = 26;
     (probe_interval * SUSPICION).max(reconnect * 2).max(exchange * 2) + seconds(10)
 }
 
-/// Writes a span as flags and configuration files take it.
+/// Formats a duration for flags and configuration files.
 fn span(span: Duration) -> String {
     match span.as_millis() {
         whole if whole % 1000 == 0 => format!("{}s", whole / 1000),

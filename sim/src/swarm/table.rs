@@ -1,4 +1,4 @@
-//! What many runs showed, in one table.
+//! The summary table of many runs.
 
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
 
@@ -12,7 +12,7 @@ pub struct Table {
     pub runs: usize,
     /// The first violation of each run that has one, by seed and kind of run.
     pub failed: BTreeMap<(u64, &'static str), String>,
-    /// Runs that were made twice and were the same.
+    /// The number of runs that were repeated with an identical trace.
     pub same_twice: usize,
     told: usize,
     /// The comparisons of the swarm runs and of the delivery schedules.

@@ -1,4 +1,4 @@
-//! What is true in a run: when alerts fire, what is silenced, and what goes wrong when.
+//! The ground truth of a run: firing episodes, silences and faults.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::{chance::Chance, host::HostId};
 /// Alerts begin and end at multiples of this, and servers evaluate their rules in between.
 pub(super) const EVALUATION: Duration = Duration::from_secs(15);
 
-/// A span of time.
+/// A period that includes both of its bounds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Span {
     pub(super) from: Instant,
@@ -18,22 +18,22 @@ pub(super) struct Span {
 }
 
 impl Span {
-    /// Tells whether the spans have a moment in common.
+    /// Returns whether two periods overlap.
     pub(super) fn meets(self, other: Self) -> bool {
         self.from <= other.until && other.from <= self.until
     }
 
-    /// Tells whether a time lies within the span.
+    /// Returns whether a time lies within the period.
     pub(super) fn has(self, at: Instant) -> bool {
         self.from <= at && at <= self.until
     }
 
-    /// Tells whether a span lies within this one.
+    /// Returns whether another period lies within this one.
     pub(super) fn holds(self, other: Self) -> bool {
         self.from <= other.from && other.until <= self.until
     }
 
-    /// Returns the span with some time before and after it.
+    /// Returns the period extended in both directions.
     pub(super) fn widened(self, before: Duration, after: Duration) -> Self {
         Self { from: self.from.before(before), until: self.until + after }
     }
@@ -44,39 +44,39 @@ impl Span {
 pub(super) struct Alert {
     pub(super) name: String,
     pub(super) instance: String,
-    /// In order. The last one may end after the run.
+    /// The firing episodes, in order. The last one may outlast the run.
     pub(super) fires: Vec<Span>,
 }
 
 impl Alert {
-    /// Returns the name that notices have for it.
+    /// Returns `<alertname>/<instance>`, as used in notifications.
     pub(super) fn label(&self) -> String {
         format!("{}/{}", self.name, self.instance)
     }
 
-    /// Returns the span in which it fires at a time.
+    /// Returns the episode that is firing at a time.
     pub(super) fn firing_at(&self, at: Instant) -> Option<Span> {
         self.fires.iter().copied().find(|span| span.from <= at && at < span.until)
     }
 
-    /// Returns the last span that was over at a time.
+    /// Returns the last episode that had ended by a time.
     pub(super) fn over_at(&self, at: Instant) -> Option<Span> {
         self.fires.iter().rev().copied().find(|span| span.until <= at)
     }
 }
 
-/// Something that went wrong.
+/// A fault that occurred.
 #[derive(Clone, Debug)]
 pub(super) enum Trouble {
-    /// Hosts of one set and the others did not hear each other, or one way only.
+    /// These hosts were partitioned from the others, in one direction or both.
     Cut(Vec<HostId>),
     /// A host was down.
     Down(HostId),
-    /// The receiver did not simply answer 200 at once.
+    /// The receiver was slow or failing.
     Receiver,
     /// A host's clock stepped.
     Step,
-    /// A host's disk took nothing.
+    /// A host's disk failed writes.
     Disk,
     /// A Prometheus was down.
     Prometheus,
@@ -89,27 +89,27 @@ pub(super) enum Trouble {
 pub(super) struct Silence {
     pub(super) name: String,
     pub(super) by: HostId,
-    /// When the host acknowledged it. If it did not, it may be in force all the same.
+    /// When the host acknowledged it. An unacknowledged silence may still be active.
     pub(super) promised: Option<Instant>,
-    /// From the question to its end.
+    /// From the request until the silence's end.
     pub(super) span: Span,
 }
 
-/// Everything that is true.
+/// The ground truth of a run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Truth {
     pub(super) alerts: Vec<Alert>,
     pub(super) troubles: Vec<(Span, Trouble)>,
     pub(super) silences: Vec<Silence>,
-    /// How wrong the clocks can be at most.
+    /// The maximum clock error.
     pub(super) skew: Duration,
 }
 
-/// The end of what does not end.
+/// The end of an open-ended period.
 pub(super) const NEVER: Instant = Instant::from_nanos(u64::MAX / 2);
 
 impl Truth {
-    /// Draws when alerts fire, between `from` and `until`.
+    /// Generates random firing episodes between `from` and `until`.
     pub(super) fn draw(chance: &mut Chance, mix: &Mix, from: Instant, until: Instant) -> Self {
         let mut alerts = Vec::new();
         for group in 0..mix.groups {

@@ -1,4 +1,4 @@
-//! What hosts tell each other.
+//! Gossip between simulated hosts: packets, streams and DNS lookups.
 
 use std::{net::SocketAddr, time::Duration};
 
@@ -16,13 +16,13 @@ use crate::{
     streams::{Piece, Side, address, host_at},
 };
 
-/// How often something that is held up tries again.
+/// The retry interval for traffic that a fault holds back.
 const TRY_AGAIN: Duration = Duration::from_millis(250);
-/// When a stream that nothing passes breaks.
+/// The timeout of a blocked stream.
 const STUCK_MAX: Duration = Duration::from_secs(60);
 
 impl World {
-    /// Takes a packet from a host.
+    /// Sends a packet from a host.
     pub(super) fn send_packet(&mut self, from: HostId, to: SocketAddr, bytes: Vec<u8>) {
         let sender = self.host_mut(from);
         sender.packets += 1;
@@ -47,7 +47,7 @@ impl World {
         }
     }
 
-    /// Lets a packet arrive; whoever runs there takes it.
+    /// Delivers a packet to the process that currently runs on the host, if any.
     pub(super) fn packet_arrives(
         &mut self,
         from: HostId,
@@ -117,7 +117,7 @@ impl World {
         }
     }
 
-    /// Tells both sides that a connection is no more.
+    /// Reports a broken connection to both sides.
     fn break_stream(&mut self, number: u64, why: &'static str) {
         let Some(connection) = self.streams.get(number) else { return };
         for side in [Side::Dialer, Side::Listener] {
@@ -133,7 +133,7 @@ impl World {
         self.streams.remove(number);
     }
 
-    /// Breaks what a host that ends had open: its kernel says so to whoever asks.
+    /// Resets the open streams of a process that exits, as its kernel would.
     pub(super) fn break_streams_of(&mut self, host: HostId) {
         let run = self.host(host).run;
         for (number, side) in self.streams.of(host, run) {
@@ -143,7 +143,7 @@ impl World {
         }
     }
 
-    /// Lets the next piece of a stream arrive.
+    /// Delivers the next segment of a stream.
     pub(super) fn piece_arrives(&mut self, number: u64, to: Side) -> Option<HostId> {
         let now = self.now;
         let connection = self.streams.get(number)?;

@@ -138,7 +138,7 @@ fn a_member_that_moves_up_claims_the_lease_before_it_sends() {
     let mut test = Test::new(4, &config("group_interval: 5m", ""), &["--cluster.peer-timeout=60s"]);
     test.post(1, "A/a", 0.0, HOUR);
     test.until(4.7);
-    // The second departure wakes the notification during the pause after the claim.
+    // The second departure wakes the notification during the pause after taking the lease.
     test.fleet.world.ask_to_stop(test.fleet.host(0));
     test.until(4.8);
     test.fleet.world.ask_to_stop(test.fleet.host(3));

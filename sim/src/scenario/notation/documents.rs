@@ -1,8 +1,8 @@
 //! Splits a YAML stream into its documents.
 
-/// Returns each document of a text, after as many empty lines as keep its line numbers.
+/// Returns the documents of a YAML stream, each padded with empty lines to keep its line numbers.
 ///
-/// YAML forbids `---` and `...` at the start of a line inside of a document, even in quotes.
+/// YAML forbids `---` and `...` at the start of a line inside a document, even in quotes.
 pub(super) fn split(text: &str) -> Vec<String> {
     let mut documents = Vec::new();
     let (mut current, mut has_begun) = (String::new(), false);

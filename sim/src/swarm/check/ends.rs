@@ -1,4 +1,4 @@
-//! Ends: nothing is told as over that fires, and the last word is true.
+//! Checks resolutions: no firing alert is notified as resolved, and the final status is correct.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -23,7 +23,7 @@ pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     check_begun(runner, told, findings);
 }
 
-/// No end is told of an alert that fires, unless the teller could not know.
+/// Checks that no firing alert is notified as resolved, unless the sender could not know better.
 fn check_false(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     for (place, alert) in runner.truth.alerts.iter().enumerate() {
         let words = told.words(&alert.label());
@@ -76,8 +76,8 @@ fn restored_from(member: &Member, alert: usize, at: Instant) -> Option<Instant> 
     (!is_posted && at.since(run.span.from) < REPOST_MAX).then_some(previous.span.until)
 }
 
-/// What was told as firing and is over was told as over, too, once nothing went wrong for long
-/// enough. The [comparison](crate::compare) checks the final state of firing alerts.
+/// Checks that every resolved alert that was notified as firing was also notified as resolved by
+/// the end of the run. The [comparison](crate::compare) checks the final state of firing alerts.
 fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     let settings = &runner.mix.settings;
     let hosts = 0..runner.members.len() as u32;
@@ -93,7 +93,7 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
         if runner.is_forgotten(last, end) {
             continue;
         }
-        // Ends that were muted are not told, unless the receiver wants it.
+        // The resolution of a muted alert is sent only with `resolve_muted`.
         let since = Span { from: last.at.min(over.until), until: end };
         let around = since.widened(EVALUATION * 2 + runner.truth.skew, Duration::ZERO);
         let is_silenced = runner
@@ -130,7 +130,8 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     }
 }
 
-/// No group begins with its end, unless its first notification may have been cut off.
+/// Checks that no group starts with a resolved notification, unless its firing notification may
+/// have been interrupted.
 fn check_begun(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     let mut begun = BTreeMap::new();
     for notice in &told.notices {
@@ -138,12 +139,12 @@ fn check_begun(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
         if !is_first || !notice.firing.is_empty() {
             continue;
         }
-        // Who dies while it speaks, or gets no answer or a bad one, does not know what was heard,
-        // even if nothing was. The end of a flush may cut off a refusal, too.
+        // A sender that dies mid-request, or gets an error or no response, cannot know whether the
+        // notification was delivered. The end of a flush can also interrupt a rejection.
         let earlier = told.unsure.iter().take_while(|earlier| earlier.at < notice.at);
         let mut earlier = earlier.filter(|earlier| earlier.group == notice.group);
         let is_unsure = earlier.any(|earlier| !earlier.firing.is_empty());
-        // An attempt at a server that refuses leaves no trace there.
+        // A refused connection leaves no record at the receiver.
         let refuses = matches!(told.integration.fault, Some((Behaviour::Refuses, _)));
         if !is_unsure && !refuses && !may_be_cut_off(runner, told, notice) {
             findings.problems.push(format!(
@@ -156,8 +157,8 @@ fn check_begun(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     }
 }
 
-/// Tells whether a member died or the receiver failed between the beginning of what a notice says
-/// to be over and that notice.
+/// Returns whether a member went down or the receiver failed between the start of a notification's
+/// resolved alerts and that notification.
 fn may_be_cut_off(runner: &Runner, told: &Told<'_>, notice: &Notice) -> bool {
     let over = runner.truth.alerts.iter().filter(|it| notice.resolved.contains(&it.label()));
     let fires = over.filter_map(|alert| alert.over_at(notice.at));

@@ -1,4 +1,4 @@
-//! Muted: nothing is told that was muted all the time.
+//! Checks that no alert is notified that was muted throughout the decision to send it.
 
 use std::time::Duration;
 
@@ -35,8 +35,8 @@ pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     }
 }
 
-/// Tells whether a host had to obey a silence all the time: the one that acknowledged it from then
-/// on, the others once everything was healed.
+/// Returns whether a host had to honour a silence throughout a period. The host that acknowledged
+/// it must do so from then on, the others once all faults have healed.
 fn is_silenced(runner: &Runner, name: &str, said: &Said, decided: Span) -> bool {
     runner.truth.silences.iter().filter(|silence| silence.name == name).any(|silence| {
         let Some(promised) = silence.promised else { return false };
@@ -53,7 +53,7 @@ fn is_silenced(runner: &Runner, name: &str, said: &Said, decided: Span) -> bool 
     })
 }
 
-/// Tells whether a host knew all the time that what inhibits an alert fires.
+/// Returns whether the inhibiting alert was firing at a host throughout a period.
 fn is_inhibited(runner: &Runner, source: usize, host: usize, decided: Span) -> bool {
     let member = &runner.members[host];
     member.firing(source).iter().any(|span| span.holds(decided))

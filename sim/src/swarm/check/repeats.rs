@@ -1,4 +1,4 @@
-//! Once: nothing is told twice, and nothing that is over comes back, unless a fault explains it.
+//! Checks that there are no duplicates and no flaps, unless a fault explains them.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -57,7 +57,7 @@ fn has_fired_again(runner: &Runner, before: &Notice, notice: &Notice) -> bool {
     })
 }
 
-/// What was told as over is not told as firing again unless it fired again.
+/// Checks that a resolved alert is notified as firing again only after a new episode.
 fn check_flaps(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     for alert in &runner.truth.alerts {
         let label = alert.label();
@@ -86,7 +86,7 @@ fn check_flaps(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
     }
 }
 
-/// Tells whether an alert that was told as over had reason to be told as firing again.
+/// Returns whether an alert had a new episode between its resolved and its firing notification.
 fn fired_between(alert: &Alert, over: Instant, again: Instant) -> bool {
     let ended = alert.over_at(over).map(|span| span.until);
     alert.fires.iter().any(|fire| fire.from <= again && ended.is_none_or(|ended| fire.from > ended))

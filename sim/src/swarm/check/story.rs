@@ -1,4 +1,4 @@
-//! What was told and what was true, for the timeline.
+//! The notifications and the ground truth, as lines for the timeline.
 
 use campana_core::time::Instant;
 
