@@ -22,22 +22,22 @@ use hyper::{
 };
 
 use crate::{
-    pace::Serving,
-    serve::{Cut, Server},
+    pace::ActiveRequest,
+    serve::{Aborted, Server},
 };
 
 /// The maximum number of pooled buffers: as many as one streamed response has in flight.
-const SPARE_MAX: usize = 8;
+const POOLED_MAX: usize = 8;
 
 /// Extra capacity for the alert that overflows a chunk.
 const SLACK_BYTES: usize = 8 << 10;
 
 /// A response body for hyper.
-pub(crate) struct Answer {
+pub(crate) struct ResponseBody {
     next: Option<Bytes>,
     tail: Option<Tail>,
     /// Keeps the request active until hyper has taken the whole body.
-    _serving: Serving,
+    _serving: ActiveRequest,
 }
 
 /// The part of a response that is not generated yet. The client applies backpressure: hyper asks
@@ -45,56 +45,61 @@ pub(crate) struct Answer {
 struct Tail {
     rest: Box<Rest>,
     /// The number of chunks generated since the task last yielded.
-    pieces: usize,
-    noted: Noted,
+    chunks: usize,
+    metrics_guard: MetricsGuard,
 }
 
-impl Answer {
+impl ResponseBody {
     /// Creates a body that is already complete.
-    pub(crate) fn whole(body: Vec<u8>, serving: Serving) -> Self {
+    pub(crate) fn whole(body: Vec<u8>, serving: ActiveRequest) -> Self {
         let next = Some(body.into()).filter(|body: &Bytes| !body.is_empty());
         Self { next, tail: None, _serving: serving }
     }
 
     /// Creates a streamed body that starts with `body` and continues with `rest`.
-    pub(crate) fn long(body: Vec<u8>, rest: Rest, noted: Noted, serving: Serving) -> Self {
-        let tail = Tail { rest: Box::new(rest), pieces: 0, noted };
+    pub(crate) fn long(
+        body: Vec<u8>,
+        rest: Rest,
+        metrics_guard: MetricsGuard,
+        serving: ActiveRequest,
+    ) -> Self {
+        let tail = Tail { rest: Box::new(rest), chunks: 0, metrics_guard };
         Self { next: Some(body.into()), tail: Some(tail), _serving: serving }
     }
 }
 
-impl Body for Answer {
+impl Body for ResponseBody {
     type Data = Bytes;
-    type Error = Cut;
+    type Error = Aborted;
 
     fn poll_frame(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
-    ) -> Poll<Option<Result<Frame<Bytes>, Cut>>> {
+    ) -> Poll<Option<Result<Frame<Bytes>, Aborted>>> {
         if let Some(next) = self.next.take() {
             return Poll::Ready(Some(Ok(Frame::data(next))));
         }
         let Some(tail) = &mut self.tail else { return Poll::Ready(None) };
-        if tail.pieces == ANSWER_TURN_PIECES {
+        if tail.chunks == ANSWER_TURN_PIECES {
             // Yield, so that hyper flushes its buffer and the thread serves other connections.
-            tail.pieces = 0;
+            tail.chunks = 0;
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
-        tail.pieces += 1;
+        tail.chunks += 1;
         // Otherwise, threads that were woken on this core would wait for milliseconds.
         thread::yield_now();
-        let mut lent = Lent::new(&tail.noted.server.spare);
-        match caught(|| tail.rest.write(&mut lent.bytes, ANSWER_PIECE_BYTES)) {
+        let mut chunk = PooledBuffer::new(&tail.metrics_guard.server.buffer_pool);
+        match caught(|| tail.rest.write(&mut chunk.bytes, ANSWER_PIECE_BYTES)) {
             Ok(true) => {}
             Ok(false) => self.tail = None,
             Err(_) => {
                 // The panic is already logged, and the client sees a truncated response.
                 self.tail = None;
-                return Poll::Ready(Some(Err(Cut)));
+                return Poll::Ready(Some(Err(Aborted)));
             }
         }
-        Poll::Ready(Some(Ok(Frame::data(Bytes::from_owner(lent)))))
+        Poll::Ready(Some(Ok(Frame::data(Bytes::from_owner(chunk)))))
     }
 
     fn is_end_stream(&self) -> bool {
@@ -109,9 +114,9 @@ impl Body for Answer {
 
 /// A pool of reusable chunk buffers.
 #[derive(Debug, Default)]
-pub(crate) struct Spare(Mutex<Vec<Vec<u8>>>);
+pub(crate) struct BufferPool(Mutex<Vec<Vec<u8>>>);
 
-impl Spare {
+impl BufferPool {
     fn take(&self) -> Vec<u8> {
         let kept = self.0.lock().unwrap_or_else(PoisonError::into_inner).pop();
         kept.unwrap_or_else(|| Vec::with_capacity(ANSWER_PIECE_BYTES + SLACK_BYTES))
@@ -120,7 +125,7 @@ impl Spare {
     fn give_back(&self, mut bytes: Vec<u8>) {
         let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         // Do not keep a buffer that a huge alert has enlarged.
-        if kept.len() < SPARE_MAX && bytes.capacity() <= 2 * ANSWER_PIECE_BYTES {
+        if kept.len() < POOLED_MAX && bytes.capacity() <= 2 * ANSWER_PIECE_BYTES {
             bytes.clear();
             kept.push(bytes);
         }
@@ -128,31 +133,31 @@ impl Spare {
 }
 
 /// A chunk whose buffer returns to the pool on drop.
-struct Lent {
+struct PooledBuffer {
     bytes: Vec<u8>,
-    spare: &'static Spare,
+    buffer_pool: &'static BufferPool,
 }
 
-impl Lent {
-    fn new(spare: &'static Spare) -> Self {
-        Self { bytes: spare.take(), spare }
+impl PooledBuffer {
+    fn new(buffer_pool: &'static BufferPool) -> Self {
+        Self { bytes: buffer_pool.take(), buffer_pool }
     }
 }
 
-impl AsRef<[u8]> for Lent {
+impl AsRef<[u8]> for PooledBuffer {
     fn as_ref(&self) -> &[u8] {
         &self.bytes
     }
 }
 
-impl Drop for Lent {
+impl Drop for PooledBuffer {
     fn drop(&mut self) {
-        self.spare.give_back(std::mem::take(&mut self.bytes));
+        self.buffer_pool.give_back(std::mem::take(&mut self.bytes));
     }
 }
 
 /// Records a response in the HTTP metrics on drop: after its last chunk, or when it is abandoned.
-pub(crate) struct Noted {
+pub(crate) struct MetricsGuard {
     server: &'static Server,
     handler: std::borrow::Cow<'static, str>,
     method: Method,
@@ -161,7 +166,7 @@ pub(crate) struct Noted {
     begun: Instant,
 }
 
-impl Noted {
+impl MetricsGuard {
     /// Creates the guard for a response.
     pub(crate) fn new(
         server: &'static Server,
@@ -175,7 +180,7 @@ impl Noted {
     }
 }
 
-impl Drop for Noted {
+impl Drop for MetricsGuard {
     fn drop(&mut self) {
         let method = self.method.as_str();
         let seconds = self.begun.elapsed().as_secs_f64();

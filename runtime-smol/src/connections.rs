@@ -16,7 +16,7 @@ use campana_host::clock::Clock;
 use crate::pace::Phase;
 
 /// How often a new client checks whether evicted connections have closed.
-const PACE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// All client connections.
 pub(crate) struct Connections {
@@ -31,7 +31,7 @@ struct Open {
     last: u64,
     connections: BTreeMap<u64, Phase>,
     /// The number of evicted connections that are still open.
-    leaving: usize,
+    evicted: usize,
     places: Places<u64>,
 }
 
@@ -50,15 +50,15 @@ impl Connections {
     /// evicted.
     pub(crate) async fn enter(&'static self) -> Option<Connection> {
         let mut waited = Duration::ZERO;
-        while self.is_emptying() {
+        while self.must_wait() {
             if waited > LEAVE_NOTICE {
                 return None;
             }
-            Timer::after(PACE).await;
-            waited += PACE;
+            Timer::after(POLL_INTERVAL).await;
+            waited += POLL_INTERVAL;
         }
         let mut open = self.open();
-        if self.is_full(&open) && !self.dismiss_one(&mut open) {
+        if self.is_full(&open) && !self.evict_one(&mut open) {
             return None;
         }
         open.last += 1;
@@ -70,28 +70,28 @@ impl Connections {
 
     /// Returns whether a new client must wait because many evicted connections are still open. Most
     /// of them close immediately.
-    fn is_emptying(&self) -> bool {
+    fn must_wait(&self) -> bool {
         let open = self.open();
-        self.is_full(&open) && open.leaving > self.max * CONNECTIONS_LEAVING_SHARE / 100
+        self.is_full(&open) && open.evicted > self.max * CONNECTIONS_LEAVING_SHARE / 100
     }
 
     fn is_full(&self, open: &Open) -> bool {
-        open.connections.len() - open.leaving >= self.max
+        open.connections.len() - open.evicted >= self.max
     }
 
     /// Evicts one connection, because the system lacks the resources for a new one.
     pub(crate) fn make_room(&self) {
-        self.dismiss_one(&mut self.open());
+        self.evict_one(&mut self.open());
     }
 
     /// Evicts one connection, and returns whether there was a candidate.
-    fn dismiss_one(&self, open: &mut Open) -> bool {
-        let Open { connections, leaving, places, .. } = open;
+    fn evict_one(&self, open: &mut Open) -> bool {
+        let Open { connections, evicted, places, .. } = open;
         let look = |id| connections.get(&id).map(Phase::place);
         let chosen = places.choose(self.clock.now().instant, connections.keys().copied(), look);
         let Some(connection) = chosen.and_then(|id| connections.get(&id)) else { return false };
-        connection.dismiss();
-        *leaving += 1;
+        connection.evict();
+        *evicted += 1;
         true
     }
 
@@ -112,8 +112,8 @@ impl Drop for Connection {
     fn drop(&mut self) {
         let mut open = self.connections.open();
         open.connections.remove(&self.id);
-        if self.phase.is_dismissed() {
-            open.leaving -= 1;
+        if self.phase.is_evicted() {
+            open.evicted -= 1;
         }
     }
 }

@@ -27,7 +27,7 @@ use smol::{
     io::{AsyncRead, AsyncWrite},
 };
 
-use crate::names::Names;
+use crate::resolver::Resolver;
 
 /// A connection, with or without TLS.
 pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -36,7 +36,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Stream for T {}
 
 /// Connects to receivers, proxies and token endpoints.
 pub(crate) struct Dialer {
-    pub(crate) names: &'static Names,
+    pub(crate) resolver: &'static Resolver,
     pub(crate) egress: Egress,
     pub(crate) log: Log,
 }
@@ -48,7 +48,7 @@ impl Dialer {
         host: &str,
         port: u16,
     ) -> Result<Async<TcpStream>, SendError> {
-        let found = self.names.look_up(host, port).await;
+        let found = self.resolver.look_up(host, port).await;
         let addresses = self.egress.pass(found.map_err(|e| fault::lookup(host, port, &e))?)?;
         race(addresses).await.map_err(|e| fault::connect(host, port, &e))
     }

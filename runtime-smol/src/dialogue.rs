@@ -50,7 +50,7 @@ impl Mailer {
             };
             fault::late()
         };
-        let broken = future::or(self.talk(&mut *session), async { Err(over.await) }).await;
+        let broken = future::or(self.run_session(&mut *session), async { Err(over.await) }).await;
         if let Err(broken) = broken {
             let (host, port) = session.place();
             session.broken(&fault::at(host, port, broken));
@@ -59,27 +59,28 @@ impl Mailer {
     }
 
     /// Performs the session's I/O until it is done or an operation fails.
-    async fn talk(&'static self, session: &mut dyn Dialogue) -> Result<(), SendError> {
+    async fn run_session(&'static self, session: &mut dyn Dialogue) -> Result<(), SendError> {
         let (host, port) = session.place();
-        let mut line: Box<dyn Stream> = Box::new(self.dialer.connect(host, port).await?);
+        let mut stream: Box<dyn Stream> = Box::new(self.dialer.connect(host, port).await?);
         let mut buffer = [0; READ_BYTES];
         loop {
             match session.next() {
                 Want::Done(_) => return Ok(()),
                 Want::Pack(bytes) => session.feed(&pack::gzip(&bytes)),
                 Want::Read(within) => {
-                    let read = line.read(&mut buffer);
-                    let count = or_late(read, within).await.map_err(|e| connection(plain(&e)))?;
+                    let read = stream.read(&mut buffer);
+                    let count =
+                        with_timeout(read, within).await.map_err(|e| connection(plain(&e)))?;
                     session.feed(&buffer[..count]);
                 }
                 Want::StartTls => {
-                    let secured = self.secure(session.tls(), session.protocol(), line);
-                    line = Box::new(secured.await?);
+                    let secured = self.secure(session.tls(), session.protocol(), stream);
+                    stream = Box::new(secured.await?);
                 }
                 Want::Write(bytes) => {
                     let write = async {
-                        line.write_all(&bytes).await?;
-                        line.flush().await
+                        stream.write_all(&bytes).await?;
+                        stream.flush().await
                     };
                     write.await.map_err(|e| connection(plain(&e)))?;
                 }
@@ -91,16 +92,19 @@ impl Mailer {
         &'static self,
         wanted: TlsConfig,
         protocol: Option<&'static [u8]>,
-        line: Box<dyn Stream>,
+        stream: Box<dyn Stream>,
     ) -> Result<impl Stream + use<>, SendError> {
         let name = wanted.server_name.clone().unwrap_or_default();
         let config = self.dialer.tls_config(wanted, protocol.into_iter().collect()).await;
         let config = config.map_err(|e| connection(format!("tls: {e}")))?;
-        dialer::encrypt(line, config, &name).await.map_err(connection)
+        dialer::encrypt(stream, config, &name).await.map_err(connection)
     }
 }
 
-async fn or_late<T>(work: impl Future<Output = io::Result<T>>, within: Duration) -> io::Result<T> {
+async fn with_timeout<T>(
+    work: impl Future<Output = io::Result<T>>,
+    within: Duration,
+) -> io::Result<T> {
     future::or(work, async {
         Timer::after(within).await;
         Err(io::Error::new(io::ErrorKind::TimedOut, "i/o timeout"))

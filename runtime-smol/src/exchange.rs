@@ -40,15 +40,15 @@ use smol::{
 
 use crate::{
     dialer::{self, Dialer, Stream},
-    wire::{Look, Socket, Wire},
+    wire::{ForceRead, Socket, Wire},
 };
 
 /// The ALPN identifier of HTTP/2.
 const HTTP2: &[u8] = b"h2";
 /// The ALPN protocols offered if HTTP/2 is enabled.
-const BOTH: &[&[u8]] = &[HTTP2, trust::HTTP1];
+const ALPN_WITH_HTTP2: &[&[u8]] = &[HTTP2, trust::HTTP1];
 /// The ALPN protocols offered if HTTP/2 is disabled.
-const ONE: &[&[u8]] = &[trust::HTTP1];
+const ALPN_HTTP1: &[&[u8]] = &[trust::HTTP1];
 
 /// Sends requests and pools connections for reuse.
 pub(crate) struct Client {
@@ -60,12 +60,12 @@ pub(crate) struct Client {
 /// Discards the idle connections to a host when a request to it fails or times out: whatever
 /// broke one connection has probably broken the others. A guard, because the node may cancel the
 /// request at its deadline.
-struct Unanswered<'a> {
+struct FailureGuard<'a> {
     client: &'a Client,
     peer: &'a Peer,
 }
 
-impl Drop for Unanswered<'_> {
+impl Drop for FailureGuard<'_> {
     fn drop(&mut self) {
         let mut idle = self.client.idle.lock().unwrap_or_else(PoisonError::into_inner);
         idle.retain(|idle| idle.key.peer != *self.peer);
@@ -144,19 +144,20 @@ impl Client {
         let http = &exchange.http;
         let mut tls = None;
         if way.needs_tls() {
-            let protocols = if http.enable_http2 { BOTH } else { ONE }.to_vec();
+            let protocols = if http.enable_http2 { ALPN_WITH_HTTP2 } else { ALPN_HTTP1 }.to_vec();
             let config = self.dialer.tls_config(http.tls.clone().unwrap_or_default(), protocols);
             tls = Some(config.await.map_err(connection)?);
         }
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
         let key = Key { peer: way.peer(), tls, server_name };
         let mut late = at.map_or_else(Timer::never, Timer::at);
-        let unanswered = Unanswered { client: self, peer: &key.peer };
-        let (mut link, response) = in_time(&mut late, self.begin(exchange, way, &key)).await?;
+        let failure_guard = FailureGuard { client: self, peer: &key.peer };
+        let (mut link, response) =
+            with_deadline(&mut late, self.begin(exchange, way, &key)).await?;
         let mut answer = head(&response);
-        match in_time(&mut late, link.read(response, &mut answer.body)).await {
+        match with_deadline(&mut late, link.read(response, &mut answer.body)).await {
             Ok(complete) => {
-                mem::forget(unanswered);
+                mem::forget(failure_guard);
                 if complete && !link.over {
                     self.keep(key, link);
                 }
@@ -183,8 +184,8 @@ impl Client {
             if kept && !link.is_alive().await {
                 continue;
             }
-            if matches!(link.sender, Sender::Two(_)) {
-                whole_uri(&mut request, way)?;
+            if matches!(link.sender, Sender::Http2(_)) {
+                set_absolute_uri(&mut request, way)?;
             }
             match link.send(request).await {
                 Ok(response) => return Ok((link, response)),
@@ -246,7 +247,7 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
 }
 
 /// Converts the request for HTTP/2, which takes the host from the URI instead of the `Host` header.
-fn whole_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
+fn set_absolute_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
     let target = format!("https://{}{}", way.authority, way.target());
     *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("invalid URL"))?;
     request.headers_mut().remove(header::HOST);
@@ -266,7 +267,7 @@ struct Link {
     connection: Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>,
     /// Whether the connection has ended.
     over: bool,
-    look: Look,
+    force_read: ForceRead,
 }
 
 /// The executor for hyper's HTTP/2 background tasks.
@@ -281,8 +282,8 @@ impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Tasks {
 
 /// The request sender for each HTTP version.
 enum Sender {
-    One(http1::SendRequest<Full<Bytes>>),
-    Two(http2::SendRequest<Full<Bytes>>),
+    Http1(http1::SendRequest<Full<Bytes>>),
+    Http2(http2::SendRequest<Full<Bytes>>),
 }
 
 type Tried = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
@@ -290,8 +291,8 @@ type Tried = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
 impl Sender {
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<hyper::Result<()>> {
         match self {
-            Self::One(sender) => sender.poll_ready(cx),
-            Self::Two(sender) => sender.poll_ready(cx),
+            Self::Http1(sender) => sender.poll_ready(cx),
+            Self::Http2(sender) => sender.poll_ready(cx),
         }
     }
 
@@ -300,8 +301,8 @@ impl Sender {
         request: Request<Full<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Tried> + Send>> {
         match self {
-            Self::One(sender) => Box::pin(sender.try_send_request(request)),
-            Self::Two(sender) => Box::pin(sender.try_send_request(request)),
+            Self::Http1(sender) => Box::pin(sender.try_send_request(request)),
+            Self::Http2(sender) => Box::pin(sender.try_send_request(request)),
         }
     }
 }
@@ -321,7 +322,7 @@ impl Link {
 
     /// Returns whether a pooled connection can take a request.
     async fn is_alive(&mut self) -> bool {
-        self.look.ask();
+        self.force_read.arm();
         poll_fn(|cx| {
             self.over = self.over || self.connection.as_mut().poll(cx).is_ready();
             let ready = !self.over && matches!(self.sender.poll_ready(cx), Poll::Ready(Ok(())));
@@ -336,7 +337,7 @@ impl Link {
         request: Request<Full<Bytes>>,
     ) -> Result<Response<Incoming>, (String, Option<Request<Full<Bytes>>>)> {
         let response = self.sender.try_send(request);
-        self.drive(response).await.map_err(|mut e| (words(e.error()), e.take_message()))
+        self.drive(response).await.map_err(|mut e| (error_text(e.error()), e.take_message()))
     }
 
     /// Reads a body, keeps up to `ANSWER_BYTES_MAX` bytes, and returns whether it was read to the
@@ -353,7 +354,7 @@ impl Link {
                 Ok(frame) => frame,
                 // Everything that would be kept has already arrived.
                 Err(_) if body.len() == ANSWER_BYTES_MAX => return Ok(false),
-                Err(e) => return Err(connection(words(&e))),
+                Err(e) => return Err(connection(error_text(&e))),
             };
             if let Some(data) = frame.data_ref() {
                 seen += data.len();
@@ -369,7 +370,7 @@ impl Link {
 }
 
 /// Awaits `work`, or fails with a timeout when the timer fires.
-async fn in_time<T>(
+async fn with_deadline<T>(
     late: &mut Timer,
     work: impl Future<Output = Result<T, SendError>>,
 ) -> Result<T, SendError> {
@@ -387,28 +388,28 @@ async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendErro
             SendErrorKind::Connection => way.broken(&e.message),
             _ => e,
         })?);
-    let look = socket.look();
+    let force_read = socket.force_read();
     let mut stream: Box<dyn Stream> = Box::new(socket);
     if let Some(host) = way.proxy_tls() {
         (stream, _) = encrypt(stream, key, host).await.map_err(|why| way.broken(&why))?;
     }
     if let Some(tunnel) = way.tunnel() {
-        pass(&mut stream, tunnel, way).await?;
+        open_tunnel(&mut stream, tunnel, way).await?;
     }
-    let mut is_two = false;
+    let mut is_http2 = false;
     if way.https {
-        (stream, is_two) = encrypt(stream, key, &way.host).await.map_err(connection)?;
+        (stream, is_http2) = encrypt(stream, key, &way.host).await.map_err(connection)?;
     }
     let stream = Wire::new(stream);
-    let failed = |e: hyper::Error| connection(words(&e));
-    if is_two {
-        let shaken = http2::handshake(Tasks(client.executor), stream).await;
-        let (sender, connection) = shaken.map_err(failed)?;
+    let failed = |e: hyper::Error| connection(error_text(&e));
+    if is_http2 {
+        let handshaken = http2::handshake(Tasks(client.executor), stream).await;
+        let (sender, connection) = handshaken.map_err(failed)?;
         return Ok(Link {
-            sender: Sender::Two(sender),
+            sender: Sender::Http2(sender),
             connection: Box::pin(connection),
             over: false,
-            look,
+            force_read,
         });
     }
     let (sender, connection) = http1::Builder::new()
@@ -417,7 +418,12 @@ async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendErro
         .handshake(stream)
         .await
         .map_err(failed)?;
-    Ok(Link { sender: Sender::One(sender), connection: Box::pin(connection), over: false, look })
+    Ok(Link {
+        sender: Sender::Http1(sender),
+        connection: Box::pin(connection),
+        over: false,
+        force_read,
+    })
 }
 
 /// Performs the TLS handshake, and also returns whether the server chose HTTP/2.
@@ -429,30 +435,30 @@ async fn encrypt(
     let config = key.tls.clone().ok_or("tls: missing client configuration")?;
     let stream =
         dialer::encrypt(stream, config, key.server_name.as_deref().unwrap_or(host)).await?;
-    let is_two = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
-    Ok((Box::new(stream), is_two))
+    let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
+    Ok((Box::new(stream), is_http2))
 }
 
 /// Opens a tunnel to the target through the proxy.
-async fn pass(
+async fn open_tunnel(
     stream: &mut Box<dyn Stream>,
     mut tunnel: Tunnel,
     way: &Way,
 ) -> Result<(), SendError> {
     let broken = |e: io::Error| way.broken(&plain(&e));
     let mut buffer = [0; 512];
-    let mut heard = 0;
+    let mut received = 0;
     loop {
-        match tunnel.step(&buffer[..heard])? {
+        match tunnel.step(&buffer[..received])? {
             TunnelStep::Open => return Ok(()),
             TunnelStep::Write(bytes) => {
                 stream.write_all(&bytes).await.map_err(broken)?;
                 stream.flush().await.map_err(broken)?;
-                heard = 0;
+                received = 0;
             }
             TunnelStep::Read => {
-                heard = stream.read(&mut buffer).await.map_err(broken)?;
-                if heard == 0 {
+                received = stream.read(&mut buffer).await.map_err(broken)?;
+                if received == 0 {
                     return Err(way.broken("EOF"));
                 }
             }
@@ -461,7 +467,7 @@ async fn pass(
 }
 
 /// Formats an error with its cause.
-fn words(e: &hyper::Error) -> String {
+fn error_text(e: &hyper::Error) -> String {
     match std::error::Error::source(e) {
         Some(cause) => format!("{e}: {cause}"),
         None => e.to_string(),

@@ -30,8 +30,8 @@ use smol::{
 
 use crate::{
     dialer::{self, Stream},
-    names::Names,
     node::Mailbox,
+    resolver::Resolver,
 };
 
 /// Larger than any UDP packet.
@@ -44,7 +44,7 @@ const WRITE_BYTES: usize = 128 << 10;
 
 /// Converts a socket to a stream that sends FIN when it is closed. An `Async` sends none until it
 /// is dropped, and a peer that has sent records waits for it.
-fn closing(stream: Async<TcpStream>) -> smol::net::TcpStream {
+fn with_shutdown(stream: Async<TcpStream>) -> smol::net::TcpStream {
     stream.into()
 }
 
@@ -52,14 +52,14 @@ fn closing(stream: Async<TcpStream>) -> smol::net::TcpStream {
 pub(crate) struct Gossip {
     executor: &'static Executor<'static>,
     mailbox: &'static Mailbox,
-    names: &'static Names,
+    resolver: &'static Resolver,
     packets: Option<Async<UdpSocket>>,
     tls: Option<Tls>,
     listener: Async<TcpListener>,
     /// Whether packets use a dual-stack socket.
     is_v6: bool,
     /// The timeout for a write.
-    patience: Duration,
+    write_timeout: Duration,
     /// The write queue of each stream that the node has not closed.
     streams: Mutex<BTreeMap<StreamId, channel::Sender<Vec<u8>>>>,
     /// The number of open inbound streams.
@@ -73,19 +73,19 @@ impl Gossip {
     pub(crate) fn new(
         executor: &'static Executor<'static>,
         mailbox: &'static Mailbox,
-        names: &'static Names,
+        resolver: &'static Resolver,
         sockets: Sockets,
-        patience: Duration,
+        write_timeout: Duration,
     ) -> io::Result<Self> {
         Ok(Self {
             executor,
             mailbox,
-            names,
+            resolver,
             is_v6: sockets.streams.local_addr()?.is_ipv6(),
             packets: sockets.packets.map(Async::new).transpose()?,
             tls: sockets.tls,
             listener: Async::new(sockets.streams)?,
-            patience,
+            write_timeout,
             streams: Mutex::default(),
             accepted: AtomicUsize::new(0),
             writing: AtomicUsize::new(0),
@@ -141,11 +141,12 @@ impl Gossip {
                     let commands = self.enter(id);
                     self.executor
                         .spawn(async move {
-                            self.tell(id, StreamEvent::Accepted { from }).await;
-                            let opened = future::or(self.greet(stream), given_up(&commands)).await;
+                            self.report(id, StreamEvent::Accepted { from }).await;
+                            let opened =
+                                future::or(self.set_up_inbound(stream), cancelled(&commands)).await;
                             match opened {
-                                Ok(wire) => self.carry(id, wire, &commands).await,
-                                Err(e) => self.tell(id, StreamEvent::Failed(e.to_string())).await,
+                                Ok(wire) => self.relay(id, wire, &commands).await,
+                                Err(e) => self.report(id, StreamEvent::Failed(e.to_string())).await,
                             }
                             self.accepted.fetch_sub(1, Relaxed);
                         })
@@ -189,22 +190,22 @@ impl Gossip {
         self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn tell(&self, id: StreamId, event: StreamEvent) {
+    async fn report(&self, id: StreamId, event: StreamEvent) {
         self.mailbox.gossip(Input::Stream(id, event)).await;
     }
 
     async fn dial(&self, id: StreamId, to: SocketAddr, commands: channel::Receiver<Vec<u8>>) {
-        match future::or(self.connect(to), given_up(&commands)).await {
+        match future::or(self.connect(to), cancelled(&commands)).await {
             Ok(wire) => {
-                self.tell(id, StreamEvent::Connected).await;
-                self.carry(id, wire, &commands).await;
+                self.report(id, StreamEvent::Connected).await;
+                self.relay(id, wire, &commands).await;
             }
-            Err(e) => self.tell(id, StreamEvent::Failed(e.to_string())).await,
+            Err(e) => self.report(id, StreamEvent::Failed(e.to_string())).await,
         }
     }
 
     async fn connect(&self, to: SocketAddr) -> io::Result<Box<dyn Stream>> {
-        let stream = closing(dialer::race(vec![to]).await?);
+        let stream = with_shutdown(dialer::race(vec![to]).await?);
         let Some(tls) = &self.tls else { return Ok(Box::new(stream)) };
         let (config, name) = tls.client(to);
         let handshake = TlsConnector::from(config).connect(name, stream);
@@ -212,16 +213,16 @@ impl Gossip {
     }
 
     /// Sets up an inbound stream, including the TLS handshake.
-    async fn greet(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Stream>> {
+    async fn set_up_inbound(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Stream>> {
         stream.get_ref().set_nodelay(true).ok();
-        let stream = closing(stream);
+        let stream = with_shutdown(stream);
         let Some(tls) = &self.tls else { return Ok(Box::new(stream)) };
         let handshake = TlsAcceptor::from(tls.server()).accept(stream);
         Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
     /// Relays bytes in both directions until the node closes the stream.
-    async fn carry(
+    async fn relay(
         &self,
         id: StreamId,
         wire: Box<dyn Stream>,
@@ -237,7 +238,7 @@ impl Gossip {
             future::or(self.write(id, &mut writer, commands), reading).await
         };
         let closed = async { written && writer.close().await.is_ok() };
-        let is_closed = future::or(closed, too_late(self.patience)).await;
+        let is_closed = future::or(closed, timeout_after(self.write_timeout)).await;
         self.writing.fetch_sub(1, Relaxed);
         if is_closed {
             // Drain the socket: closing it with unread data sends RST, which discards data that the
@@ -247,7 +248,7 @@ impl Gossip {
                 while matches!(reader.read(&mut rest).await, Ok(1..)) {}
                 true
             };
-            future::or(drained, too_late(GOSSIP_LINGER)).await;
+            future::or(drained, timeout_after(GOSSIP_LINGER)).await;
         }
     }
 
@@ -263,7 +264,7 @@ impl Gossip {
                 Err(e) => StreamEvent::Failed(e.to_string()),
             };
             let is_last = !matches!(event, StreamEvent::Data(_));
-            self.tell(id, event).await;
+            self.report(id, event).await;
             if is_last {
                 return;
             }
@@ -281,22 +282,22 @@ impl Gossip {
     ) -> bool {
         while let Ok(bytes) = commands.recv().await {
             let write = async {
-                for (number, piece) in bytes.chunks(WRITE_BYTES).enumerate() {
+                for (number, chunk) in bytes.chunks(WRITE_BYTES).enumerate() {
                     // The kernel would accept megabytes at once, while clients wait for this
                     // thread.
                     if number > 0 {
                         future::yield_now().await;
                     }
-                    writer.write_all(piece).await?;
+                    writer.write_all(chunk).await?;
                 }
                 writer.flush().await
             };
             let late = async {
-                Timer::after(self.patience).await;
+                Timer::after(self.write_timeout).await;
                 Err(ErrorKind::TimedOut.into())
             };
             if let Err(e) = future::or(write, late).await {
-                self.tell(id, StreamEvent::Failed(e.to_string())).await;
+                self.report(id, StreamEvent::Failed(e.to_string())).await;
                 return false;
             }
         }
@@ -312,13 +313,13 @@ impl Gossip {
             }
             true
         };
-        future::or(finished, too_late(GOSSIP_LINGER)).await;
+        future::or(finished, timeout_after(GOSSIP_LINGER)).await;
     }
 
     /// Looks up a host's addresses.
     pub(crate) fn resolve(&'static self, id: ResolveId, host: String) {
         let look_up = async move {
-            self.mailbox.push(resolved(id, self.names.look_up(&host, 0).await));
+            self.mailbox.push(resolved(id, self.resolver.look_up(&host, 0).await));
         };
         self.executor.spawn(look_up).detach();
     }
@@ -328,14 +329,14 @@ fn handshake_failed(e: io::Error) -> io::Error {
     io::Error::other(fault::handshake(&e))
 }
 
-async fn too_late(span: Duration) -> bool {
+async fn timeout_after(span: Duration) -> bool {
     Timer::after(span).await;
     false
 }
 
 /// Completes when the node cancels a stream that is not open yet. The node writes nothing before
 /// the stream is open, so the only possible event is the closing of the queue.
-async fn given_up<T>(commands: &channel::Receiver<Vec<u8>>) -> io::Result<T> {
+async fn cancelled<T>(commands: &channel::Receiver<Vec<u8>>) -> io::Result<T> {
     commands.recv().await.ok();
     Err(ErrorKind::TimedOut.into())
 }

@@ -54,7 +54,7 @@ pub(crate) async fn accept(
 ) {
     let http = Arc::new(Http::new(listeners.server.executor));
     let mut stop = pin!(listeners.stop.recv());
-    let mut complaints = Complaints::default();
+    let mut throttle = LogThrottle::default();
     loop {
         let next = async { Some(listener.accept().await) };
         let stopped = async {
@@ -68,7 +68,7 @@ pub(crate) async fn accept(
                     // Close the socket, so that the client fails immediately instead of waiting.
                     drop(stream);
                     let limit = listeners.connections.max as u64;
-                    complaints.write(listeners, || Event::ConnectionsLimited { limit });
+                    throttle.write(listeners, || Event::ConnectionsLimited { limit });
                     continue;
                 };
                 let http = http.clone();
@@ -83,7 +83,7 @@ pub(crate) async fn accept(
             Some(Err(e)) => {
                 if !is_clients_fault(&e) {
                     let limit = listeners.connections.len() as u64;
-                    complaints.write(listeners, || Event::ConnectionsLimited { limit });
+                    throttle.write(listeners, || Event::ConnectionsLimited { limit });
                     listeners.connections.make_room();
                     Timer::after(ACCEPT_PAUSE).await;
                 }
@@ -170,15 +170,15 @@ async fn serve(
         && let Some(tls) = web.tls()
     {
         // Boxed, because this future is larger than a connection without TLS needs.
-        return Box::pin(encrypted(listeners, http, stream, phase, web, tls)).await;
+        return Box::pin(serve_tls(listeners, http, stream, phase, web, tls)).await;
     }
-    let io = Wire::vectored(Paced::new(stream, phase.clone())).of_clients();
+    let io = Wire::vectored(Paced::new(stream, phase.clone())).with_target_escaping();
     let service = service_fn(|request| respond(listeners.server, phase.begin(), request));
     drive!(listeners, phase, http.one.serve_connection(io, service));
 }
 
 /// Serves one TLS connection. The handshake has the same timeout as a request head.
-async fn encrypted(
+async fn serve_tls(
     listeners: &'static Listeners,
     http: &Http,
     stream: Async<TcpStream>,
@@ -209,12 +209,12 @@ async fn encrypted(
         }
         None => return,
     };
-    let is_two = stream.get_ref().1.alpn_protocol() == Some(b"h2");
-    phase.greeted(is_two);
-    let io = if is_two { Wire::new(stream) } else { Wire::new(stream).of_clients() };
+    let is_http2 = stream.get_ref().1.alpn_protocol() == Some(b"h2");
+    phase.on_handshake(is_http2);
+    let io = if is_http2 { Wire::new(stream) } else { Wire::new(stream).with_target_escaping() };
     let service = phase.clone();
     let service = service_fn(move |request| respond(listeners.server, service.begin(), request));
-    if is_two {
+    if is_http2 {
         drive!(listeners, phase, http.two.serve_connection(io, service));
     } else {
         drive!(listeners, phase, http.one.serve_connection(io, service));
@@ -236,11 +236,11 @@ async fn discard(stream: &Async<TcpStream>) {
 
 /// Rate-limits log messages, so that a flood of connections does not flood the log.
 #[derive(Default)]
-struct Complaints {
+struct LogThrottle {
     last: Option<Instant>,
 }
 
-impl Complaints {
+impl LogThrottle {
     fn write(&mut self, listeners: &Listeners, event: impl FnOnce() -> Event) {
         if self.last.is_none_or(|last| last.elapsed() > Duration::from_secs(10)) {
             self.last = Some(Instant::now());

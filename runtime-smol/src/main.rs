@@ -7,9 +7,9 @@ mod dialogue;
 mod exchange;
 mod gossip;
 mod listen;
-mod names;
 mod node;
 mod pace;
+mod resolver;
 mod serve;
 mod signal;
 mod target;
@@ -40,15 +40,15 @@ use campana_host::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::Spare,
+    body::BufferPool,
     connections::Connections,
     dialer::Dialer,
     dialogue::Mailer,
     exchange::Client,
     gossip::Gossip,
     listen::Listeners,
-    names::Names,
     node::{Mailbox, Runtime},
+    resolver::Resolver,
     serve::Server,
 };
 
@@ -83,9 +83,9 @@ fn serve(started: Started) -> Result<(), Event> {
         traffic: Mutex::new(Traffic::new(options.get_concurrency(cores))),
         large_bodies: Semaphore::new(LARGE_BODIES_MAX),
         web,
-        proofs: Semaphore::new(1),
+        password_checks: Semaphore::new(1),
         history_queries: Semaphore::new(cores.max(2)),
-        spare: Spare::default(),
+        buffer_pool: BufferPool::default(),
     });
     let (stop, stopping) = channel::bounded::<()>(1);
     let connections = Connections::new(connections_max(files_max), clock);
@@ -97,23 +97,24 @@ fn serve(started: Started) -> Result<(), Event> {
         Ok(())
     })?;
     drop(alive);
-    let answers = || async_io::block_on(mailbox.view()).is_some();
-    ready::assure(log, answers).map_err(|e| unfit("threads", &e))?;
-    let asked: &'static OnceLock<Instant> = leak(OnceLock::new());
+    let is_responsive = || async_io::block_on(mailbox.view()).is_some();
+    ready::assure(log, is_responsive).map_err(|e| unfit("threads", &e))?;
+    let stop_requested_at: &'static OnceLock<Instant> = leak(OnceLock::new());
     let on_signal = move || {
         stop.close();
-        asked.get_or_init(Instant::now);
+        stop_requested_at.get_or_init(Instant::now);
     };
     executor.spawn(async move { signal::pass(signals, mailbox, &log, on_signal).await }).detach();
 
-    let names: &'static Names = leak(Names::new().map_err(|e| unfit("threads", &e))?);
-    let patience = options.cluster.tcp_timeout;
-    let gossip = started.sockets.map(|it| Gossip::new(executor, mailbox, names, it, patience));
+    let resolver: &'static Resolver = leak(Resolver::new().map_err(|e| unfit("threads", &e))?);
+    let write_timeout = options.cluster.tcp_timeout;
+    let gossip =
+        started.sockets.map(|it| Gossip::new(executor, mailbox, resolver, it, write_timeout));
     let gossip = gossip.transpose().map_err(|e| unfit("--cluster.listen-address", &e))?;
     let gossip: Option<&'static Gossip> = gossip.map(|it| leak(it) as _);
     gossip.inspect(|gossip| gossip.start());
     let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
-    let dialer: &'static Dialer = leak(Dialer { names, egress: options.egress.clone(), log });
+    let dialer: &'static Dialer = leak(Dialer { resolver, egress: options.egress.clone(), log });
     let runtime = Runtime {
         journal: journal.map_err(|e| unfit("threads", &e))?,
         senders,
@@ -132,8 +133,9 @@ fn serve(started: Started) -> Result<(), Event> {
         async_io::block_on(gossip.finish());
     }
     mailbox.close();
-    let asked = *asked.get_or_init(Instant::now);
-    let cut = SHUTDOWN_GRACE.saturating_sub(asked.elapsed()).max(Duration::from_millis(100));
+    let stop_requested_at = *stop_requested_at.get_or_init(Instant::now);
+    let cut =
+        SHUTDOWN_GRACE.saturating_sub(stop_requested_at.elapsed()).max(Duration::from_millis(100));
     let finished = async { gone.recv().await.is_err() };
     let late = async {
         Timer::after(cut).await;
@@ -143,7 +145,7 @@ fn serve(started: Started) -> Result<(), Event> {
         let requests = listeners.connections.len() as u64;
         log.write(&Event::ShutdownCut { sends: 0, requests });
     }
-    log.write(&Event::Stopped { duration: asked.elapsed() });
+    log.write(&Event::Stopped { duration: stop_requested_at.elapsed() });
     Ok(())
 }
 

@@ -58,7 +58,7 @@ pub(crate) struct Mailbox {
     dropped: AtomicU64,
     /// Whether tracing is on, so that the node needs to know of each served request.
     pub(crate) is_traced: AtomicBool,
-    owner: OnceLock<Thread>,
+    event_loop: OnceLock<Thread>,
 }
 
 impl Mailbox {
@@ -70,7 +70,7 @@ impl Mailbox {
             gossip_room: Semaphore::new(GOSSIP_MAILBOX_MAX),
             dropped: AtomicU64::new(0),
             is_traced: AtomicBool::new(false),
-            owner: OnceLock::new(),
+            event_loop: OnceLock::new(),
         }
     }
 
@@ -138,8 +138,8 @@ impl Mailbox {
                 Message::Input(_) | Message::Gossip(_) => messages.push_other(message),
             }
         }
-        if let Some(owner) = self.owner.get() {
-            owner.unpark();
+        if let Some(event_loop) = self.event_loop.get() {
+            event_loop.unpark();
         }
     }
 
@@ -188,7 +188,7 @@ pub(crate) struct Runtime {
 
 /// The operations in progress.
 #[derive(Default)]
-struct Open {
+struct Pending {
     last_call: u64,
     calls: BTreeMap<CallId, channel::Sender<Reply>>,
     sends: BTreeMap<SendId, Task<()>>,
@@ -199,17 +199,17 @@ struct Open {
 
 /// Runs the node on this thread until it has stopped.
 pub(crate) fn run(mut node: Node, runtime: &Runtime) {
-    runtime.mailbox.owner.set(thread::current()).expect("the node has one owner");
+    runtime.mailbox.event_loop.set(thread::current()).expect("the node has one event loop");
     node.let_writes_overtake_syncs();
-    let open = RefCell::new(Open::default());
-    let mut acting = Acting { runtime, open: &open, stopped: false };
+    let pending = RefCell::new(Pending::default());
+    let mut executor = OutputExecutor { runtime, pending: &pending, stopped: false };
     let mut tidy = Tidy::default();
-    while !acting.stopped {
-        let next = || next_input(runtime.mailbox, &open);
+    while !executor.stopped {
+        let next = || next_input(runtime.mailbox, &pending);
         let now = runtime.clock.now();
-        let deadline = drive::turn(&mut node, now, next, &mut acting);
+        let deadline = drive::turn(&mut node, now, next, &mut executor);
         tidy.poll(now.instant, deadline);
-        let readers = std::mem::take(&mut open.borrow_mut().views);
+        let readers = std::mem::take(&mut pending.borrow_mut().views);
         if !readers.is_empty() {
             let view = node.view();
             for reader in readers {
@@ -217,47 +217,47 @@ pub(crate) fn run(mut node: Node, runtime: &Runtime) {
                 reader.try_send(view.clone()).ok();
             }
         }
-        if !acting.stopped {
-            let nap = (open.borrow().works > 0).then(|| Instant::now() + memory::PACE);
+        if !executor.stopped {
+            let nap = (pending.borrow().works > 0).then(|| Instant::now() + memory::PACE);
             let next = deadline.and_then(|deadline| runtime.clock.system(deadline.at));
             runtime.mailbox.wait(nap.into_iter().chain(next).min());
         }
     }
 }
 
-fn next_input(mailbox: &Mailbox, open: &RefCell<Open>) -> Option<Input> {
-    let mut open = open.borrow_mut();
+fn next_input(mailbox: &Mailbox, pending: &RefCell<Pending>) -> Option<Input> {
+    let mut pending = pending.borrow_mut();
     loop {
         match mailbox.take()? {
             Message::Input(input) | Message::Gossip(input) => {
                 match &input {
-                    Input::Sent(id, _) => drop(open.sends.remove(id)),
-                    Input::Worked(..) => open.works -= 1,
+                    Input::Sent(id, _) => drop(pending.sends.remove(id)),
+                    Input::Worked(..) => pending.works -= 1,
                     _ => {}
                 }
                 return Some(input);
             }
             Message::Call(call, reply) => {
-                open.last_call += 1;
-                let id = CallId(open.last_call);
-                open.calls.insert(id, reply);
+                pending.last_call += 1;
+                let id = CallId(pending.last_call);
+                pending.calls.insert(id, reply);
                 return Some(Input::Call(id, call));
             }
-            Message::View(reply) => open.views.push(reply),
+            Message::View(reply) => pending.views.push(reply),
         }
     }
 }
 
-struct Acting<'a> {
+struct OutputExecutor<'a> {
     runtime: &'a Runtime,
-    open: &'a RefCell<Open>,
+    pending: &'a RefCell<Pending>,
     stopped: bool,
 }
 
-impl Acting<'_> {
-    fn converse(
+impl OutputExecutor<'_> {
+    fn start_dialogue(
         &self,
-        open: &mut Open,
+        pending: &mut Pending,
         id: SendId,
         dialogue: Box<dyn Dialogue>,
         at: campana_core::time::Instant,
@@ -267,7 +267,7 @@ impl Acting<'_> {
             let result = mailer.deliver(dialogue, clock.system(at)).await;
             mailbox.push(Input::Sent(id, result));
         });
-        open.sends.insert(id, task);
+        pending.sends.insert(id, task);
     }
 
     /// Runs blocking disk I/O on the blocking thread pool.
@@ -281,15 +281,15 @@ impl Acting<'_> {
     }
 }
 
-impl Execute for Acting<'_> {
+impl Execute for OutputExecutor<'_> {
     fn execute(&mut self, output: Output) {
         let &Runtime { senders, compute, mailbox, client, clock, log, .. } = self.runtime;
-        let mut open = self.open.borrow_mut();
+        let mut pending = self.pending.borrow_mut();
         match output {
             Output::Append(append) => self.runtime.journal.append(append),
             Output::Remove(name) => self.runtime.journal.remove(name),
             // Dropping a task cancels it.
-            Output::Cancel(id) => drop(open.sends.remove(&id)),
+            Output::Cancel(id) => drop(pending.sends.remove(&id)),
             Output::Datagram { to, bytes } => self.gossip().send(to, &bytes),
             Output::Glob(id, needs) => {
                 self.on_disk(move || {
@@ -297,8 +297,8 @@ impl Execute for Acting<'_> {
                 });
             }
             Output::Log(event) => log.write(&event),
-            Output::Grpc(id, call, at) => self.converse(&mut open, id, call, at),
-            Output::Mail(id, session, at) => self.converse(&mut open, id, session, at),
+            Output::Grpc(id, call, at) => self.start_dialogue(&mut pending, id, call, at),
+            Output::Mail(id, session, at) => self.start_dialogue(&mut pending, id, session, at),
             Output::Read(id, path) => {
                 self.on_disk(move || Input::Read(id, files::read(&path)));
             }
@@ -306,7 +306,7 @@ impl Execute for Acting<'_> {
                 self.on_disk(move || Input::Recorded(id, files::record(path.as_deref(), &bytes)));
             }
             Output::Reply(id, reply) => {
-                if let Some(waiting) = open.calls.remove(&id) {
+                if let Some(waiting) = pending.calls.remove(&id) {
                     // The client may have disconnected.
                     waiting.try_send(reply).ok();
                 }
@@ -321,13 +321,13 @@ impl Execute for Acting<'_> {
                     let result = client.deliver(*exchange, clock.system(at)).await;
                     mailbox.push(Input::Sent(id, result));
                 });
-                open.sends.insert(id, task);
+                pending.sends.insert(id, task);
             }
             Output::Stream(id, command) => self.gossip().command(id, command),
             Output::Stopped => self.stopped = true,
             Output::Trace(is_on) => mailbox.is_traced.store(is_on, Relaxed),
             Output::Work(id, work) => {
-                open.works += 1;
+                pending.works += 1;
                 let task = compute.spawn(async move {
                     memory::share_heap();
                     mailbox.push(Input::Worked(id, finish(work)));

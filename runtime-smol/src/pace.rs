@@ -50,7 +50,7 @@ struct State {
     /// Whether a write is blocked until the client reads more of a response.
     is_writing: AtomicBool,
     /// Whether the connection was evicted for another client.
-    is_dismissed: AtomicBool,
+    is_evicted: AtomicBool,
     /// Whether the connection must close as soon as no request is active.
     is_over: AtomicBool,
     /// Whether the connection accepts no more requests.
@@ -78,7 +78,7 @@ impl Phase {
             served: AtomicUsize::new(0),
             is_shared: AtomicBool::new(false),
             is_writing: AtomicBool::new(false),
-            is_dismissed: AtomicBool::new(false),
+            is_evicted: AtomicBool::new(false),
             is_over: AtomicBool::new(false),
             is_closing: AtomicBool::new(false),
             task: Mutex::default(),
@@ -89,16 +89,16 @@ impl Phase {
 
     /// Records the end of the TLS handshake, which determines whether the connection is
     /// multiplexed.
-    pub(crate) fn greeted(&self, is_shared: bool) {
+    pub(crate) fn on_handshake(&self, is_shared: bool) {
         self.0.is_shared.store(is_shared, Relaxed);
         self.enter(NEW);
     }
 
     /// Records that a request head was read. The request is active until the guard is dropped.
-    pub(crate) fn begin(&self) -> Serving {
+    pub(crate) fn begin(&self) -> ActiveRequest {
         self.0.served.fetch_add(1, Relaxed);
         self.0.phase.store(BUSY, Relaxed);
-        Serving(self.clone())
+        ActiveRequest(self.clone())
     }
 
     /// Returns the connection's state for the choice of a connection to evict.
@@ -116,15 +116,15 @@ impl Phase {
     }
 
     /// Evicts the connection: it closes as soon as no request is active.
-    pub(crate) fn dismiss(&self) {
-        self.0.is_dismissed.store(true, Relaxed);
+    pub(crate) fn evict(&self) {
+        self.0.is_evicted.store(true, Relaxed);
         self.0.is_over.store(true, Relaxed);
         self.wake();
     }
 
     /// Returns whether the connection was [evicted](Self::evict).
-    pub(crate) fn is_dismissed(&self) -> bool {
-        self.0.is_dismissed.load(Relaxed)
+    pub(crate) fn is_evicted(&self) -> bool {
+        self.0.is_evicted.load(Relaxed)
     }
 
     /// Waits until the connection must close, because it was evicted or the client timed out.
@@ -221,7 +221,7 @@ impl Phase {
     }
 
     /// Records that bytes were received.
-    fn heard(&self) {
+    fn on_read(&self) {
         let is_waiting = matches!(self.0.phase.load(Relaxed), NEW | IDLE);
         if is_waiting && !self.0.is_shared.load(Relaxed) {
             self.enter(HEAD);
@@ -242,9 +242,9 @@ impl Phase {
 
 /// A guard for an active request, held until the last chunk of its response.
 #[derive(Debug)]
-pub(crate) struct Serving(Phase);
+pub(crate) struct ActiveRequest(Phase);
 
-impl Drop for Serving {
+impl Drop for ActiveRequest {
     fn drop(&mut self) {
         if self.0.0.served.fetch_sub(1, Relaxed) == 1 {
             self.0.enter(IDLE);
@@ -296,7 +296,7 @@ impl AsyncRead for Paced {
     ) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.stream).poll_read(cx, buf);
         if result.is_ready() {
-            self.phase.heard();
+            self.phase.on_read();
         } else if self.phase.can_close() {
             return Poll::Ready(Ok(0));
         }
@@ -364,14 +364,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_connection_waits_and_serves_by_turns() {
+    fn a_connection_alternates_between_idle_and_busy() {
         let phase = Phase::new(Clock::start());
         let rest = || phase.due().map(|due| due.saturating_duration_since(Instant::now()));
         let nearly = |rest: Option<Duration>, whole: Duration| {
             rest.is_some_and(|rest| rest <= whole && rest + Duration::from_secs(5) > whole)
         };
         assert!(matches!(phase.place(), Place::Idle(_)) && nearly(rest(), HEADER_WAIT));
-        phase.heard();
+        phase.on_read();
         assert!(matches!(phase.place(), Place::Head(_)) && nearly(rest(), HEADER_WAIT));
         let one = phase.begin();
         let two = phase.begin();
@@ -383,17 +383,17 @@ mod tests {
         assert_eq!((phase.place(), rest()), (Place::Busy, None));
         phase.set_writing(false);
         assert!(matches!(phase.place(), Place::Idle(_)) && nearly(rest(), IDLE_WAIT));
-        phase.dismiss();
-        assert_eq!(phase.place(), Place::Busy, "it is not asked twice");
+        phase.evict();
+        assert_eq!(phase.place(), Place::Busy, "it is not evicted twice");
         smol::block_on(phase.over());
     }
 
     #[test]
-    fn a_head_that_has_begun_is_let_in() {
+    fn a_partly_received_head_is_admitted() {
         let phase = Phase::new(Clock::start());
         phase.0.is_closing.store(true, Relaxed);
         assert!(phase.can_close());
-        phase.heard();
+        phase.on_read();
         assert!(!phase.can_close());
         phase.0.since.store(0, Relaxed);
         std::thread::sleep(HEAD_PATIENCE + Duration::from_millis(10));

@@ -24,9 +24,9 @@ use hyper::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::{Answer, Noted, Spare},
+    body::{BufferPool, MetricsGuard, ResponseBody},
     node::Mailbox,
-    pace::Serving,
+    pace::ActiveRequest,
 };
 
 /// The request handler, shared by all connections.
@@ -44,11 +44,11 @@ pub(crate) struct Server {
     /// The TLS and authentication settings; `None` without `--web.config.file`.
     pub(crate) web: Option<&'static WebConfig>,
     /// Limits password checks to one at a time, so that they cannot occupy all compute threads.
-    pub(crate) proofs: Semaphore,
+    pub(crate) password_checks: Semaphore,
     /// Bounds the queries that hold history files in memory.
     pub(crate) history_queries: Semaphore,
     /// Buffers for the chunks of streamed responses.
-    pub(crate) spare: Spare,
+    pub(crate) buffer_pool: BufferPool,
 }
 
 impl Server {
@@ -62,47 +62,47 @@ impl Server {
 
 /// An error that closes the connection without a complete response.
 #[derive(Debug)]
-pub(crate) struct Cut;
+pub(crate) struct Aborted;
 
-impl std::fmt::Display for Cut {
+impl std::fmt::Display for Aborted {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("the request was incomplete, or its response could not be generated")
     }
 }
 
-impl std::error::Error for Cut {}
+impl std::error::Error for Aborted {}
 
 /// Serves one request. An error closes the connection.
 pub(crate) async fn respond(
     server: &'static Server,
-    serving: Serving,
+    serving: ActiveRequest,
     request: Request<Incoming>,
-) -> Result<hyper::Response<Answer>, Cut> {
+) -> Result<hyper::Response<ResponseBody>, Aborted> {
     let begun = Instant::now();
     let (parts, body) = request.into_parts();
     let head = Arc::new(OwnedHead::from(parts));
     let is_head = head.method == Method::HEAD;
     if let Some(web) = server.web
-        && let Err(response) = pass(server, web, &head).await
+        && let Err(response) = authenticate(server, web, &head).await
     {
         server.observe_refusal(&head, &response);
         discard(&head, body).await;
         return Ok(assemble(response, None, is_head, serving));
     }
-    let answer = answer(server, &head, body);
+    let dispatched = dispatch(server, &head, body);
     let (response, rest) = match server.site.timeout() {
-        None => answer.await?,
+        None => dispatched.await?,
         Some(limit) => {
             let late = async {
                 Timer::after(limit).await;
                 Ok((server.site.timed_out(), None))
             };
-            future::or(answer, late).await?
+            future::or(dispatched, late).await?
         }
     };
     server.observe_refusal(&head, &response);
-    let noted = Noted::new(server, head.method.clone(), &response, begun);
-    let rest = rest.map(|rest| (rest, noted));
+    let metrics_guard = MetricsGuard::new(server, head.method.clone(), &response, begun);
+    let rest = rest.map(|rest| (rest, metrics_guard));
     if server.mailbox.is_traced.load(Relaxed) {
         let served = head.with(|head| Served::new(head, &response, begun.elapsed()));
         server.mailbox.push(Input::Served(Box::new(served)));
@@ -115,7 +115,7 @@ pub(crate) async fn respond(
 }
 
 /// Authenticates a request. The error is the response that rejects it.
-async fn pass(
+async fn authenticate(
     server: &'static Server,
     web: &'static WebConfig,
     head: &OwnedHead,
@@ -128,11 +128,11 @@ async fn pass(
         Checked::Refuse(response) => return Err(response),
         Checked::Verify(proof) => proof,
     };
-    let (told, verdict) = channel::bounded(1);
+    let (sender, verdict) = channel::bounded(1);
     let prove = async move {
-        let _turn = server.proofs.acquire().await;
+        let _permit = server.password_checks.acquire().await;
         // The result is cached even if the client has disconnected.
-        told.try_send(caught(|| web.prove(&proof))).ok();
+        sender.try_send(caught(|| web.prove(&proof))).ok();
     };
     // Detached, because every password check that was started must complete.
     server.compute.spawn(prove).detach();
@@ -142,12 +142,12 @@ async fn pass(
     }
 }
 
-async fn answer(
+async fn dispatch(
     server: &'static Server,
     head: &Arc<OwnedHead>,
     body: Incoming,
-) -> Result<(Response, Option<Rest>), Cut> {
-    let Ok(_gate) = Gate::enter(server, head.method.clone()) else {
+) -> Result<(Response, Option<Rest>), Aborted> {
+    let Ok(_in_flight) = InFlightGuard::enter(server, head.method.clone()) else {
         return Ok((server.site.gate_full(), None));
     };
     let body_max = match head.with(|head| server.site.admit(head)) {
@@ -213,14 +213,18 @@ fn look_up(
 }
 
 /// Reads a body of at most `limit` bytes; `None` if it is longer.
-async fn read(head: &OwnedHead, mut body: Incoming, limit: usize) -> Result<Option<Bytes>, Cut> {
+async fn read(
+    head: &OwnedHead,
+    mut body: Incoming,
+    limit: usize,
+) -> Result<Option<Bytes>, Aborted> {
     if body.size_hint().lower() > limit as u64 {
         discard(head, body).await;
         return Ok(None);
     }
     let late = async {
         Timer::after(BODY_WAIT).await;
-        Err(Cut)
+        Err(Aborted)
     };
     let read = future::or(collect(&mut body, limit), late).await?;
     if read.is_none() {
@@ -229,12 +233,12 @@ async fn read(head: &OwnedHead, mut body: Incoming, limit: usize) -> Result<Opti
     Ok(read)
 }
 
-async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Cut> {
+async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Aborted> {
     let mut whole = Vec::new();
     // Trust `Content-Length` for preallocation only up to the size of a typical post.
     let likely = (body.size_hint().lower() as usize).min(USUAL_BODY_BYTES);
     while let Some(frame) = body.frame().await {
-        let Ok(data) = frame.map_err(|_| Cut)?.into_data() else { continue };
+        let Ok(data) = frame.map_err(|_| Aborted)?.into_data() else { continue };
         if whole.is_empty() && body.is_end_stream() && data.len() <= limit {
             return Ok(Some(data));
         }
@@ -264,16 +268,18 @@ async fn discard(head: &OwnedHead, mut body: Incoming) {
 
 fn assemble(
     response: Response,
-    rest: Option<(Rest, Noted)>,
+    rest: Option<(Rest, MetricsGuard)>,
     is_head: bool,
-    serving: Serving,
-) -> hyper::Response<Answer> {
+    serving: ActiveRequest,
+) -> hyper::Response<ResponseBody> {
     // A streamed response has no known length.
     let length = rest.is_none().then_some(response.body.len());
     let body = match rest {
-        _ if is_head => Answer::whole(Vec::new(), serving),
-        None => Answer::whole(response.body, serving),
-        Some((rest, noted)) => Answer::long(response.body, rest, noted, serving),
+        _ if is_head => ResponseBody::whole(Vec::new(), serving),
+        None => ResponseBody::whole(response.body, serving),
+        Some((rest, metrics_guard)) => {
+            ResponseBody::long(response.body, rest, metrics_guard, serving)
+        }
     };
     let mut assembled = hyper::Response::new(body);
     *assembled.status_mut() =
@@ -299,19 +305,19 @@ impl Server {
 }
 
 /// Counts a request as in flight until it completes or is cancelled.
-struct Gate {
+struct InFlightGuard {
     server: &'static Server,
     method: Method,
 }
 
-impl Gate {
+impl InFlightGuard {
     fn enter(server: &'static Server, method: Method) -> Result<Self, GateFull> {
         server.traffic().begin(method.as_str())?;
         Ok(Self { server, method })
     }
 }
 
-impl Drop for Gate {
+impl Drop for InFlightGuard {
     fn drop(&mut self) {
         self.server.traffic().end(self.method.as_str());
     }

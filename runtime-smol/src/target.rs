@@ -6,7 +6,7 @@
 
 /// Tracks request boundaries on a connection, to find the request lines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Lines {
+pub(crate) enum RequestLines {
     /// The next byte begins a request.
     Next,
     /// A request had a body or was split across reads, so the rest is passed through unchanged.
@@ -16,35 +16,35 @@ pub(crate) enum Lines {
 /// The headers that announce a request body.
 const BODIES: [&[u8]; 2] = [b"content-length", b"transfer-encoding"];
 
-impl Lines {
+impl RequestLines {
     /// Returns the input with its request lines escaped, or `None` if nothing needs escaping.
-    pub(crate) fn mend(&mut self, read: &[u8]) -> Option<Vec<u8>> {
-        let mut mended: Option<Vec<u8>> = None;
+    pub(crate) fn escape_targets(&mut self, read: &[u8]) -> Option<Vec<u8>> {
+        let mut escaped: Option<Vec<u8>> = None;
         let mut at = 0;
         while *self == Self::Next && at < read.len() {
             let rest = &read[at..];
             let line = rest.iter().position(|byte| *byte == b'\n').unwrap_or(rest.len());
             if needs_escape(&rest[..line]) {
-                let mended = mended.get_or_insert_with(|| read[..at].to_vec());
-                escape(&rest[..line], mended);
-            } else if let Some(mended) = &mut mended {
-                mended.extend_from_slice(&rest[..line]);
+                let escaped = escaped.get_or_insert_with(|| read[..at].to_vec());
+                escape(&rest[..line], escaped);
+            } else if let Some(escaped) = &mut escaped {
+                escaped.extend_from_slice(&rest[..line]);
             }
             let break_at = line.saturating_sub(1);
             let head = end_of_head(&rest[break_at..]).map(|end| break_at + end);
             let end = head.unwrap_or(rest.len());
-            if let Some(mended) = &mut mended {
-                mended.extend_from_slice(&rest[line..end]);
+            if let Some(escaped) = &mut escaped {
+                escaped.extend_from_slice(&rest[line..end]);
             }
             if head.is_none() {
                 *self = Self::Lost;
             }
             at += end;
         }
-        if let Some(mended) = &mut mended {
-            mended.extend_from_slice(&read[at..]);
+        if let Some(escaped) = &mut escaped {
+            escaped.extend_from_slice(&read[at..]);
         }
-        mended
+        escaped
     }
 }
 
@@ -84,21 +84,21 @@ fn escape(line: &[u8], to: &mut Vec<u8>) {
 mod tests {
     use super::*;
 
-    fn mended(read: &str) -> (Option<String>, Lines) {
-        let mut lines = Lines::Next;
-        let mended = lines.mend(read.as_bytes());
-        (mended.map(|it| String::from_utf8(it).expect("text")), lines)
+    fn escaped(read: &str) -> (Option<String>, RequestLines) {
+        let mut lines = RequestLines::Next;
+        let escaped = lines.escape_targets(read.as_bytes());
+        (escaped.map(|it| String::from_utf8(it).expect("text")), lines)
     }
 
     #[test]
-    fn targets_are_written_as_hyper_takes_them() {
+    fn request_targets_are_percent_encoded() {
         let quoted = "GET /a?filter=b=\"ü\" HTTP/1.1\r\nHost: \"x\"\r\n\r\n";
         let right = "GET /a?filter=b=%22%C3%BC%22 HTTP/1.1\r\nHost: \"x\"\r\n\r\n";
-        assert_eq!(mended(quoted), (Some(right.into()), Lines::Next));
+        assert_eq!(escaped(quoted), (Some(right.into()), RequestLines::Next));
         let plain = "GET /a HTTP/1.1\r\n\r\n";
-        assert_eq!(mended(plain), (None, Lines::Next));
+        assert_eq!(escaped(plain), (None, RequestLines::Next));
         let many = format!("{plain}{quoted}{plain}{quoted}");
-        assert_eq!(mended(&many).0, Some(format!("{plain}{right}{plain}{right}")));
+        assert_eq!(escaped(&many).0, Some(format!("{plain}{right}{plain}{right}")));
     }
 
     #[test]
@@ -106,11 +106,11 @@ mod tests {
         for header in ["Content-Length: 9", "transfer-encoding: chunked"] {
             let post = format!("POST /a\" HTTP/1.1\r\n{header}\r\n\r\nGET /\" HTTP/1.1\r\n\r\n");
             let right = post.replacen('"', "%22", 1);
-            assert_eq!(mended(&post), (Some(right), Lines::Lost));
+            assert_eq!(escaped(&post), (Some(right), RequestLines::Lost));
         }
         // After an incomplete head, the next request boundary is unknown.
-        assert_eq!(mended("GET /a HTTP/1.1\r\nHost: x\r\n"), (None, Lines::Lost));
-        let mut lost = Lines::Lost;
-        assert_eq!(lost.mend(b"GET /\" HTTP/1.1\r\n\r\n"), None);
+        assert_eq!(escaped("GET /a HTTP/1.1\r\nHost: x\r\n"), (None, RequestLines::Lost));
+        let mut lost = RequestLines::Lost;
+        assert_eq!(lost.escape_targets(b"GET /\" HTTP/1.1\r\n\r\n"), None);
     }
 }

@@ -7,12 +7,12 @@ use smol::{Executor, future};
 
 /// The number of ticks after which a busy thread polls the reactor. By default an executor does so
 /// after 200 tasks, which can take ten milliseconds.
-const TURNS_PER_LOOK: usize = 8;
+const TICKS_PER_POLL: usize = 8;
 
 /// Starts the threads for I/O-bound tasks. They alternate between two executors, so that in an
 /// alert storm a client waits for one notification instead of all of them, and vice versa.
 pub(crate) fn wait(cores: usize, executors: [&'static Executor<'static>; 2]) -> io::Result<()> {
-    start(cores, "campana-io", move || async_io::block_on(take_turns(executors)))
+    start(cores, "campana-io", move || async_io::block_on(alternate(executors)))
 }
 
 /// Starts the threads for CPU-bound tasks.
@@ -30,17 +30,17 @@ fn start(cores: usize, name: &str, run: impl Fn() + Copy + Send + 'static) -> io
     Ok(())
 }
 
-async fn take_turns(executors: [&Executor<'_>; 2]) {
-    let mut turns = 0;
+async fn alternate(executors: [&Executor<'_>; 2]) {
+    let mut ticks = 0;
     loop {
         let has_run = executors.map(Executor::try_tick).contains(&true);
-        turns += 1;
+        ticks += 1;
         if !has_run {
             future::or(executors[0].tick(), executors[1].tick()).await;
-            turns = 0;
-        } else if turns == TURNS_PER_LOOK {
+            ticks = 0;
+        } else if ticks == TICKS_PER_POLL {
             future::yield_now().await;
-            turns = 0;
+            ticks = 0;
         }
     }
 }
@@ -59,7 +59,7 @@ mod tests {
         let mut tasks: Vec<_> = (0..12).map(|_| many.spawn(note('m'))).collect();
         (0..2).for_each(|_| few.spawn(note('f')).detach());
         let last = tasks.pop().expect("there are twelve");
-        future::block_on(future::or(last, take_turns([&many, &few])));
+        future::block_on(future::or(last, alternate([&many, &few])));
         assert_eq!(*order.lock().expect("nobody panics"), "mfmfmmmmmmmmmm");
     }
 }

@@ -20,7 +20,7 @@ use async_io::Async;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use smol::io::{AsyncRead, AsyncWrite};
 
-use crate::target::Lines;
+use crate::target::RequestLines;
 
 /// The size of the per-thread read buffer: as much as one read of a large post returns.
 const BUFFER_BYTES: usize = 64 << 10;
@@ -35,16 +35,16 @@ pub(crate) struct Socket {
     stream: Async<TcpStream>,
     /// Whether the last read drained the socket.
     is_empty: bool,
-    look: Look,
+    force_read: ForceRead,
 }
 
 /// A handle that forces a socket's next read to make the system call, even if it was drained.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Look(Arc<AtomicBool>);
+pub(crate) struct ForceRead(Arc<AtomicBool>);
 
-impl Look {
+impl ForceRead {
     /// Forces the next read.
-    pub(crate) fn ask(&self) {
+    pub(crate) fn arm(&self) {
         self.0.store(true, Relaxed);
     }
 }
@@ -52,12 +52,12 @@ impl Look {
 impl Socket {
     /// Wraps a socket.
     pub(crate) fn new(stream: Async<TcpStream>) -> Self {
-        Self { stream, is_empty: false, look: Look::default() }
+        Self { stream, is_empty: false, force_read: ForceRead::default() }
     }
 
     /// Returns the handle that forces a read.
-    pub(crate) fn look(&self) -> Look {
-        self.look.clone()
+    pub(crate) fn force_read(&self) -> ForceRead {
+        self.force_read.clone()
     }
 }
 
@@ -67,8 +67,8 @@ impl AsyncRead for Socket {
         cx: &mut Context<'_>,
         buf: &mut [u8],
     ) -> Poll<io::Result<usize>> {
-        if self.look.0.load(Relaxed) {
-            self.look.0.store(false, Relaxed);
+        if self.force_read.0.load(Relaxed) {
+            self.force_read.0.store(false, Relaxed);
             self.is_empty = false;
         }
         loop {
@@ -125,7 +125,7 @@ pub(crate) struct Wire<S> {
     /// Whether vectored writes are efficient. If not, hyper copies its output into one buffer.
     is_vectored: bool,
     /// Tracks request boundaries on a server connection.
-    lines: Lines,
+    lines: RequestLines,
     /// Input that no longer fitted into hyper's buffer after escaping.
     rest: Vec<u8>,
 }
@@ -133,17 +133,17 @@ pub(crate) struct Wire<S> {
 impl<S> Wire<S> {
     /// Wraps a stream with efficient vectored writes, so that large bodies are not copied.
     pub(crate) fn vectored(stream: S) -> Self {
-        Self { stream, is_vectored: true, lines: Lines::Lost, rest: Vec::new() }
+        Self { stream, is_vectored: true, lines: RequestLines::Lost, rest: Vec::new() }
     }
 
     /// Wraps any stream.
     pub(crate) fn new(stream: S) -> Self {
-        Self { stream, is_vectored: false, lines: Lines::Lost, rest: Vec::new() }
+        Self { stream, is_vectored: false, lines: RequestLines::Lost, rest: Vec::new() }
     }
 
     /// Enables the escaping of request targets.
-    pub(crate) fn of_clients(self) -> Self {
-        Self { lines: Lines::Next, ..self }
+    pub(crate) fn with_target_escaping(self) -> Self {
+        Self { lines: RequestLines::Next, ..self }
     }
 }
 
@@ -162,11 +162,11 @@ impl<S: AsyncRead + Unpin> Read for Wire<S> {
         BUFFER.with_borrow_mut(|buffer| {
             let room = to.remaining().min(buffer.len());
             let n = ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..room]))?;
-            match self.lines.mend(&buffer[..n]) {
+            match self.lines.escape_targets(&buffer[..n]) {
                 None => to.put_slice(&buffer[..n]),
-                Some(mut mended) => {
-                    self.rest = mended.split_off(mended.len().min(to.remaining()));
-                    to.put_slice(&mended);
+                Some(mut escaped) => {
+                    self.rest = escaped.split_off(escaped.len().min(to.remaining()));
+                    to.put_slice(&escaped);
                 }
             }
             Poll::Ready(Ok(()))
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_after_a_short_read_is_read_and_so_is_the_end() {
+    fn data_and_eof_are_read_after_a_short_read() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let mut other = TcpStream::connect(listener.local_addr().expect("bound")).expect("open");
         let (stream, _) = listener.accept().expect("it connected");
@@ -233,14 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_connection_is_seen_at_once_when_asked_for() {
+    fn a_forced_read_detects_a_closed_connection() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let other = TcpStream::connect(listener.local_addr().expect("bound")).expect("open");
         let (stream, _) = listener.accept().expect("it connected");
         let mut socket = Socket::new(Async::new(stream).expect("a socket"));
         socket.is_empty = true;
         drop(other);
-        socket.look().ask();
+        socket.force_read().arm();
         let mut buffer = [0; 16];
         let read = smol::block_on(poll_fn(|cx| {
             Poll::Ready(Pin::new(&mut socket).poll_read(cx, &mut buffer).map(Result::ok))

@@ -29,7 +29,7 @@ use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
 
 use crate::{
     node::Mailbox,
-    stream::{News, Stream},
+    stream::{Stream, StreamUpdate},
 };
 
 /// The thread's stack size: it makes no deep calls, and its buffer is on the heap.
@@ -52,16 +52,16 @@ const STREAMS_MAX: usize = GOSSIP_STREAMS_MAX + GOSSIP_BULK_STREAMS_MAX + GOSSIP
 pub(crate) struct Gossip {
     udp: Option<UdpSocket>,
     is_v6: bool,
-    orders: Arc<Orders>,
+    queue: Arc<CommandQueue>,
 }
 
 /// Commands from the event loop to the gossip thread.
-struct Orders {
+struct CommandQueue {
     commands: Mutex<VecDeque<(StreamId, StreamCommand)>>,
-    bell: OwnedFd,
+    wakeup: OwnedFd,
 }
 
-impl Orders {
+impl CommandQueue {
     fn commands(&self) -> MutexGuard<'_, VecDeque<(StreamId, StreamCommand)>> {
         self.commands.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -73,12 +73,12 @@ impl Gossip {
         let Sockets { streams: tcp, packets: udp, tls } = sockets;
         tcp.set_nonblocking(true)?;
         udp.iter().try_for_each(|udp| udp.set_nonblocking(true))?;
-        let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-        let orders = Arc::new(Orders { commands: Mutex::default(), bell });
+        let wakeup = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        let queue = Arc::new(CommandQueue { commands: Mutex::default(), wakeup });
         let gossip = Self {
             udp: udp.as_ref().map(UdpSocket::try_clone).transpose()?,
             is_v6: tcp.local_addr()?.is_ipv6(),
-            orders: orders.clone(),
+            queue: queue.clone(),
         };
         let (stack, streams_max) = match tls {
             None => (STACK, STREAMS_MAX),
@@ -89,7 +89,7 @@ impl Gossip {
             udp,
             tls,
             streams_max,
-            orders,
+            queue,
             mailbox,
             log,
             streams: BTreeMap::new(),
@@ -110,9 +110,9 @@ impl Gossip {
 
     /// Queues a stream command.
     pub(crate) fn command(&self, id: StreamId, command: StreamCommand) {
-        self.orders.commands().push_back((id, command));
+        self.queue.commands().push_back((id, command));
         // The write can only fail if the eventfd is already signalled.
-        rustix::io::write(&self.orders.bell, &1_u64.to_ne_bytes()).ok();
+        rustix::io::write(&self.queue.wakeup, &1_u64.to_ne_bytes()).ok();
     }
 }
 
@@ -128,7 +128,7 @@ struct Thread {
     tls: Option<Tls>,
     /// How many streams may be open.
     streams_max: usize,
-    orders: Arc<Orders>,
+    queue: Arc<CommandQueue>,
     mailbox: Mailbox,
     log: Log,
     streams: BTreeMap<StreamId, Stream>,
@@ -143,13 +143,13 @@ impl Thread {
     fn run(&mut self) {
         loop {
             let ready = self.wait();
-            if ready.bell {
+            if ready.wakeup {
                 let mut count = [0; 8];
-                rustix::io::read(&self.orders.bell, &mut count).ok();
+                rustix::io::read(&self.queue.wakeup, &mut count).ok();
             }
             // Take commands even without a wakeup, so that none waits for the next iteration.
-            let commands = std::mem::take(&mut *self.orders.commands());
-            commands.into_iter().for_each(|(id, command)| self.obey(id, command));
+            let commands = std::mem::take(&mut *self.queue.commands());
+            commands.into_iter().for_each(|(id, command)| self.execute(id, command));
             if ready.udp {
                 self.take_packets();
             }
@@ -168,33 +168,33 @@ impl Thread {
     fn wait(&mut self) -> Ready {
         let now = Instant::now();
         self.pause = self.pause.filter(|&until| until > now);
-        let ends = self.streams.values().filter_map(Stream::ends);
-        let until = ends.chain(self.pause).min();
+        let linger_until = self.streams.values().filter_map(Stream::linger_until);
+        let until = linger_until.chain(self.pause).min();
         let within = until.map(|until| until.saturating_duration_since(now));
         let within = within.and_then(|within| Timespec::try_from(within).ok());
 
-        let mut fds = vec![readable(self.orders.bell.as_fd())];
+        let mut fds = vec![readable(self.queue.wakeup.as_fd())];
         for stream in self.streams.values() {
             let (socket, wants) = stream.wants();
             fds.push(PollFd::new(socket, wants));
         }
-        let door = self.pause.is_none().then(|| readable(self.tcp.as_fd()));
+        let listener = self.pause.is_none().then(|| readable(self.tcp.as_fd()));
         let packets = self.udp.as_ref().map(|udp| readable(udp.as_fd()));
-        let has_door = door.is_some();
+        let has_listener = listener.is_some();
         let has_packets = packets.is_some();
-        fds.extend(door.into_iter().chain(packets));
+        fds.extend(listener.into_iter().chain(packets));
         if poll(&mut fds, within.as_ref()).is_err() {
             // Interrupted by a signal, or temporarily out of memory: poll again.
             return Ready::default();
         }
         let mut flags = fds.iter().map(PollFd::revents);
         let mut next = || flags.next().unwrap_or(PollFlags::empty());
-        let bell = !next().is_empty();
+        let wakeup = !next().is_empty();
         let streams: Vec<_> = self.streams.keys().map(|&id| (id, next())).collect();
         Ready {
-            bell,
+            wakeup,
             streams: streams.into_iter().filter(|(_, flags)| !flags.is_empty()).collect(),
-            tcp: has_door && !next().is_empty(),
+            tcp: has_listener && !next().is_empty(),
             udp: has_packets && !next().is_empty(),
         }
     }
@@ -219,7 +219,7 @@ impl Thread {
                 self.accepted += 1;
                 let id = StreamId::accepted(self.accepted);
                 self.streams.insert(id, stream);
-                self.tell(id, StreamEvent::Accepted { from: canonical(from) });
+                self.report(id, StreamEvent::Accepted { from: canonical(from) });
             }
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => {}
             Err(e) if e.kind() == io::ErrorKind::ConnectionAborted => {}
@@ -232,11 +232,11 @@ impl Thread {
     }
 
     /// Executes a stream command of the node.
-    fn obey(&mut self, id: StreamId, command: StreamCommand) {
+    fn execute(&mut self, id: StreamId, command: StreamCommand) {
         match command {
             StreamCommand::Open { to } => match Stream::connect(to, self.tls.as_ref()) {
                 Ok(stream) => drop(self.streams.insert(id, stream)),
-                Err(e) => self.tell(id, StreamEvent::Failed(e.to_string())),
+                Err(e) => self.report(id, StreamEvent::Failed(e.to_string())),
             },
             StreamCommand::Write(bytes) => {
                 let Some(stream) = self.streams.get_mut(&id) else { return };
@@ -256,30 +256,30 @@ impl Thread {
     /// backpressure to peers.
     fn serve(&mut self, id: StreamId, flags: PollFlags) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
-        let is_wanted = stream.ends().is_none();
-        let tell = |news| {
-            let event = match news {
-                News::Connected => StreamEvent::Connected,
-                News::Data(bytes) => StreamEvent::Data(bytes),
-                News::Closed => StreamEvent::Closed,
+        let is_wanted = stream.linger_until().is_none();
+        let report = |update| {
+            let event = match update {
+                StreamUpdate::Connected => StreamEvent::Connected,
+                StreamUpdate::Data(bytes) => StreamEvent::Data(bytes),
+                StreamUpdate::Closed => StreamEvent::Closed,
             };
             if is_wanted {
                 self.mailbox.push(Input::Stream(id, event));
             }
         };
-        if let Err(e) = stream.serve(flags, &mut self.buffer, tell) {
+        if let Err(e) = stream.serve(flags, &mut self.buffer, report) {
             self.fail(id, &e);
         }
     }
 
     fn fail(&mut self, id: StreamId, e: &io::Error) {
-        self.tell(id, StreamEvent::Failed(e.to_string()));
+        self.report(id, StreamEvent::Failed(e.to_string()));
         self.streams.remove(&id);
     }
 
     /// Reports a stream event to the node, unless the node has closed the stream.
-    fn tell(&self, id: StreamId, event: StreamEvent) {
-        if self.streams.get(&id).is_none_or(|stream| stream.ends().is_none()) {
+    fn report(&self, id: StreamId, event: StreamEvent) {
+        if self.streams.get(&id).is_none_or(|stream| stream.linger_until().is_none()) {
             self.mailbox.push(Input::Stream(id, event));
         }
     }
@@ -288,7 +288,7 @@ impl Thread {
 /// The result of one `poll` call.
 #[derive(Default)]
 struct Ready {
-    bell: bool,
+    wakeup: bool,
     udp: bool,
     tcp: bool,
     streams: Vec<(StreamId, PollFlags)>,
@@ -326,12 +326,12 @@ mod tests {
     fn next(inbox: &Receiver<Message>) -> Input {
         match inbox.recv_timeout(WAIT) {
             Ok(Message::Input(input)) => input,
-            _ => panic!("nothing was told"),
+            _ => panic!("no input arrived"),
         }
     }
 
     #[test]
-    fn a_peers_stream_is_read_answered_and_ended() {
+    fn an_inbound_stream_is_read_written_and_closed() {
         let (gossip, bound, inbox) = start();
         let mut peer = TcpStream::connect(bound).expect("it listens");
         let own = peer.local_addr().expect("connected");
@@ -347,9 +347,9 @@ mod tests {
         gossip.command(id, StreamCommand::Write(b"end".to_vec()));
         gossip.command(id, StreamCommand::Close);
         peer.write_all(b"more").expect("open");
-        let mut answer = Vec::new();
-        peer.read_to_end(&mut answer).expect("an orderly end");
-        assert_eq!((answer.len(), &answer[8 << 20..]), ((8 << 20) + 3, &b"end"[..]));
+        let mut response = Vec::new();
+        peer.read_to_end(&mut response).expect("a clean EOF");
+        assert_eq!((response.len(), &response[8 << 20..]), ((8 << 20) + 3, &b"end"[..]));
         drop(peer);
         assert!(inbox.recv_timeout(Duration::from_millis(50)).is_err(), "it was closed");
     }
@@ -369,7 +369,7 @@ mod tests {
         socket.shutdown(std::net::Shutdown::Write).expect("open");
         assert!(matches!(next(&inbox), Input::Stream(StreamId(1), StreamEvent::Closed)));
         gossip.command(StreamId(1), StreamCommand::Close);
-        assert_eq!(socket.read(&mut read).expect("an orderly end"), 0);
+        assert_eq!(socket.read(&mut read).expect("a clean EOF"), 0);
         drop(peer);
         gossip.command(StreamId(2), StreamCommand::Open { to });
         assert!(matches!(next(&inbox), Input::Stream(StreamId(2), StreamEvent::Failed(_))));

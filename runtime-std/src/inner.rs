@@ -26,14 +26,14 @@ use campana_core::{
 use campana_host::clock;
 use tiny_http::{Response, Server};
 
-use crate::{line::Line, serve::Long};
+use crate::{line::ClientStream, serve::StreamingResponse};
 
 /// The number of requests served concurrently; further ones wait. This is enough to keep the cores
 /// of a small host busy while some requests wait for the node.
 pub(crate) const INNER_MAX: usize = 8;
 
 /// How long a request waits for an inner connection.
-const TURN_WAIT: Duration = Duration::from_secs(30);
+const POOL_WAIT: Duration = Duration::from_secs(30);
 
 /// How long a streamed response may occupy an inner connection.
 const STREAM_WAIT: Duration = Duration::from_secs(60);
@@ -64,11 +64,11 @@ impl Inner {
     }
 
     /// Takes an idle connection. Returns `None` if none becomes available in time.
-    pub(crate) fn take(&self) -> Option<Taken<'_>> {
+    pub(crate) fn take(&self) -> Option<InnerConnection<'_>> {
         let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = self.back.wait_timeout_while(free, TURN_WAIT, |free| free.is_empty());
+        let waited = self.back.wait_timeout_while(free, POOL_WAIT, |free| free.is_empty());
         let stream = waited.unwrap_or_else(PoisonError::into_inner).0.pop()?;
-        Some(Taken { inner: self, stream: Some(stream) })
+        Some(InnerConnection { inner: self, stream: Some(stream) })
     }
 }
 
@@ -98,7 +98,7 @@ fn connect(path: &Path) -> io::Result<(Vec<UnixStream>, Server)> {
     let free: io::Result<_> = (0..INNER_MAX)
         .map(|_| {
             let mut stream = UnixStream::connect(path)?;
-            prove(&mut stream, &server)?;
+            probe(&mut stream, &server)?;
             Ok(stream)
         })
         .collect();
@@ -107,7 +107,7 @@ fn connect(path: &Path) -> io::Result<(Vec<UnixStream>, Server)> {
 
 /// Sends a request over a connection, to make sure that tiny_http has accepted it before clients
 /// can exhaust the file descriptors.
-fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
+fn probe(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
     stream.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")?;
     let late =
         || io::Error::other("the HTTP server did not start; check the open file limit (ulimit -n)");
@@ -118,17 +118,17 @@ fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
 }
 
 /// An inner connection in use. It returns to the pool once its response has been read completely.
-pub(crate) struct Taken<'a> {
+pub(crate) struct InnerConnection<'a> {
     inner: &'a Inner,
     stream: Option<UnixStream>,
 }
 
-impl Taken<'_> {
+impl InnerConnection<'_> {
     /// Forwards a request without a body from the client connection `id`.
     pub(crate) fn send(&mut self, frame: &Frame, id: u64) -> io::Result<()> {
         let mut head = frame.head.clone();
         head.extend_from_slice(format!("{TICKET}: {id}\r\n\r\n").as_bytes());
-        self.stream.as_mut().expect("held until the answer was read").write_all(&head)
+        self.stream.as_mut().expect("held until the response was read").write_all(&head)
     }
 
     /// Relays the response to the client. A response that fits into the budget is buffered and the
@@ -137,16 +137,16 @@ impl Taken<'_> {
     /// caller to send.
     pub(crate) fn relay(
         mut self,
-        client: &mut Line<'_>,
+        client: &mut ClientStream<'_>,
         frame: &mut Frame,
         mut held: Share,
-        long: impl FnOnce() -> Option<Long>,
-    ) -> io::Result<Option<Long>> {
-        let mut stream = self.stream.take().expect("held until the answer was read");
+        streaming: impl FnOnce() -> Option<StreamingResponse>,
+    ) -> io::Result<Option<StreamingResponse>> {
+        let mut stream = self.stream.take().expect("held until the response was read");
         let (head, mut part) = read_head(&mut stream)?;
-        let long = long().filter(|_| !frame.is_head);
-        frame.close |= long.is_some() && frame.is_old;
-        let (mut out, length) = rewrite(&head, frame, long.is_some());
+        let streaming = streaming().filter(|_| !frame.is_head);
+        frame.close |= streaming.is_some() && frame.is_old;
+        let (mut out, length) = rewrite(&head, frame, streaming.is_some());
         let rest = length.saturating_sub(part.len());
         out.append(&mut part);
         client.set_due(Instant::now() + STREAM_WAIT);
@@ -155,7 +155,7 @@ impl Taken<'_> {
             (&mut stream).take(rest as u64).read_to_end(&mut out)?;
             self.give_back(stream);
             client.write_all(&out)?;
-            return client.flush().map(|()| long);
+            return client.flush().map(|()| streaming);
         }
         let mut result = client.write_all(&out);
         let mut source = stream.take(rest as u64);
@@ -165,29 +165,29 @@ impl Taken<'_> {
         // Discard the unsent rest, so that it does not reach the next client.
         io::copy(&mut source, &mut io::sink())?;
         self.give_back(source.into_inner());
-        result.map(|()| long)
+        result.map(|()| streaming)
     }
 
     /// Relays the response that `respond` generates, like [`relay`](Self::relay). The connection
     /// carries no data here: holding it only enforces the limit on concurrent requests.
     pub(crate) fn hold(
         mut self,
-        client: &mut Line<'_>,
+        client: &mut ClientStream<'_>,
         frame: &mut Frame,
-        answer: impl FnOnce(&Frame) -> (Vec<u8>, Option<Long>),
-    ) -> io::Result<Option<Long>> {
-        let (answer, long) = answer(frame);
-        let stream = self.stream.take().expect("held until the answer was made");
+        respond: impl FnOnce(&Frame) -> (Vec<u8>, Option<StreamingResponse>),
+    ) -> io::Result<Option<StreamingResponse>> {
+        let (response, streaming) = respond(frame);
+        let stream = self.stream.take().expect("held until the response was generated");
         self.give_back(stream);
-        let long = long.filter(|_| !frame.is_head);
-        frame.close |= long.is_some() && frame.is_old;
-        let end = answer.windows(4).position(|w| w == b"\r\n\r\n");
+        let streaming = streaming.filter(|_| !frame.is_head);
+        frame.close |= streaming.is_some() && frame.is_old;
+        let end = response.windows(4).position(|w| w == b"\r\n\r\n");
         let end = end.ok_or(io::ErrorKind::UnexpectedEof)?;
-        let (mut out, _) = rewrite(&answer[..end + 2], frame, long.is_some());
-        out.extend_from_slice(&answer[end + 4..]);
+        let (mut out, _) = rewrite(&response[..end + 2], frame, streaming.is_some());
+        out.extend_from_slice(&response[end + 4..]);
         client.set_due(Instant::now() + STREAM_WAIT);
         client.write_all(&out)?;
-        client.flush().map(|()| long)
+        client.flush().map(|()| streaming)
     }
 
     fn give_back(&self, stream: UnixStream) {
@@ -218,7 +218,7 @@ fn read_head(stream: &mut UnixStream) -> io::Result<(Vec<u8>, Vec<u8>)> {
 
 /// Rewrites tiny_http's response head for the client, and returns it with the body length. For a
 /// streamed response that body is the first chunk, and its chunk-size line is appended.
-fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
+fn rewrite(head: &[u8], frame: &Frame, has_more: bool) -> (Vec<u8>, usize) {
     let mut out = Vec::with_capacity(head.len() + 64);
     let mut length = 0;
     let mut lines = head.split_inclusive(|&b| b == b'\n');
@@ -229,7 +229,7 @@ fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
         let lower = line.to_ascii_lowercase();
         if let Some(value) = lower.strip_prefix(b"content-length:") {
             length = str::from_utf8(value).ok().and_then(|v| v.trim().parse().ok()).unwrap_or(0);
-            if is_empty || goes_on {
+            if is_empty || has_more {
                 continue;
             }
         }
@@ -237,7 +237,7 @@ fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
             out.extend_from_slice(line);
         }
     }
-    let is_chunked = goes_on && !frame.is_old;
+    let is_chunked = has_more && !frame.is_old;
     out.extend_from_slice(if is_chunked { b"Transfer-Encoding: chunked\r\n" } else { b"" });
     out.extend_from_slice(match (frame.close, frame.is_old) {
         (true, _) => b"Connection: close\r\n\r\n",

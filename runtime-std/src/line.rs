@@ -11,12 +11,12 @@ use campana_core::limits::WRITE_WAIT;
 use rustls::{ServerConfig, ServerConnection, Stream};
 
 /// A connection to a client.
-pub(crate) struct Line<'a> {
+pub(crate) struct ClientStream<'a> {
     socket: Timed<'a>,
     tls: Option<Box<ServerConnection>>,
 }
 
-impl<'a> Line<'a> {
+impl<'a> ClientStream<'a> {
     /// Wraps a socket without TLS. Reads and writes fail after `due`.
     pub(crate) fn new(stream: &'a TcpStream, due: Instant) -> Self {
         Self { socket: Timed { stream, due }, tls: None }
@@ -69,7 +69,7 @@ impl<'a> Line<'a> {
     }
 }
 
-impl Read for Line<'_> {
+impl Read for ClientStream<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         match &mut self.tls {
             None => self.socket.read(buffer),
@@ -78,7 +78,7 @@ impl Read for Line<'_> {
     }
 }
 
-impl Write for Line<'_> {
+impl Write for ClientStream<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.tls {
             None => self.socket.write(bytes),

@@ -1,7 +1,7 @@
 //! The small runtime of campana for constrained hosts, on threads, tiny_http and ureq: startup,
 //! wiring and graceful shutdown.
 
-mod gate;
+mod front_end;
 mod gossip;
 mod inner;
 mod line;
@@ -35,7 +35,7 @@ use campana_host::{
 use socket2::SockRef;
 
 use crate::{
-    gate::Gate,
+    front_end::FrontEnd,
     gossip::Gossip,
     inner::Inner,
     node::{Mailbox, Runtime},
@@ -83,15 +83,16 @@ fn serve(started: Started) -> Result<(), Event> {
         log,
         storage: options.storage_path.as_str().into(),
     };
-    let gate = Arc::new(Gate::new(inner, server.clone(), connections_max(files_max), clock, log));
+    let front_end =
+        Arc::new(FrontEnd::new(inner, server.clone(), connections_max(files_max), clock, log));
     let stopping: Arc<OnceLock<Instant>> = Arc::default();
     let on_signal = {
-        let gate = gate.clone();
+        let front_end = front_end.clone();
         let stopping = stopping.clone();
         let listeners = own_listeners(&options, &listeners)?;
         move || {
             stopping.get_or_init(Instant::now);
-            gate.close();
+            front_end.close();
             for listener in &listeners {
                 // On Linux this also wakes the thread that waits in accept.
                 SockRef::from(listener).shutdown(std::net::Shutdown::Both).ok();
@@ -101,15 +102,15 @@ fn serve(started: Started) -> Result<(), Event> {
     let watched = mailbox.clone();
     signal::pass(signals, mailbox, log, on_signal).map_err(|e| unfit("threads", &e))?;
     start::serve_at(listeners, server.web(), &options, &external_url, log, |listener, _| {
-        gate.open(listener).map_err(|e| unfit("threads", &e))
+        front_end.open(listener).map_err(|e| unfit("threads", &e))
     })?;
     ready::assure(log, move || matches!(watched.view(None), Ok(Some(_))))
         .map_err(|e| unfit("threads", &e))?;
-    node::run(node, &inbox, &runtime, &gate);
+    node::run(node, &inbox, &runtime, &front_end);
     runtime.journal.finish();
     let duration = stopping.get_or_init(Instant::now).elapsed();
-    if !gate.is_empty() {
-        log.write(&Event::ShutdownCut { sends: 0, requests: gate.len() });
+    if !front_end.is_empty() {
+        log.write(&Event::ShutdownCut { sends: 0, requests: front_end.len() });
     }
     log.write(&Event::Stopped { duration });
     Ok(())

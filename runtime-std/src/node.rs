@@ -34,7 +34,7 @@ use campana_host::{
 };
 
 use crate::{
-    gate::Gate,
+    front_end::FrontEnd,
     gossip::{self, Gossip},
 };
 
@@ -63,7 +63,7 @@ pub(crate) struct Mailbox {
 
 /// The request's timeout expired.
 #[derive(Debug)]
-pub(crate) struct Late;
+pub(crate) struct TimedOut;
 
 impl Mailbox {
     /// Creates an empty queue and its receiving end.
@@ -90,26 +90,30 @@ impl Mailbox {
     }
 
     /// Makes an API call. Returns `None` if the event loop has exited.
-    pub(crate) fn call(&self, call: Call, within: Option<Duration>) -> Result<Option<Reply>, Late> {
+    pub(crate) fn call(
+        &self,
+        call: Call,
+        within: Option<Duration>,
+    ) -> Result<Option<Reply>, TimedOut> {
         let (sender, receiver) = sync_channel(1);
         self.sender.send(Message::Call(call, sender)).ok();
         wait(&receiver, within)
     }
 
     /// Returns a snapshot of the state, or `None` if the event loop has exited.
-    pub(crate) fn view(&self, within: Option<Duration>) -> Result<Option<Arc<View>>, Late> {
+    pub(crate) fn view(&self, within: Option<Duration>) -> Result<Option<Arc<View>>, TimedOut> {
         let (sender, receiver) = sync_channel(1);
         self.sender.send(Message::View(sender)).ok();
         wait(&receiver, within)
     }
 }
 
-fn wait<T>(receiver: &Receiver<T>, within: Option<Duration>) -> Result<Option<T>, Late> {
+fn wait<T>(receiver: &Receiver<T>, within: Option<Duration>) -> Result<Option<T>, TimedOut> {
     let Some(within) = within else { return Ok(receiver.recv().ok()) };
     match receiver.recv_timeout(within) {
         Ok(value) => Ok(Some(value)),
         Err(RecvTimeoutError::Disconnected) => Ok(None),
-        Err(RecvTimeoutError::Timeout) => Err(Late),
+        Err(RecvTimeoutError::Timeout) => Err(TimedOut),
     }
 }
 
@@ -136,7 +140,7 @@ pub(crate) struct Runtime {
 
 /// The operations in progress.
 #[derive(Default)]
-struct Open {
+struct Pending {
     /// Messages that were taken from the queue and are not handled yet.
     lanes: Lanes<Message>,
     last_call: u64,
@@ -148,7 +152,7 @@ struct Open {
     works: usize,
 }
 
-impl Open {
+impl Pending {
     fn put(&mut self, message: Message) {
         match &message {
             Message::Call(..) | Message::View(_) | Message::Input(Input::Appended(..)) => {
@@ -160,17 +164,22 @@ impl Open {
 }
 
 /// Runs the node on this thread until it has stopped and the last requests have completed.
-pub(crate) fn run(mut node: Node, inbox: &Receiver<Message>, runtime: &Runtime, gate: &Gate) {
+pub(crate) fn run(
+    mut node: Node,
+    inbox: &Receiver<Message>,
+    runtime: &Runtime,
+    front_end: &FrontEnd,
+) {
     node.let_writes_overtake_syncs();
-    let open = RefCell::new(Open::default());
-    let mut acting = Acting { runtime, open: &open, stopped: None };
+    let pending = RefCell::new(Pending::default());
+    let mut executor = OutputExecutor { runtime, pending: &pending, stopped: None };
     let mut tidy = Tidy::default();
     loop {
-        let next = || next_input(inbox, &open);
+        let next = || next_input(inbox, &pending);
         let now = runtime.clock.now();
-        let deadline = drive::turn(&mut node, now, next, &mut acting);
+        let deadline = drive::turn(&mut node, now, next, &mut executor);
         tidy.poll(now.instant, deadline);
-        let readers = std::mem::take(&mut open.borrow_mut().views);
+        let readers = std::mem::take(&mut pending.borrow_mut().views);
         if !readers.is_empty() {
             let view = node.view();
             for reader in readers {
@@ -178,72 +187,72 @@ pub(crate) fn run(mut node: Node, inbox: &Receiver<Message>, runtime: &Runtime, 
                 reader.send(view.clone()).ok();
             }
         }
-        let nap = (open.borrow().works > 0).then_some(memory::PACE);
+        let nap = (pending.borrow().works > 0).then_some(memory::PACE);
         let next = deadline.map(|deadline| runtime.clock.until(deadline.at));
         let mut within = nap.into_iter().chain(next).min();
-        if let Some(stopped) = acting.stopped {
-            if gate.is_empty() || stopped.elapsed() > SHUTDOWN_GRACE {
+        if let Some(stopped) = executor.stopped {
+            if front_end.is_empty() || stopped.elapsed() > SHUTDOWN_GRACE {
                 return;
             }
             within = Some(DRAIN_PACE);
         }
-        let mut open = open.borrow_mut();
-        if open.lanes.is_empty() {
+        let mut pending = pending.borrow_mut();
+        if pending.lanes.is_empty() {
             let message = match within {
                 None => inbox.recv().ok(),
                 Some(within) => inbox.recv_timeout(within).ok(),
             };
-            message.into_iter().for_each(|message| open.put(message));
+            message.into_iter().for_each(|message| pending.put(message));
         }
     }
 }
 
-fn next_input(inbox: &Receiver<Message>, open: &RefCell<Open>) -> Option<Input> {
-    let mut open = open.borrow_mut();
+fn next_input(inbox: &Receiver<Message>, pending: &RefCell<Pending>) -> Option<Input> {
+    let mut pending = pending.borrow_mut();
     loop {
-        while open.lanes.len() < MAILBOX_MAX
+        while pending.lanes.len() < MAILBOX_MAX
             && let Ok(message) = inbox.try_recv()
         {
-            open.put(message);
+            pending.put(message);
         }
-        match open.lanes.pop()? {
+        match pending.lanes.pop()? {
             Message::Input(input) => {
                 match &input {
-                    Input::Sent(id, _) => drop(open.sends.remove(id)),
-                    Input::Worked(..) => open.works -= 1,
+                    Input::Sent(id, _) => drop(pending.sends.remove(id)),
+                    Input::Worked(..) => pending.works -= 1,
                     _ => {}
                 }
                 return Some(input);
             }
             Message::Call(call, reply) => {
-                open.last_call += 1;
-                let id = CallId(open.last_call);
-                open.calls.insert(id, reply);
+                pending.last_call += 1;
+                let id = CallId(pending.last_call);
+                pending.calls.insert(id, reply);
                 return Some(Input::Call(id, call));
             }
-            Message::View(reply) => open.views.push(reply),
+            Message::View(reply) => pending.views.push(reply),
         }
     }
 }
 
-struct Acting<'a> {
+struct OutputExecutor<'a> {
     runtime: &'a Runtime,
-    open: &'a RefCell<Open>,
+    pending: &'a RefCell<Pending>,
     stopped: Option<Instant>,
 }
 
-impl Execute for Acting<'_> {
+impl Execute for OutputExecutor<'_> {
     fn execute(&mut self, output: Output) {
         let Runtime { compute, senders, client, gossip, mailbox, clock, log, .. } = self.runtime;
         let storage = &self.runtime.storage;
-        let mut open = self.open.borrow_mut();
+        let mut pending = self.pending.borrow_mut();
         match output {
             Output::Append(append) => self.runtime.journal.append(append),
             Output::Remove(name) => self.runtime.journal.remove(name),
             Output::Cancel(id) => {
                 // A request that has started runs to completion; the node ignores its result.
-                if let Some(given_up) = open.sends.remove(&id) {
-                    given_up.store(true, Relaxed);
+                if let Some(cancelled) = pending.sends.remove(&id) {
+                    cancelled.store(true, Relaxed);
                 }
             }
             Output::Datagram { to, bytes } => {
@@ -258,8 +267,8 @@ impl Execute for Acting<'_> {
                 });
             }
             Output::Log(event) => log.write(&event),
-            Output::Grpc(id, call, at) => self.converse(&mut open, id, call, at),
-            Output::Mail(id, session, at) => self.converse(&mut open, id, session, at),
+            Output::Grpc(id, call, at) => self.start_dialogue(&mut pending, id, call, at),
+            Output::Mail(id, session, at) => self.start_dialogue(&mut pending, id, session, at),
             Output::Read(id, path) => {
                 self.on_disk(move || Input::Read(id, files::read(&path)));
             }
@@ -267,7 +276,7 @@ impl Execute for Acting<'_> {
                 self.on_disk(move || Input::Recorded(id, files::record(path.as_deref(), &bytes)));
             }
             Output::Reply(id, reply) => {
-                if let Some(waiting) = open.calls.remove(&id) {
+                if let Some(waiting) = pending.calls.remove(&id) {
                     // The client may have disconnected.
                     waiting.send(reply).ok();
                 }
@@ -283,7 +292,7 @@ impl Execute for Acting<'_> {
             Output::Send(id, exchange, at) => {
                 let client = client.clone();
                 let clock = *clock;
-                self.send(&mut open, id, move || client.deliver(*exchange, clock.until(at)));
+                self.send(&mut pending, id, move || client.deliver(*exchange, clock.until(at)));
             }
             Output::Trace(is_on) => mailbox.is_traced.store(is_on, Relaxed),
             Output::Stopped => self.stopped = Some(Instant::now()),
@@ -293,7 +302,7 @@ impl Execute for Acting<'_> {
                 }
             }
             Output::Work(id, work) => {
-                open.works += 1;
+                pending.works += 1;
                 let mailbox = mailbox.clone();
                 compute.run(move || {
                     memory::share_heap();
@@ -308,17 +317,17 @@ impl Execute for Acting<'_> {
     }
 }
 
-impl Acting<'_> {
-    fn converse(
+impl OutputExecutor<'_> {
+    fn start_dialogue(
         &self,
-        open: &mut Open,
+        pending: &mut Pending,
         id: SendId,
         dialogue: Box<dyn Dialogue>,
         at: campana_core::time::Instant,
     ) {
         let mailer = self.runtime.mailer.clone();
         let clock = self.runtime.clock;
-        self.send(open, id, move || mailer.deliver(dialogue, clock.until(at)));
+        self.send(pending, id, move || mailer.deliver(dialogue, clock.until(at)));
     }
 
     /// Runs blocking disk I/O on the disk pool.
@@ -330,15 +339,15 @@ impl Acting<'_> {
     /// Runs a delivery on a sender thread, unless it is cancelled before it starts.
     fn send(
         &self,
-        open: &mut Open,
+        pending: &mut Pending,
         id: SendId,
         deliver: impl FnOnce() -> Result<Answer, SendError> + Send + 'static,
     ) {
-        let given_up = Arc::new(AtomicBool::new(false));
-        open.sends.insert(id, given_up.clone());
+        let cancelled = Arc::new(AtomicBool::new(false));
+        pending.sends.insert(id, cancelled.clone());
         let mailbox = self.runtime.mailbox.clone();
         self.runtime.senders.run(move || {
-            if !given_up.load(Relaxed) {
+            if !cancelled.load(Relaxed) {
                 mailbox.push(Input::Sent(id, deliver()));
             }
         });

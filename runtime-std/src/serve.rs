@@ -34,12 +34,12 @@ pub(crate) struct Server {
     refusals: Refusals,
     web: Option<WebConfig>,
     /// Streamed responses by connection id, until the connection picks them up.
-    long: Mutex<BTreeMap<u64, Long>>,
+    streaming: Mutex<BTreeMap<u64, StreamingResponse>>,
 }
 
 /// A streamed response. The front end writes it at the client's pace and bypasses tiny_http, which
 /// would copy it four times.
-pub(crate) struct Long {
+pub(crate) struct StreamingResponse {
     /// The part that is not generated yet.
     pub(crate) rest: Rest,
     response: Response,
@@ -59,7 +59,7 @@ impl Server {
             log,
             refusals: Refusals::new(log),
             web,
-            long: Mutex::default(),
+            streaming: Mutex::default(),
         }
     }
 
@@ -135,10 +135,10 @@ impl Server {
                 headers.map(|h| (h.field.as_str().as_str(), h.value.as_str())).collect();
             let method = request.method().as_str();
             let head = Head { method, target: request.url(), headers: &headers };
-            let (response, long) = self.respond(&head, b"");
+            let (response, streaming) = self.respond(&head, b"");
             let ticket = head.header(TICKET).and_then(|ticket| ticket.parse().ok());
-            if let (Some(long), Some(ticket)) = (long, ticket) {
-                self.long().insert(ticket, long);
+            if let (Some(streaming), Some(ticket)) = (streaming, ticket) {
+                self.streaming().insert(ticket, streaming);
             }
             response
         };
@@ -148,56 +148,60 @@ impl Server {
 
     /// Serves a request with a body on its connection's thread, which avoids copying the body to
     /// another thread. tiny_http still serializes the response.
-    pub(crate) fn serve_here(&self, frame: &Frame, body: &[u8]) -> (Vec<u8>, Option<Long>) {
-        let (response, long) = frame.with_head(|head| self.respond(head, body));
+    pub(crate) fn serve_here(
+        &self,
+        frame: &Frame,
+        body: &[u8],
+    ) -> (Vec<u8>, Option<StreamingResponse>) {
+        let (response, streaming) = frame.with_head(|head| self.respond(head, body));
         let mut out = Vec::with_capacity(512);
         let written =
             assemble(response).raw_print(&mut out, HTTPVersion(1, 1), &[], frame.is_head, None);
-        written.expect("a vector takes everything");
-        (out, long)
+        written.expect("writing to a vector cannot fail");
+        (out, streaming)
     }
 
-    fn respond(&self, head: &Head<'_>, body: &[u8]) -> (Response, Option<Long>) {
+    fn respond(&self, head: &Head<'_>, body: &[u8]) -> (Response, Option<StreamingResponse>) {
         let begun = Instant::now();
-        let answer = caught(|| self.answer(head, body, begun));
-        let (response, rest) = answer.unwrap_or_else(|err| {
+        let result = caught(|| self.dispatch(head, body, begun));
+        let (response, rest) = result.unwrap_or_else(|err| {
             self.log.write(&Event::WorkPanicked { err });
             (answer::failed(), None)
         });
         self.refusals.observe(head, &response);
         let method = head.method;
-        let long = rest.map(|rest| {
+        let streaming = rest.map(|rest| {
             let status = response.status;
             let handler = response.handler.clone();
-            let noted = Response { status, handler, ..Response::default() };
-            Long { rest, response: noted, method: method.to_owned(), begun }
+            let summary = Response { status, handler, ..Response::default() };
+            StreamingResponse { rest, response: summary, method: method.to_owned(), begun }
         });
-        if long.is_none() {
+        if streaming.is_none() {
             self.record(&response, method, begun);
         }
         if self.mailbox.is_traced.load(Relaxed) {
             let served = Served::new(head, &response, begun.elapsed());
             self.mailbox.push(Input::Served(Box::new(served)));
         }
-        (self.dress(response), long)
+        (self.dress(response), streaming)
     }
 
     /// Takes the rest of a connection's response, if it is streamed.
-    pub(crate) fn take_long(&self, ticket: u64) -> Option<Long> {
-        self.long().remove(&ticket)
+    pub(crate) fn take_streaming(&self, ticket: u64) -> Option<StreamingResponse> {
+        self.streaming().remove(&ticket)
     }
 
     /// Records a finished streamed response in the HTTP metrics.
-    pub(crate) fn finish(&self, long: &Long) {
-        self.record(&long.response, &long.method, long.begun);
+    pub(crate) fn finish(&self, streaming: &StreamingResponse) {
+        self.record(&streaming.response, &streaming.method, streaming.begun);
     }
 
-    fn long(&self) -> MutexGuard<'_, BTreeMap<u64, Long>> {
-        self.long.lock().unwrap_or_else(PoisonError::into_inner)
+    fn streaming(&self) -> MutexGuard<'_, BTreeMap<u64, StreamingResponse>> {
+        self.streaming.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn answer(&self, head: &Head<'_>, body: &[u8], begun: Instant) -> (Response, Option<Rest>) {
-        let Some(_entered) = Entered::new(self, head.method) else {
+    fn dispatch(&self, head: &Head<'_>, body: &[u8], begun: Instant) -> (Response, Option<Rest>) {
+        let Some(_in_flight) = InFlightGuard::new(self, head.method) else {
             return (self.site.gate_full(), None);
         };
         let handled = self.site.handle(head, body);
@@ -252,19 +256,19 @@ fn assemble(response: Response) -> tiny_http::Response<Cursor<Vec<u8>>> {
 }
 
 /// Counts a request as in flight until it completes or panics.
-struct Entered<'a> {
+struct InFlightGuard<'a> {
     server: &'a Server,
     method: &'a str,
 }
 
-impl<'a> Entered<'a> {
+impl<'a> InFlightGuard<'a> {
     fn new(server: &'a Server, method: &'a str) -> Option<Self> {
         server.traffic().begin(method).ok()?;
         Some(Self { server, method })
     }
 }
 
-impl Drop for Entered<'_> {
+impl Drop for InFlightGuard<'_> {
     fn drop(&mut self) {
         self.server.traffic().end(self.method);
     }

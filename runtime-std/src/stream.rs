@@ -24,16 +24,16 @@ pub(crate) struct Stream {
     /// Whether the node is waiting for the `Connected` event.
     is_awaited: bool,
     /// Whether the peer has closed its side.
-    is_heard: bool,
+    is_eof: bool,
     unsent: VecDeque<u8>,
     /// The linger deadline, set when the node closes the stream.
-    ends: Option<Instant>,
+    linger_until: Option<Instant>,
     /// Whether the write side has been shut down.
     is_shut: bool,
 }
 
 /// An event from a ready socket.
-pub(crate) enum News {
+pub(crate) enum StreamUpdate {
     /// The stream is open.
     Connected,
     /// Data was received.
@@ -75,9 +75,9 @@ impl Stream {
             session,
             is_connecting: is_ours,
             is_awaited: is_ours,
-            is_heard: false,
+            is_eof: false,
             unsent: VecDeque::new(),
-            ends: None,
+            linger_until: None,
             is_shut: false,
         }
     }
@@ -86,7 +86,7 @@ impl Stream {
     pub(crate) fn wants(&self) -> (&TcpStream, PollFlags) {
         let mut wants = PollFlags::empty();
         wants.set(PollFlags::OUT, self.is_connecting || !self.unsent.is_empty());
-        wants.set(PollFlags::IN, !self.is_connecting && !self.is_heard);
+        wants.set(PollFlags::IN, !self.is_connecting && !self.is_eof);
         (&self.socket, wants)
     }
 
@@ -127,7 +127,7 @@ impl Stream {
         &mut self,
         flags: PollFlags,
         buffer: &mut [u8],
-        mut tell: impl FnMut(News),
+        mut report: impl FnMut(StreamUpdate),
     ) -> io::Result<()> {
         if self.is_connecting {
             if let Some(e) = SockRef::from(&self.socket).take_error()? {
@@ -136,21 +136,21 @@ impl Stream {
             self.is_connecting = false;
         }
         self.flush()?;
-        if self.is_heard && flags.intersects(PollFlags::ERR | PollFlags::HUP) {
+        if self.is_eof && flags.intersects(PollFlags::ERR | PollFlags::HUP) {
             // The connection is broken, and `poll` would keep returning immediately.
             return Err(io::ErrorKind::ConnectionReset.into());
         }
-        if flags.intersects(PollFlags::IN | PollFlags::ERR | PollFlags::HUP) && !self.is_heard {
-            self.read(buffer, &mut tell)?;
+        if flags.intersects(PollFlags::IN | PollFlags::ERR | PollFlags::HUP) && !self.is_eof {
+            self.read(buffer, &mut report)?;
         }
         if self.is_awaited && self.session.as_ref().is_none_or(|tls| !tls.is_handshaking()) {
             self.is_awaited = false;
-            tell(News::Connected);
+            report(StreamUpdate::Connected);
         }
         Ok(())
     }
 
-    fn read(&mut self, buffer: &mut [u8], tell: &mut impl FnMut(News)) -> io::Result<()> {
+    fn read(&mut self, buffer: &mut [u8], report: &mut impl FnMut(StreamUpdate)) -> io::Result<()> {
         let result = match &mut self.session {
             None => self.socket.read(buffer),
             Some(session) => session.read_tls(&mut self.socket),
@@ -162,8 +162,12 @@ impl Stream {
             Err(e) => return Err(e),
         };
         let Some(session) = &mut self.session else {
-            self.is_heard = n == 0;
-            tell(if n == 0 { News::Closed } else { News::Data(buffer[..n].to_vec()) });
+            self.is_eof = n == 0;
+            report(if n == 0 {
+                StreamUpdate::Closed
+            } else {
+                StreamUpdate::Data(buffer[..n].to_vec())
+            });
             return Ok(());
         };
         let processed = session.process_new_packets();
@@ -174,11 +178,11 @@ impl Stream {
         loop {
             match session.reader().read(buffer) {
                 Ok(0) => {
-                    self.is_heard = true;
-                    tell(News::Closed);
+                    self.is_eof = true;
+                    report(StreamUpdate::Closed);
                     return Ok(());
                 }
-                Ok(n) => tell(News::Data(buffer[..n].to_vec())),
+                Ok(n) => report(StreamUpdate::Data(buffer[..n].to_vec())),
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 Err(_) => {
                     return Err(io::Error::other(
@@ -191,7 +195,7 @@ impl Stream {
 
     /// Closes the stream once all data is written.
     pub(crate) fn close(&mut self) {
-        self.ends = Some(Instant::now() + LINGER);
+        self.linger_until = Some(Instant::now() + LINGER);
         if let Some(session) = &mut self.session {
             session.send_close_notify();
         }
@@ -200,18 +204,18 @@ impl Stream {
     }
 
     /// Returns the linger deadline; `None` until the node closes the stream.
-    pub(crate) fn ends(&self) -> Option<Instant> {
-        self.ends
+    pub(crate) fn linger_until(&self) -> Option<Instant> {
+        self.linger_until
     }
 
     /// Advances the shutdown, and returns whether the stream can be dropped.
     pub(crate) fn is_over(&mut self, now: Instant) -> bool {
-        let Some(ends) = self.ends else { return false };
+        let Some(linger_until) = self.linger_until else { return false };
         if !self.is_shut && self.unsent.is_empty() {
             // A half-close gives the peer EOF instead of a reset, even while it still writes.
             self.is_shut = true;
             self.socket.shutdown(Shutdown::Write).ok();
         }
-        self.is_connecting || ends <= now || (self.is_shut && self.is_heard)
+        self.is_connecting || linger_until <= now || (self.is_shut && self.is_eof)
     }
 }

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 fn run(arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_campana-std"));
-    command.args(arguments).output().expect("the program was built with this test")
+    command.args(arguments).output().expect("the binary was built with this test")
 }
 
 fn text(bytes: &[u8]) -> String {
@@ -23,14 +23,14 @@ fn version_and_help_go_to_standard_output() {
 }
 
 #[test]
-fn a_flag_of_a_missing_part_is_refused_with_its_reason() {
+fn an_unsupported_flag_value_is_rejected_with_a_reason() {
     let refused = run(&["--web.listen-address=vsock://:9093"]);
     assert_eq!(refused.status.code(), Some(1));
     assert!(text(&refused.stderr).contains("not available in this version"), "{refused:?}");
 }
 
 #[test]
-fn a_broken_configuration_ends_the_start() {
+fn an_invalid_configuration_fails_startup() {
     let refused = run(&["--config.file=tests/no-such-file.yml"]);
     assert_eq!(refused.status.code(), Some(1));
     assert!(text(&refused.stderr).contains("tests/no-such-file.yml"), "{refused:?}");

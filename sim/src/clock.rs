@@ -7,7 +7,7 @@ use campana_core::time::{Instant, Now, Timestamp};
 use crate::world::START;
 
 /// The wall time at the start of a simulation: 2026-01-05T09:00:00Z, a Monday.
-const DAWN: Timestamp = Timestamp::from_parts(1_767_603_600, 0);
+const WALL_START: Timestamp = Timestamp::from_parts(1_767_603_600, 0);
 
 /// How a host's clocks differ from the world's.
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,14 +24,14 @@ pub struct Clock {
 impl Clock {
     /// Creates a clock without drift that shows `at` when the simulation has run for `age`.
     pub fn showing(at: Timestamp, age: Duration) -> Self {
-        let ns = at.as_nanos() - DAWN.as_nanos() - (START + age).as_nanos() as i64;
+        let ns = at.as_nanos() - WALL_START.as_nanos() - (START + age).as_nanos() as i64;
         Self { offset_ns: ns, ..Self::default() }
     }
 
     pub(crate) fn now(self, at: Instant) -> Now {
         let ns = at.as_nanos() as i64;
         let drift = i128::from(ns) * i128::from(self.drift_ppm) / 1_000_000;
-        let wall = DAWN.as_nanos() + ns + self.offset_ns + drift as i64;
+        let wall = WALL_START.as_nanos() + ns + self.offset_ns + drift as i64;
         let ahead = i128::from(ns) * i128::from(self.monotonic_ppm) / 1_000_000;
         let instant = Instant::from_nanos((ns + ahead as i64) as u64);
         Now { instant, wall: Timestamp::from_nanos(wall) }

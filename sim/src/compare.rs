@@ -14,8 +14,8 @@ use self::deadline::Case;
 pub(crate) use self::knowledge::Knowledge;
 pub use self::report::{Allowance, Release, Report};
 use crate::{
-    chance::Chance,
     model::{self, Origin, Prediction},
+    rng::Chance,
     rules,
     schedule::{Attempt, Schedule, Span},
 };

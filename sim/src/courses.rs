@@ -4,18 +4,18 @@
 //! A [`FaultScenario`] lists all of its events in advance. `campana-sim courses` [generates](draw)
 //! scenarios from seeds. The [`grid`] enumerates every combination of settings with one fault.
 
+mod checker;
 mod command;
-mod course;
 mod draw;
 mod facts;
 mod grid;
-mod judge;
 mod play;
+mod scenario;
 
 pub use self::{
     command::{courses_command, grid_command},
-    course::{Alert, Course, File, Setup, Step, WEBHOOKS},
     draw::draw,
     grid::grid,
     play::{Played, play},
+    scenario::{Alert, FaultScenario, File, Setup, Step, WEBHOOKS},
 };

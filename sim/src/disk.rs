@@ -7,7 +7,7 @@ use campana_core::{
     persist::Found,
 };
 
-use crate::chance::Chance;
+use crate::rng::Chance;
 
 /// Files by path. Synced data survives a power loss; unsynced data may be lost or torn.
 #[derive(Clone, Debug, Default)]
@@ -120,14 +120,14 @@ impl Disk {
     }
 
     /// Simulates a power loss: unsynced data is lost, truncated or partly zeroed.
-    pub(crate) fn lose_power(&mut self, chance: &mut Chance) {
+    pub(crate) fn lose_power(&mut self, rng: &mut Chance) {
         for file in self.files.values_mut() {
             let loose = (file.bytes.len() - file.synced) as u64;
             if loose == 0 {
                 continue;
             }
-            let kept = file.synced + chance.below(loose + 1) as usize;
-            match chance.below(3) {
+            let kept = file.synced + rng.below(loose + 1) as usize;
+            match rng.below(3) {
                 0 => file.bytes.truncate(file.synced),
                 1 => file.bytes.truncate(kept),
                 _ => {

@@ -135,13 +135,13 @@ impl Fleet {
     ///
     /// # Errors
     /// The timeout expired. The error lists each host's view.
-    pub fn settle(&mut self, count: usize, patience: Duration) -> Result<Duration, String> {
+    pub fn settle(&mut self, count: usize, timeout: Duration) -> Result<Duration, String> {
         let began = self.world.now();
         loop {
             if self.views().all(|(_, members, ready)| members == count && ready) {
                 return Ok(self.world.now().since(began));
             }
-            if self.world.now().since(began) > patience {
+            if self.world.now().since(began) > timeout {
                 return Err(format!("not settled: {:?}", self.views().collect::<Vec<_>>()));
             }
             self.world.run_for(Duration::from_millis(100));

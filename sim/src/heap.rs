@@ -7,42 +7,42 @@ use campana_core::time::Instant;
 /// A queue ordered by time. Items with the same time keep their insertion order.
 #[derive(Clone, Debug)]
 pub struct Heap<T> {
-    things: BTreeMap<(Instant, u64), T>,
+    items: BTreeMap<(Instant, u64), T>,
     count: u64,
 }
 
 impl<T> Default for Heap<T> {
     fn default() -> Self {
-        Self { things: BTreeMap::new(), count: 0 }
+        Self { items: BTreeMap::new(), count: 0 }
     }
 }
 
 impl<T> Heap<T> {
     /// Schedules an item.
-    pub fn push(&mut self, at: Instant, thing: T) {
+    pub fn push(&mut self, at: Instant, item: T) {
         self.count += 1;
-        self.things.insert((at, self.count), thing);
+        self.items.insert((at, self.count), item);
     }
 
     /// Removes the first item if it is due at `now`.
     pub fn pop_due(&mut self, now: Instant) -> Option<T> {
-        let entry = self.things.first_entry()?;
+        let entry = self.items.first_entry()?;
         (entry.key().0 <= now).then(|| entry.remove())
     }
 
     /// Returns the time of the first item.
     pub fn next_at(&self) -> Option<Instant> {
-        self.things.first_key_value().map(|((at, _), _)| *at)
+        self.items.first_key_value().map(|((at, _), _)| *at)
     }
 
     /// Returns the number of items.
     pub fn len(&self) -> usize {
-        self.things.len()
+        self.items.len()
     }
 
     /// Returns whether the queue is empty.
     pub fn is_empty(&self) -> bool {
-        self.things.is_empty()
+        self.items.is_empty()
     }
 }
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_of_one_time_keep_their_order() {
+    fn items_with_the_same_time_keep_their_order() {
         let at = Instant::from_nanos;
         let mut heap = Heap::default();
         for (time, name) in [(2, "b"), (1, "a"), (2, "c"), (3, "d")] {

@@ -31,7 +31,7 @@ use crate::{clock::Clock, disk::Disk, streams::address};
 const CONFIG_FILE: &str = "config.yml";
 const PORT: u16 = 9093;
 /// The simulated duration of one batch of incremental work, if the batch size is overridden.
-const PIECE_LASTS: Duration = Duration::from_millis(1);
+const BATCH_DURATION: Duration = Duration::from_millis(1);
 
 /// The id of a simulated host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -58,7 +58,7 @@ pub struct HostSpec {
     pub gossips: bool,
     /// If set, the node processes this many items per batch of an incremental task, and time passes
     /// between batches, so that other events interleave.
-    pub helping: Option<usize>,
+    pub batch_size: Option<usize>,
     /// Whether it records history.
     pub keeps_history: bool,
 }
@@ -78,7 +78,7 @@ impl HostSpec {
             adapt,
             originals: Vec::new(),
             gossips: false,
-            helping: None,
+            batch_size: None,
             keeps_history: false,
         }
     }
@@ -118,7 +118,7 @@ impl Confirmed {
     }
 
     /// Records a log event: a journal failure, its recovery, or a delivered notification.
-    pub(crate) fn told(&mut self, node: &Node, event: &Event) {
+    pub(crate) fn observe(&mut self, node: &Node, event: &Event) {
         match event {
             Event::AppendFailed { .. } => self.is_broken = true,
             Event::AppendRecovered { .. } => self.is_broken = false,
@@ -160,7 +160,7 @@ impl Confirmed {
 
 /// An output of a host's node, for the simulation to execute.
 #[derive(Debug)]
-pub(crate) struct Asked {
+pub(crate) struct HostOutput {
     pub(crate) output: Output,
     /// The process incarnation that produced it.
     pub(crate) run: u32,
@@ -197,7 +197,7 @@ pub(crate) struct Host {
     pub(crate) gossip_bytes: u64,
     id: HostId,
     gossips: bool,
-    helping: Option<usize>,
+    batch_size: Option<usize>,
     adapter: Adapter,
     options: Arc<Options>,
     external: ExternalUrl,
@@ -241,7 +241,7 @@ impl Host {
             gossip_bytes: 0,
             id,
             gossips: spec.gossips,
-            helping: spec.helping,
+            batch_size: spec.batch_size,
             adapter: Adapter { adapt: spec.adapt, originals, active: Cell::new(None) },
         })
     }
@@ -277,8 +277,8 @@ impl Host {
         };
         let mut node = Node::new(self.now(at), start);
         node.let_writes_overtake_syncs();
-        if let Some(helping) = self.helping {
-            node.set_helping(helping);
+        if let Some(batch_size) = self.batch_size {
+            node.set_helping(batch_size);
         }
         self.confirmed.is_broken = false;
         let lost = self.confirmed.lost(&node, self.now(at).wall);
@@ -348,19 +348,19 @@ impl Host {
     }
 
     /// Runs one turn of the node and returns its outputs.
-    pub(crate) fn turn(&mut self, at: Instant) -> Vec<Asked> {
+    pub(crate) fn turn(&mut self, at: Instant) -> Vec<HostOutput> {
         let now = self.now(at);
         let Some(node) = &mut self.node else { return Vec::new() };
-        let mut asked = Collect { outputs: Vec::new(), run: self.run, adapter: &self.adapter };
+        let mut collector = Collect { outputs: Vec::new(), run: self.run, adapter: &self.adapter };
         let inbox = &mut self.inbox;
-        let deadline = drive::turn(node, now, || inbox.pop_front(), &mut asked);
+        let deadline = drive::turn(node, now, || inbox.pop_front(), &mut collector);
         // Inputs that are left over need another turn immediately.
         let again = (!inbox.is_empty()).then_some(at);
         self.wake_at = again.or(deadline.map(|deadline| match deadline.reason {
-            Reason::Backlog if self.helping.is_some() => at + PIECE_LASTS,
+            Reason::Backlog if self.batch_size.is_some() => at + BATCH_DURATION,
             _ => self.clock.world_at(deadline.at),
         }));
-        asked.outputs
+        collector.outputs
     }
 
     /// Runs a job that the node offloads to a worker.
@@ -413,14 +413,14 @@ impl Adapter {
 }
 
 struct Collect<'a> {
-    outputs: Vec<Asked>,
+    outputs: Vec<HostOutput>,
     run: u32,
     adapter: &'a Adapter,
 }
 
 impl drive::Execute for Collect<'_> {
     fn execute(&mut self, output: Output) {
-        self.outputs.push(Asked { output, run: self.run });
+        self.outputs.push(HostOutput { output, run: self.run });
     }
 
     fn run(&mut self, work: Work) -> Done {

@@ -14,17 +14,15 @@
 //! ";
 //! let host = world.add_host(HostSpec::new(config)).expect("a good configuration");
 //! let body = br#"[{"labels": {"alertname": "Down"}}]"#;
-//! let response = world.request(host, "POST", "/api/v2/alerts", body).expect("it answers");
+//! let response = world.request(host, "POST", "/api/v2/alerts", body).expect("it responds");
 //! assert_eq!(response.status, 200);
 //! world.run_for(std::time::Duration::from_secs(31));
 //! assert_eq!(world.receivers().received("pager").len(), 1);
 //! ```
 
-mod chance;
 mod clock;
 pub mod compare;
 pub mod courses;
-pub mod crowd;
 pub mod delivery;
 mod disk;
 pub mod fleet;
@@ -34,7 +32,9 @@ mod mail;
 pub mod model;
 mod network;
 mod notice;
+pub mod parallel;
 mod receivers;
+mod rng;
 pub mod rules;
 pub mod scenario;
 pub mod schedule;
@@ -47,7 +47,6 @@ pub mod workload;
 mod world;
 
 pub use self::{
-    chance::Chance,
     clock::Clock,
     disk::Disk,
     fleet::Fleet,
@@ -56,6 +55,7 @@ pub use self::{
     network::{Fault, FaultId, Link, Network, Verdict},
     notice::Notice,
     receivers::{Behaviour, Received, Receivers},
+    rng::Chance,
     sender::Sender,
     trace::Trace,
     world::World,

@@ -3,7 +3,7 @@
 use campana_core::client::{Answer, SendError, dialogue::Want, smtp::Session};
 
 /// The message that the server received, and the client's result.
-pub(crate) struct HandedIn {
+pub(crate) struct Submission {
     /// The message as transmitted, with dot-stuffing.
     pub(crate) content: Vec<u8>,
     pub(crate) result: Result<Answer, SendError>,
@@ -11,16 +11,16 @@ pub(crate) struct HandedIn {
 
 /// Runs an SMTP session against a server that replies to the message with `code`. STARTTLS is
 /// negotiated, but nothing is encrypted.
-pub(crate) fn hand_in(session: &mut Session, code: u16) -> HandedIn {
-    let mut server = Server { code, says: "220 mail.sim\r\n".into(), ..Server::default() };
+pub(crate) fn submit(session: &mut Session, code: u16) -> Submission {
+    let mut server = Server { code, reply: "220 mail.sim\r\n".into(), ..Server::default() };
     loop {
         match session.next() {
-            Want::Done(result) => return HandedIn { content: server.content, result },
+            Want::Done(result) => return Submission { content: server.content, result },
             // If the server has no reply pending, the empty read closes the connection.
             Want::Pack(bytes) => session.feed(&bytes),
-            Want::Read(_) => session.feed(std::mem::take(&mut server.says).as_bytes()),
+            Want::Read(_) => session.feed(std::mem::take(&mut server.reply).as_bytes()),
             Want::StartTls => server.is_secured = true,
-            Want::Write(bytes) => server.hear(&bytes),
+            Want::Write(bytes) => server.receive(&bytes),
         }
     }
 }
@@ -28,22 +28,22 @@ pub(crate) fn hand_in(session: &mut Session, code: u16) -> HandedIn {
 #[derive(Default)]
 struct Server {
     code: u16,
-    says: String,
+    reply: String,
     is_secured: bool,
     is_in_mail: bool,
     content: Vec<u8>,
 }
 
 impl Server {
-    fn hear(&mut self, bytes: &[u8]) {
+    fn receive(&mut self, bytes: &[u8]) {
         if self.is_in_mail {
             self.content = bytes.strip_suffix(b".\r\n").unwrap_or(bytes).to_vec();
             self.is_in_mail = false;
-            self.says = format!("{} so be it\r\n", self.code);
+            self.reply = format!("{} so be it\r\n", self.code);
             return;
         }
         let line = String::from_utf8_lossy(bytes);
-        self.says = match line.trim_end().split(' ').next().unwrap_or_default() {
+        self.reply = match line.trim_end().split(' ').next().unwrap_or_default() {
             "EHLO" if self.is_secured => "250-mail.sim\r\n250 8BITMIME\r\n",
             "EHLO" => "250-mail.sim\r\n250-STARTTLS\r\n250 8BITMIME\r\n",
             "STARTTLS" => "220 go on\r\n",

@@ -12,8 +12,8 @@ use std::{
 use campana_core::time::duration;
 use campana_sim::{
     courses,
-    crowd::{self, attempt},
     delivery::{self, Detail},
+    parallel::{self, attempt},
     swarm::{Kinds, Plan, Table, run},
 };
 
@@ -60,9 +60,9 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let Some((verb, rest)) = words.split_first() else { return usage("say `run` or `many`") };
-    if words.iter().any(|word| matches!(word.as_str(), "--help" | "-h" | "help")) {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let Some((verb, rest)) = args.split_first() else { return usage("say `run` or `many`") };
+    if args.iter().any(|arg| matches!(arg.as_str(), "--help" | "-h" | "help")) {
         // A failure to write to stdout cannot be reported.
         let _ = writeln!(io::stdout(), "{USAGE}");
         return ExitCode::SUCCESS;
@@ -104,7 +104,7 @@ fn usage(error: &str) -> ExitCode {
     ExitCode::from(2)
 }
 
-fn read(words: &[String]) -> Result<Arguments, String> {
+fn read(args: &[String]) -> Result<Arguments, String> {
     let plan = Plan {
         seed: 1,
         nodes: None,
@@ -123,16 +123,16 @@ fn read(words: &[String]) -> Result<Arguments, String> {
         has_swarm: true,
         has_delivery: true,
     };
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
-        if word == "--timeline" || word == "--trace" {
+    let mut args = args.iter();
+    while let Some(arg) = args.next() {
+        if arg == "--timeline" || arg == "--trace" {
             arguments.timeline = true;
-            arguments.plan.traces |= word == "--trace";
+            arguments.plan.traces |= arg == "--trace";
             continue;
         }
-        let value = words.next().ok_or_else(|| format!("{word} needs a value"))?;
-        let number = || value.parse::<u64>().map_err(|_| format!("{word}: {value:?} is no number"));
-        match word.as_str() {
+        let value = args.next().ok_or_else(|| format!("{arg} needs a value"))?;
+        let number = || value.parse::<u64>().map_err(|_| format!("{arg}: {value:?} is no number"));
+        match arg.as_str() {
             "--seed" | "--from" => arguments.plan.seed = number()?,
             "--seeds" => arguments.seeds = number()?,
             "--jobs" => arguments.jobs = number()?.max(1),
@@ -155,7 +155,7 @@ fn read(words: &[String]) -> Result<Arguments, String> {
                 "delivery" => arguments.has_swarm = false,
                 _ => return Err(format!("--only: {value:?} is neither swarm nor delivery")),
             },
-            _ => return Err(format!("unknown option {word:?}")),
+            _ => return Err(format!("unknown option {arg:?}")),
         }
     }
     Ok(arguments)
@@ -217,7 +217,7 @@ fn run_many(arguments: &Arguments) -> io::Result<bool> {
     let Plan { seed: first, nodes, draws_settings, faults, duration, .. } = arguments.plan;
     let table = Mutex::new(Table::default());
     let is_early = || arguments.within.is_none_or(|span| began.elapsed() <= span);
-    crowd::side_by_side(arguments.seeds, arguments.jobs, is_early, |number| {
+    parallel::for_each(arguments.seeds, arguments.jobs, is_early, |number| {
         one_of_many(arguments, first + number, &table, began);
     });
     let table = table.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner);

@@ -29,9 +29,9 @@ const SEEDS: usize = 3;
 const JOIN_WAVE: Duration = Duration::from_secs(1);
 /// Larger clusters are not partitioned: every member then gossips about every other, and a run
 /// takes an hour.
-pub(crate) const PARTED_MAX: usize = 500;
+pub(crate) const PARTITION_SIZE_MAX: usize = 500;
 /// The simulated time after which a measurement is abandoned.
-const PATIENCE: Duration = Duration::from_secs(900);
+const TIMEOUT: Duration = Duration::from_secs(900);
 
 /// The detection times of a crash, measured from the crash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,7 +46,7 @@ pub(crate) struct Crash {
 
 /// The measurements over the lifetime of one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Life {
+pub(crate) struct Lifecycle {
     /// From the last start until every member knew every other.
     pub(crate) joined: Duration,
     /// From each member's start until it had settled.
@@ -74,7 +74,7 @@ pub(crate) struct Errors {
     /// How often any member declared a healthy one dead: the paper's FP.
     pub(crate) verdicts: u64,
     /// Those verdicts that healthy members issued: the paper's FP⁻ ("at healthy members").
-    pub(crate) verdicts_of_sound: u64,
+    pub(crate) verdicts_of_healthy: u64,
     /// How often any member declared a faulty one dead.
     pub(crate) verdicts_on_faulty: u64,
     /// Suspicions, counted at each member.
@@ -97,7 +97,7 @@ impl std::error::Error for Unfinished {}
 
 /// A network, with each member's view of the membership.
 #[derive(Debug)]
-struct Watch {
+struct Observer {
     net: Net,
     began: Instant,
     starts: Vec<Instant>,
@@ -116,7 +116,7 @@ struct Watch {
     held_dead: Vec<u32>,
 }
 
-impl Watch {
+impl Observer {
     /// Starts `n` members within a second and waits until all know each other.
     fn start(n: usize, seed: u64, lifeguard: bool) -> Result<(Self, Duration), Unfinished> {
         let mut net = Net::new(seed, lifeguard);
@@ -128,7 +128,7 @@ impl Watch {
             net.add(delay, (0..n.min(SEEDS)).filter(|&seed| seed != i).collect());
         }
         let last = starts.iter().max().copied().unwrap_or(began);
-        let mut watch = Self {
+        let mut observer = Self {
             net,
             began,
             starts,
@@ -143,18 +143,18 @@ impl Watch {
             is_faulty: vec![false; n],
             held_dead: vec![0; n],
         };
-        let joined = watch.agree("the join")?.since(last);
-        Ok((watch, joined))
+        let joined = observer.agree("the join")?.since(last);
+        Ok((observer, joined))
     }
 
     /// Runs until every member sees the expected number of members, and returns that time.
     fn agree(&mut self, what: &'static str) -> Result<Instant, Unfinished> {
-        let end = self.net.now() + PATIENCE;
+        let end = self.net.now() + TIMEOUT;
         while self.wrong > 0 {
             if !self.net.run_until(end) {
                 return Err(Unfinished(what));
             }
-            self.look();
+            self.process_notices();
         }
         Ok(self.net.now())
     }
@@ -162,12 +162,12 @@ impl Watch {
     fn run(&mut self, span: Duration) {
         let end = self.net.now() + span;
         while self.net.run_until(end) {
-            self.look();
+            self.process_notices();
         }
     }
 
     /// Processes the members' membership events.
-    fn look(&mut self) {
+    fn process_notices(&mut self) {
         for (at, notice) in self.net.take_notices() {
             match notice {
                 Notice::Settled { by } => self.settled.push(at.since(self.starts[by])),
@@ -181,14 +181,14 @@ impl Watch {
                 }
                 Notice::Left { by, member } => {
                     self.first_death.get_or_insert(at);
-                    self.judge(by, member);
+                    self.count_verdict(by, member);
                     self.see(by);
                 }
             }
         }
     }
 
-    fn judge(&mut self, by: usize, member: usize) {
+    fn count_verdict(&mut self, by: usize, member: usize) {
         self.held_dead[member] += 1;
         if !self.is_up[member] {
         } else if self.is_faulty[member] {
@@ -196,7 +196,7 @@ impl Watch {
         } else {
             self.errors.victims += u64::from(self.held_dead[member] == 1);
             self.errors.verdicts += 1;
-            self.errors.verdicts_of_sound += u64::from(!self.is_faulty[by]);
+            self.errors.verdicts_of_healthy += u64::from(!self.is_faulty[by]);
         }
     }
 
@@ -237,64 +237,64 @@ impl Watch {
 ///
 /// # Errors
 /// A phase did not converge in time.
-pub(crate) fn live(
+pub(crate) fn measure_lifecycle(
     n: usize,
     seed: u64,
     lifeguard: bool,
     crashes: usize,
-) -> Result<Life, Unfinished> {
-    let (mut watch, joined) = Watch::start(n, seed, lifeguard)?;
-    let mut life = Life { joined, ..Life::default() };
+) -> Result<Lifecycle, Unfinished> {
+    let (mut observer, joined) = Observer::start(n, seed, lifeguard)?;
+    let mut life = Lifecycle { joined, ..Lifecycle::default() };
     // Let the broadcasts of the join drain and all members settle.
-    watch.run(calm(n));
-    let before = watch.net.sent();
+    observer.run(drain_time(n));
+    let before = observer.net.sent();
     life.rest = Duration::from_secs(120);
-    watch.run(life.rest);
-    life.sent_at_rest = watch.net.sent().since(before);
-    life.settled.clone_from(&watch.settled);
-    life.false_deaths = watch.errors.verdicts;
-    if n <= PARTED_MAX {
-        life.healed = Some(part(&mut watch)?);
+    observer.run(life.rest);
+    life.sent_at_rest = observer.net.sent().since(before);
+    life.settled.clone_from(&observer.settled);
+    life.false_deaths = observer.errors.verdicts;
+    if n <= PARTITION_SIZE_MAX {
+        life.healed = Some(partition(&mut observer)?);
     }
-    let verdicts = watch.errors.verdicts;
+    let verdicts = observer.errors.verdicts;
     // Seed members do not crash, so that starting members have a peer to contact.
     let mut left: Vec<usize> = if n > SEEDS { (SEEDS..n).collect() } else { (1..n).collect() };
     for _ in 0..crashes.min(n.saturating_sub(2)).min(left.len()) {
-        let pause = watch.net.draw(Duration::from_secs(2));
-        watch.run(Duration::from_secs(40) + pause);
-        let place = watch.net.draw(Duration::from_secs(left.len() as u64)).as_secs() as usize;
+        let pause = observer.net.draw(Duration::from_secs(2));
+        observer.run(Duration::from_secs(40) + pause);
+        let place = observer.net.draw(Duration::from_secs(left.len() as u64)).as_secs() as usize;
         let victim = left.swap_remove(place);
-        life.crashes.push(watch.crash(victim)?);
+        life.crashes.push(observer.crash(victim)?);
     }
-    life.false_deaths += watch.errors.verdicts - verdicts;
-    life.took = watch.net.now().since(watch.began);
+    life.false_deaths += observer.errors.verdicts - verdicts;
+    life.took = observer.net.now().since(observer.began);
     Ok(life)
 }
 
 /// Returns the time allowed for broadcast queues to drain. A thousand members queue 16 times as
 /// much gossip about each other as can be sent in a second.
-fn calm(n: usize) -> Duration {
+fn drain_time(n: usize) -> Duration {
     Duration::from_secs(60 + n as u64 / 20)
 }
 
 /// Partitions the cluster into halves until each sees only itself, plus a minute. Returns how long
 /// it took to converge after healing.
-fn part(watch: &mut Watch) -> Result<Duration, Unfinished> {
-    let n = watch.views.len();
+fn partition(observer: &mut Observer) -> Result<Duration, Unfinished> {
+    let n = observer.views.len();
     for i in 0..n {
-        watch.net.set_side(i, u8::from(i >= n / 2));
+        observer.net.set_side(i, u8::from(i >= n / 2));
     }
-    watch.expect(|i| if i < n / 2 { n / 2 } else { n - n / 2 });
-    watch.agree("the partition")?;
-    watch.run(Duration::from_secs(60));
+    observer.expect(|i| if i < n / 2 { n / 2 } else { n - n / 2 });
+    observer.agree("the partition")?;
+    observer.run(Duration::from_secs(60));
     for i in 0..n {
-        watch.net.set_side(i, 0);
+        observer.net.set_side(i, 0);
     }
-    watch.expect(|_| n);
-    let healed = watch.net.now();
-    let agreed = watch.agree("the end of the partition")?;
+    observer.expect(|_| n);
+    let healed = observer.net.now();
+    let agreed = observer.agree("the end of the partition")?;
     // Health scores recover before anything else is measured.
-    watch.run(calm(n));
+    observer.run(drain_time(n));
     Ok(agreed.since(healed))
 }
 
@@ -302,7 +302,7 @@ fn part(watch: &mut Watch) -> Result<Duration, Unfinished> {
 ///
 /// # Errors
 /// The cluster did not form.
-pub(crate) fn err(
+pub(crate) fn count_false_positives(
     n: usize,
     seed: u64,
     lifeguard: bool,
@@ -310,14 +310,14 @@ pub(crate) fn err(
     fault: Fault,
     span: Duration,
 ) -> Result<Errors, Unfinished> {
-    let (mut watch, _) = Watch::start(n, seed, lifeguard)?;
-    watch.run(Duration::from_secs(60));
-    watch.errors = Errors::default();
+    let (mut observer, _) = Observer::start(n, seed, lifeguard)?;
+    observer.run(Duration::from_secs(60));
+    observer.errors = Errors::default();
     for i in n - faulty..n {
-        watch.is_faulty[i] = true;
-        watch.net.set_fault(i, Some(fault));
+        observer.is_faulty[i] = true;
+        observer.net.set_fault(i, Some(fault));
     }
-    watch.run(span);
-    watch.errors.took = watch.net.now().since(watch.began);
-    Ok(watch.errors)
+    observer.run(span);
+    observer.errors.took = observer.net.now().since(observer.began);
+    Ok(observer.errors)
 }

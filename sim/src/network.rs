@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::{chance::Chance, host::HostId};
+use crate::{host::HostId, rng::Chance};
 
 /// The network's decision about a packet between two hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub struct Network {
     pub names_fail: bool,
     faults: BTreeMap<FaultId, Fault>,
     count: u64,
-    chance: Chance,
+    rng: Chance,
 }
 
 impl Network {
@@ -78,7 +78,7 @@ impl Network {
             names_fail: false,
             faults: BTreeMap::new(),
             count: 0,
-            chance: Chance::new(seed, 1),
+            rng: Chance::new(seed, 1),
         }
     }
 
@@ -112,34 +112,34 @@ impl Network {
     }
 
     fn span(&mut self) -> Duration {
-        self.link.delay + self.chance.between(Duration::ZERO, self.link.jitter)
+        self.link.delay + self.rng.between(Duration::ZERO, self.link.jitter)
     }
 
     /// Returns the verdict for a packet.
     pub(crate) fn packet(&mut self, from: HostId, to: HostId) -> Verdict {
         match self.fault(from, to) {
             Some(verdict) => verdict,
-            None if self.chance.happens(self.link.loss) => Verdict::Drop,
+            None if self.rng.happens(self.link.loss) => Verdict::Drop,
             None => Verdict::Pass(self.span()),
         }
     }
 
     /// Returns the delay of a packet's duplicate, if it is duplicated.
     pub(crate) fn again(&mut self) -> Option<Duration> {
-        self.chance.happens(self.link.repeat).then(|| self.span())
+        self.rng.happens(self.link.repeat).then(|| self.span())
     }
 
     /// Returns the delay of a stream segment. `None` resets the stream.
-    pub(crate) fn piece(&mut self) -> Option<Duration> {
+    pub(crate) fn segment(&mut self) -> Option<Duration> {
         /// The retransmission delay.
         const AGAIN: Duration = Duration::from_millis(200);
-        if self.chance.happens(self.link.breaks) {
+        if self.rng.happens(self.link.breaks) {
             return None;
         }
         let mut span = self.span();
         // Retransmissions are bounded: total loss is a partition, which is a separate fault.
         for _ in 0..10 {
-            if !self.chance.happens(self.link.loss) {
+            if !self.rng.happens(self.link.loss) {
                 break;
             }
             span += AGAIN;

@@ -10,7 +10,7 @@ use campana_core::{
 };
 
 use self::attempts::Request;
-use crate::{host::HostId, mail::hand_in, schedule::Responder};
+use crate::{host::HostId, mail::submit, schedule::Responder};
 
 /// How a receiver treats requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +54,7 @@ pub struct Received {
 
 /// A receiver's reaction to a request.
 #[derive(Clone, Debug)]
-pub(crate) enum Fate {
+pub(crate) enum Reaction {
     /// This result, after a delay.
     After(Duration, Result<Answer, SendError>),
     /// No response.
@@ -66,9 +66,9 @@ pub(crate) enum Fate {
 pub struct Receivers {
     behaviours: BTreeMap<String, Behaviour>,
     /// Behaviours that apply only to the requests of one host.
-    ways: BTreeMap<(HostId, String), Behaviour>,
+    host_overrides: BTreeMap<(HostId, String), Behaviour>,
     /// Behaviours for requests whose body contains a string: receiver, string and behaviour.
-    topics: Vec<(String, String, Behaviour)>,
+    body_overrides: Vec<(String, String, Behaviour)>,
     received: BTreeMap<String, Vec<Received>>,
     /// The webhooks that respond as a schedule says, by URL.
     scripts: BTreeMap<String, Responder>,
@@ -86,15 +86,15 @@ impl Receivers {
     pub fn behave_to(&mut self, from: HostId, name: &str, behaviour: Option<Behaviour>) {
         let key = (from, name.to_owned());
         match behaviour {
-            Some(behaviour) => self.ways.insert(key, behaviour),
-            None => self.ways.remove(&key),
+            Some(behaviour) => self.host_overrides.insert(key, behaviour),
+            None => self.host_overrides.remove(&key),
         };
     }
 
     /// Overrides a receiver's behaviour for requests whose body contains `text`, from any host.
     pub fn behave_about(&mut self, name: &str, text: &str, behaviour: Behaviour) {
-        self.topics.retain(|(known, about, _)| known != name || about != text);
-        self.topics.push((name.to_owned(), text.to_owned(), behaviour));
+        self.body_overrides.retain(|(known, about, _)| known != name || about != text);
+        self.body_overrides.push((name.to_owned(), text.to_owned(), behaviour));
     }
 
     /// Returns the requests that a receiver got, in order.
@@ -107,51 +107,57 @@ impl Receivers {
         self.received.keys().map(String::as_str)
     }
 
-    pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Fate {
+    pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Reaction {
         let name = host_name(exchange.url.expose());
         let scripted = self.scripted(at, from, exchange);
         let behaviour = scripted.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
         self.requests.push(Request::new(at, from, exchange, &behaviour));
-        let (status, fate) = match behaviour {
-            Behaviour::Refuses => return Fate::After(Duration::ZERO, Err(refused())),
-            Behaviour::Hangs => (0, Fate::Nothing),
+        let (status, reaction) = match behaviour {
+            Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
+            Behaviour::Hangs => (0, Reaction::Nothing),
             Behaviour::Answers { status, headers, after } => {
-                (status, Fate::After(after, Ok(Answer { status, headers, body: Vec::new() })))
+                (status, Reaction::After(after, Ok(Answer { status, headers, body: Vec::new() })))
             }
         };
         let path = path_of(exchange.url.expose()).to_owned();
         let received = Received { at, from, path, body: exchange.body.clone(), status };
         self.received.entry(name.to_owned()).or_default().push(received);
-        fate
+        reaction
     }
 
     /// Delivers a mail to the receiver `host:port`. The status of [`Behaviour::Answers`] is used as
     /// the SMTP reply code, with any 2xx mapped to 250.
-    pub(crate) fn take_mail(&mut self, at: Instant, from: HostId, mut session: Session) -> Fate {
+    pub(crate) fn take_mail(
+        &mut self,
+        at: Instant,
+        from: HostId,
+        mut session: Session,
+    ) -> Reaction {
         let (host, port) = session.place();
         let name = format!("{host}:{port}");
-        let (status, fate, body) = match self.behaviour(from, &name, &[], 250) {
+        let (status, reaction, body) = match self.behaviour(from, &name, &[], 250) {
             Behaviour::Refuses => {
                 session.broken(&refused());
-                return Fate::After(Duration::ZERO, session.result());
+                return Reaction::After(Duration::ZERO, session.result());
             }
-            Behaviour::Hangs => (0, Fate::Nothing, Vec::new()),
+            Behaviour::Hangs => (0, Reaction::Nothing, Vec::new()),
             Behaviour::Answers { status, after, .. } => {
                 let code = if (200..300).contains(&status) { 250 } else { status };
-                let handed_in = hand_in(&mut session, code);
-                (code, Fate::After(after, handed_in.result), handed_in.content)
+                let submission = submit(&mut session, code);
+                (code, Reaction::After(after, submission.result), submission.content)
             }
         };
         let path = String::new();
         let received = Received { at, from, path, body: body.into(), status };
         self.received.entry(name).or_default().push(received);
-        fate
+        reaction
     }
 
     fn behaviour(&self, from: HostId, name: &str, body: &[u8], usual: u16) -> Behaviour {
         let holds = |text: &str| body.windows(text.len()).any(|part| part == text.as_bytes());
-        let topic = self.topics.iter().find(|(known, text, _)| known == name && holds(text));
-        let way = self.ways.get(&(from, name.to_owned()));
+        let topic =
+            self.body_overrides.iter().find(|(known, text, _)| known == name && holds(text));
+        let way = self.host_overrides.get(&(from, name.to_owned()));
         let behaviour = topic.map(|(_, _, behaviour)| behaviour).or(way);
         let behaviour = behaviour.or_else(|| self.behaviours.get(name));
         behaviour.cloned().unwrap_or(Behaviour::answers(usual))

@@ -321,7 +321,7 @@ impl Scenario {
         names
     }
 
-    /// Returns when the run ends: at [`until`](Self::until) or shortly after the last step or
+    /// Returns when the run ends: at [`Self::until()`] or shortly after the last step or
     /// expectation, whichever is later.
     pub fn end(&self, oracle: bool) -> f64 {
         let steps = self.steps.iter().map(|timed| timed.at);

@@ -12,13 +12,13 @@ use crate::{
 };
 
 /// The resend interval.
-const ROUND: Duration = Duration::from_secs(60);
+const RESEND_INTERVAL: Duration = Duration::from_secs(60);
 /// The validity period of an alert that is resent.
-const AHEAD: Duration = Duration::from_secs(240);
+const VALIDITY: Duration = Duration::from_secs(240);
 /// The validity period of an alert that is posted once.
-const FAR_AHEAD: Duration = Duration::from_secs(86_400);
+const LONG_VALIDITY: Duration = Duration::from_secs(86_400);
 /// How long a resolved alert is resent.
-const TELLS_RESOLVED: Duration = Duration::from_secs(15 * 60);
+const RESOLVED_RETENTION: Duration = Duration::from_secs(15 * 60);
 /// The resend time of a sender that never resends.
 const NEVER: Instant = Instant::from_nanos(u64::MAX);
 
@@ -44,13 +44,13 @@ impl Sender {
     /// Creates a sender that posts to the hosts with these numbers. Its resend interval starts now.
     pub fn new(fleet: &Fleet, numbers: &[usize]) -> Self {
         let hosts = numbers.iter().map(|&number| fleet.host(number)).collect();
-        let next_round = fleet.world.now() + ROUND;
-        Self { hosts, rules: Vec::new(), ahead: AHEAD, next_round }
+        let next_round = fleet.world.now() + RESEND_INTERVAL;
+        Self { hosts, rules: Vec::new(), ahead: VALIDITY, next_round }
     }
 
     /// Creates a sender that posts each change once, with `endsAt` a day ahead.
     pub fn once(fleet: &Fleet, numbers: &[usize]) -> Self {
-        Self { ahead: FAR_AHEAD, next_round: NEVER, ..Self::new(fleet, numbers) }
+        Self { ahead: LONG_VALIDITY, next_round: NEVER, ..Self::new(fleet, numbers) }
     }
 
     /// Returns the validity period of a firing post.
@@ -106,8 +106,8 @@ impl Sender {
     /// A host rejects the post.
     pub fn round(&mut self, fleet: &mut Fleet) -> Result<Vec<HostId>, String> {
         let now = fleet.world.now();
-        self.next_round = self.next_round + ROUND;
-        self.rules.retain(|rule| rule.over.is_none_or(|at| now.since(at) <= TELLS_RESOLVED));
+        self.next_round = self.next_round + RESEND_INTERVAL;
+        self.rules.retain(|rule| rule.over.is_none_or(|at| now.since(at) <= RESOLVED_RETENTION));
         let rules = self.rules.clone();
         self.post(fleet, &rules)
     }
@@ -153,13 +153,13 @@ impl Sender {
             if fleet.world.node(host).is_none() {
                 continue;
             }
-            let answer = fleet.world.request(host, "POST", "/api/v2/alerts", body.as_bytes())?;
-            match answer.status {
-                _ if fleet::has_taken_alerts(&answer) => took.push(host),
+            let response = fleet.world.request(host, "POST", "/api/v2/alerts", body.as_bytes())?;
+            match response.status {
+                _ if fleet::has_taken_alerts(&response) => took.push(host),
                 // The host is shutting down.
                 503 => {}
                 status => {
-                    let text = String::from_utf8_lossy(&answer.body);
+                    let text = String::from_utf8_lossy(&response.body);
                     return Err(format!("{host:?} answers {status}: {text}"));
                 }
             }

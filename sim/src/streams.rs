@@ -28,7 +28,7 @@ impl Side {
 
 /// A segment in transit to one side.
 #[derive(Debug)]
-pub(crate) enum Piece {
+pub(crate) enum Segment {
     Open,
     Opened,
     Data(Vec<u8>),
@@ -46,7 +46,7 @@ pub(crate) struct End {
     /// Whether the node has closed its side.
     pub(crate) has_closed: bool,
     /// The segments in transit to this side.
-    inbound: VecDeque<Piece>,
+    inbound: VecDeque<Segment>,
     /// When the last of them arrives.
     last_at: Instant,
     /// Since when a fault has blocked this side.
@@ -83,14 +83,14 @@ impl Connection {
     }
 
     /// Queues a segment for one side, after those in transit, and returns when it arrives.
-    pub(crate) fn put(&mut self, to: Side, piece: Piece, at: Instant) -> Instant {
+    pub(crate) fn put(&mut self, to: Side, segment: Segment, at: Instant) -> Instant {
         let end = self.end(to);
-        end.inbound.push_back(piece);
+        end.inbound.push_back(segment);
         end.last_at = end.last_at.max(at);
         end.last_at
     }
 
-    pub(crate) fn take(&mut self, to: Side) -> Option<Piece> {
+    pub(crate) fn take(&mut self, to: Side) -> Option<Segment> {
         self.end(to).inbound.pop_front()
     }
 }

@@ -9,7 +9,7 @@
 mod causes;
 mod check;
 mod faults;
-mod heard;
+mod member;
 mod mix;
 mod prometheus;
 mod record;

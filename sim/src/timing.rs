@@ -40,28 +40,31 @@ pub struct Settings {
 
 /// A sender's position in the cluster, and the load and latency of its integration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Stand {
+pub struct Placement {
     /// The member's position among the live members, from 0. `None` without peers, when there is no
     /// peer wait.
     pub position: Option<u32>,
     /// The number of groups that notify the integration.
     pub groups: u64,
     /// The receiver's response time.
-    pub answer: Duration,
+    pub response_time: Duration,
 }
 
 impl Settings {
     /// Returns the maximum latency from an alert's arrival to its delivery, at a member that has
     /// not just started.
-    pub fn bound(&self, stand: &Stand) -> Duration {
+    pub fn bound(&self, placement: &Placement) -> Duration {
         let tick = self.group_wait.max(self.group_interval);
-        tick + self.flush_max(stand) + self.turns(stand) + queue(stand) + stand.answer
+        tick + self.flush_max(placement)
+            + self.peer_wait(placement)
+            + queue(placement)
+            + placement.response_time
     }
 
     /// Returns the deadline of an alert that reached a member at `reached`. The member started at
     /// `started`.
-    pub fn deadline(&self, stand: &Stand, started: Instant, reached: Instant) -> Instant {
-        reached.max(started + self.start_max()) + self.bound(stand) + SLACK
+    pub fn deadline(&self, placement: &Placement, started: Instant, reached: Instant) -> Instant {
+        reached.max(started + self.start_max()) + self.bound(placement) + SLACK
     }
 
     /// Returns the longest wait after a start.
@@ -72,14 +75,14 @@ impl Settings {
 
     /// Returns the maximum duration of a flush. Anything undelivered by then is left to the next
     /// flush.
-    pub fn flush_max(&self, stand: &Stand) -> Duration {
-        self.group_interval.max(FLUSH_TIMEOUT_MIN) + self.turns(stand)
+    pub fn flush_max(&self, placement: &Placement) -> Duration {
+        self.group_interval.max(FLUSH_TIMEOUT_MIN) + self.peer_wait(placement)
     }
 
     /// Returns how long a member waits for the peers before it and then for objections: one peer
     /// timeout per position, plus one for itself.
-    pub fn turns(&self, stand: &Stand) -> Duration {
-        match stand.position {
+    pub fn peer_wait(&self, placement: &Placement) -> Duration {
+        match placement.position {
             Some(position) => self.peer_timeout * (position + 1),
             None => Duration::ZERO,
         }
@@ -87,9 +90,9 @@ impl Settings {
 }
 
 /// Returns the maximum wait for one of the integration's concurrency slots.
-pub fn queue(stand: &Stand) -> Duration {
-    let rounds = stand.groups.div_ceil(SLOTS as u64);
-    stand.answer * u32::try_from(rounds).unwrap_or(u32::MAX)
+pub fn queue(placement: &Placement) -> Duration {
+    let rounds = placement.groups.div_ceil(SLOTS as u64);
+    placement.response_time * u32::try_from(rounds).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
@@ -111,36 +114,37 @@ mod tests {
 
     #[test]
     fn a_member_alone_waits_for_nobody() {
-        let stand = Stand { position: None, groups: 1, answer: seconds(0) };
-        assert_eq!(DEFAULTS.bound(&stand), seconds(300 + 300));
+        let placement = Placement { position: None, groups: 1, response_time: seconds(0) };
+        assert_eq!(DEFAULTS.bound(&placement), seconds(300 + 300));
         let quick = Settings { group_interval: seconds(1), ..DEFAULTS };
         // A flush lasts ten seconds at least.
-        assert_eq!(quick.bound(&stand), seconds(30 + 10));
+        assert_eq!(quick.bound(&placement), seconds(30 + 10));
     }
 
     #[test]
     fn each_position_has_its_timeout_twice() {
-        let stand = |position| Stand { position: Some(position), groups: 1, answer: seconds(0) };
-        assert_eq!(DEFAULTS.bound(&stand(0)), seconds(600 + 2 * 15));
-        assert_eq!(DEFAULTS.bound(&stand(2)), seconds(600 + 2 * 45));
+        let placement =
+            |position| Placement { position: Some(position), groups: 1, response_time: seconds(0) };
+        assert_eq!(DEFAULTS.bound(&placement(0)), seconds(600 + 2 * 15));
+        assert_eq!(DEFAULTS.bound(&placement(2)), seconds(600 + 2 * 45));
     }
 
     #[test]
-    fn every_64_groups_wait_for_one_answer() {
-        let stand = |groups| Stand { position: None, groups, answer: seconds(2) };
-        assert_eq!(DEFAULTS.bound(&stand(1)), seconds(600 + 2 + 2));
-        assert_eq!(DEFAULTS.bound(&stand(64)), seconds(600 + 2 + 2));
-        assert_eq!(DEFAULTS.bound(&stand(65)), seconds(600 + 4 + 2));
-        assert_eq!(DEFAULTS.bound(&stand(300)), seconds(600 + 10 + 2));
+    fn every_64_groups_add_one_response_time() {
+        let placement = |groups| Placement { position: None, groups, response_time: seconds(2) };
+        assert_eq!(DEFAULTS.bound(&placement(1)), seconds(600 + 2 + 2));
+        assert_eq!(DEFAULTS.bound(&placement(64)), seconds(600 + 2 + 2));
+        assert_eq!(DEFAULTS.bound(&placement(65)), seconds(600 + 4 + 2));
+        assert_eq!(DEFAULTS.bound(&placement(300)), seconds(600 + 10 + 2));
     }
 
     #[test]
     fn only_a_start_that_is_not_over_counts() {
         let at = |seconds: u64| Instant::from_nanos(seconds * 1_000_000_000);
-        let stand = Stand { position: Some(0), groups: 1, answer: seconds(0) };
+        let placement = Placement { position: Some(0), groups: 1, response_time: seconds(0) };
         let wait = |settings: Settings, reached| {
-            let by = settings.deadline(&stand, at(1000), at(reached));
-            by.since(at(1000) + settings.bound(&stand) + SLACK).as_secs()
+            let by = settings.deadline(&placement, at(1000), at(reached));
+            by.since(at(1000) + settings.bound(&placement) + SLACK).as_secs()
         };
         assert_eq!(wait(Settings { settle_timeout: seconds(0), ..DEFAULTS }, 1002), 15);
         assert_eq!(wait(DEFAULTS, 1002), 60);

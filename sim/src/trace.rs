@@ -34,7 +34,7 @@ impl Trace {
     pub fn note(&mut self, at: Instant, what: fmt::Arguments<'_>) {
         self.count += 1;
         self.hash.update(&at.as_nanos().to_le_bytes());
-        fmt::write(&mut Feed(&mut self.hash), what).expect("a hash takes everything");
+        fmt::write(&mut Feed(&mut self.hash), what).expect("writing to a hash cannot fail");
         if let Some(lines) = &mut self.lines {
             lines.push((at, what.to_string()));
         }

@@ -79,13 +79,13 @@ pub struct Accepted {
 struct Senders(Vec<(Value, Option<f64>)>);
 
 impl Senders {
-    fn new(chance: &mut Chance) -> Self {
+    fn new(rng: &mut Chance) -> Self {
         let labels = (0..9).map(|n| {
             json!({
                 "alertname": format!("A{}", n / 3),
                 "instance": format!("i{}", n % 3),
-                "team": chance.pick(&["db", "web"]),
-                "severity": chance.pick(&["high", "low", "low", "other"]),
+                "team": rng.pick(&["db", "web"]),
+                "severity": rng.pick(&["high", "low", "low", "other"]),
             })
         });
         Self(labels.map(|labels| (labels, None)).collect())
@@ -109,8 +109,8 @@ impl Senders {
 impl Workload {
     /// Generates the workload of a seed.
     pub fn new(seed: u64, faults: Faults) -> Self {
-        let chance = &mut Chance::new(seed, 0);
-        let setup = Setup::new(chance);
+        let rng = &mut Chance::new(seed, 0);
+        let setup = Setup::new(rng);
         let flags = [
             "--no-dispatch.flush-on-unmute",
             "--dispatch.warm-up=50s",
@@ -120,10 +120,10 @@ impl Workload {
             "--alerts.gc-interval=45s",
             "--alerts.per-alertname-limit=2",
         ];
-        let flags = flags.into_iter().filter(|_| faults.flags && chance.happens(0.25));
+        let flags = flags.into_iter().filter(|_| faults.flags && rng.happens(0.25));
         let flags: Vec<String> = flags.map(String::from).collect();
-        let gossips = faults.flags && chance.happens(0.15);
-        let mut events = events(chance, &setup, faults);
+        let gossips = faults.flags && rng.happens(0.15);
+        let mut events = events(rng, &setup, faults);
         if flags.iter().any(|flag| flag.starts_with("--data.retention")) {
             // A host would report a silence that was collected before a restart as lost data.
             events.retain(|(_, event)| !matches!(event, Event::Silence(..)));
@@ -188,14 +188,14 @@ impl Workload {
     }
 }
 
-fn events(chance: &mut Chance, setup: &Setup, faults: Faults) -> Vec<(f64, Event)> {
-    let (mut senders, mut setup) = (Senders::new(chance), setup.clone());
+fn events(rng: &mut Chance, setup: &Setup, faults: Faults) -> Vec<(f64, Event)> {
+    let (mut senders, mut setup) = (Senders::new(rng), setup.clone());
     let (mut events, mut now) = (Vec::new(), 0.0);
-    for _ in 0..10 + chance.below(50) {
-        now += 0.01 + chance.unit() * *chance.pick(&[2.0, 20.0, 90.0]);
-        let index = chance.below(9) as usize;
-        let downtime = 0.5 + chance.unit() * *chance.pick(&[20.0, 400.0]);
-        let (down, up) = match chance.below(26) {
+    for _ in 0..10 + rng.below(50) {
+        now += 0.01 + rng.unit() * *rng.pick(&[2.0, 20.0, 90.0]);
+        let index = rng.below(9) as usize;
+        let downtime = 0.5 + rng.unit() * *rng.pick(&[20.0, 400.0]);
+        let (down, up) = match rng.below(26) {
             0 if faults.restarts => (Event::Stop, Event::Start),
             1 | 2 if faults.crashes => (Event::Kill, Event::Start),
             3 if faults.crashes => (Event::Pause, Event::Resume),
@@ -203,34 +203,32 @@ fn events(chance: &mut Chance, setup: &Setup, faults: Faults) -> Vec<(f64, Event
                 events.push((
                     now,
                     match kind {
-                        4 | 5 if faults.reloads => Event::Reload(setup.change(chance)),
-                        6 | 7 if faults.outages => {
-                            Event::Respond(*chance.pick(&[200, 200, 400, 503]))
-                        }
+                        4 | 5 if faults.reloads => Event::Reload(setup.change(rng)),
+                        6 | 7 if faults.outages => Event::Respond(*rng.pick(&[200, 200, 400, 503])),
                         8 | 9 => {
-                            let name = *chance.pick(&["alertname", "instance"]);
+                            let name = *rng.pick(&["alertname", "instance"]);
                             let value =
                                 senders.0[index].0[name].as_str().unwrap_or_default().to_owned();
-                            Event::Silence(name, value, 20.0 + chance.unit() * 600.0)
+                            Event::Silence(name, value, 20.0 + rng.unit() * 600.0)
                         }
                         10 => Event::ExpireSilences,
                         11..=14 => senders.post(index, now, 0.0, 0.0),
                         _ => {
-                            let validity = *chance.pick(&[60.0, 240.0, 240.0, 1e5]);
-                            senders.post(index, now, validity, *chance.pick(&[0.0, 0.0, 100.0]))
+                            let validity = *rng.pick(&[60.0, 240.0, 240.0, 1e5]);
+                            senders.post(index, now, validity, *rng.pick(&[0.0, 0.0, 100.0]))
                         }
                     },
                 ));
                 continue;
             }
         };
-        let reloads = matches!(up, Event::Start) && faults.reloads && chance.happens(0.3);
+        let reloads = matches!(up, Event::Start) && faults.reloads && rng.happens(0.3);
         events.push((now, down));
         now += downtime;
-        events.extend(reloads.then(|| (now, Event::Reload(setup.change(chance)))));
+        events.extend(reloads.then(|| (now, Event::Reload(setup.change(rng)))));
         events.push((now, up));
     }
-    now += 100.0 + chance.unit() * 300.0;
+    now += 100.0 + rng.unit() * 300.0;
     events.push((now, Event::Respond(200)));
     for index in 0..senders.0.len() {
         if senders.0[index].1.is_some() {

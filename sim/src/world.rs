@@ -18,11 +18,11 @@ use campana_core::{
 };
 
 use crate::{
-    chance::Chance,
     heap::Heap,
-    host::{Asked, Host, HostId, HostSpec},
+    host::{Host, HostId, HostOutput, HostSpec},
     network::Network,
-    receivers::{Fate, Receivers},
+    receivers::{Reaction, Receivers},
+    rng::Chance,
     streams::{Side as StreamSide, Streams},
     trace::Trace,
 };
@@ -32,14 +32,14 @@ pub(crate) const START: Instant = Instant::from_nanos(1_000_000_000_000);
 /// The number of rounds without the clock advancing after which a run counts as stuck.
 const ROUNDS_MAX: u32 = 100_000;
 /// The timeout for an API call or a shutdown.
-const CALL_PATIENCE: Duration = Duration::from_secs(60);
+const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A simulation: hosts, receivers, the network and the event queue.
 #[derive(Debug)]
 pub struct World {
     now: Instant,
     seed: u64,
-    heap: Heap<Thing>,
+    heap: Heap<Scheduled>,
     hosts: Vec<Host>,
     /// The network; change it at any time.
     pub network: Network,
@@ -57,7 +57,7 @@ enum Sent {
 
 /// A scheduled event.
 #[derive(Debug)]
-enum Thing {
+enum Scheduled {
     /// A request reaches its receiver.
     Arrives { host: HostId, run: u32, id: SendId, sent: Sent },
     /// A node gets an input.
@@ -67,7 +67,7 @@ enum Thing {
     /// A packet arrives.
     Packet { from: HostId, to: HostId, bytes: Vec<u8> },
     /// A stream segment arrives.
-    Piece { number: u64, to: StreamSide },
+    Segment { number: u64, to: StreamSide },
     /// An append to a file completes.
     Syncs { host: HostId, run: u32, append: Append, result: Result<(), String> },
     /// A save of a file completes.
@@ -126,8 +126,8 @@ impl World {
     /// Cuts a host's power: the process dies, and unsynced writes may be lost.
     pub fn cut_power(&mut self, id: HostId) {
         self.kill(id);
-        let mut chance = Chance::new(self.seed ^ self.now.as_nanos(), 9);
-        self.host_mut(id).disk.lose_power(&mut chance);
+        let mut rng = Chance::new(self.seed ^ self.now.as_nanos(), 9);
+        self.host_mut(id).disk.lose_power(&mut rng);
     }
 
     /// Shuts a host's process down gracefully, and waits until it has exited.
@@ -136,7 +136,7 @@ impl World {
     /// The process does not exit in time.
     pub fn stop(&mut self, id: HostId) -> Result<(), String> {
         self.put(id, Input::Shutdown);
-        let until = self.now + CALL_PATIENCE;
+        let until = self.now + CALL_TIMEOUT;
         while self.host(id).node.is_some() {
             if !self.step(until) {
                 return Err(format!("it does not end: {}", self.pending(id)));
@@ -338,8 +338,8 @@ impl World {
     fn settle(&mut self) {
         for _ in 0..ROUNDS_MAX {
             let mut dirty = BTreeSet::new();
-            while let Some(thing) = self.heap.pop_due(self.now) {
-                dirty.extend(self.happen(thing));
+            while let Some(scheduled) = self.heap.pop_due(self.now) {
+                dirty.extend(self.dispatch(scheduled));
             }
             if dirty.is_empty() {
                 return;
@@ -354,35 +354,35 @@ impl World {
     }
 
     /// Processes one event, and returns the host whose node needs a turn.
-    fn happen(&mut self, thing: Thing) -> Option<HostId> {
+    fn dispatch(&mut self, scheduled: Scheduled) -> Option<HostId> {
         let now = self.now;
-        let (host, run) = match thing {
+        let (host, run) = match scheduled {
             // The request was already sent, so it arrives even if its sender has died since.
-            Thing::Arrives { host, run, id, sent } => {
+            Scheduled::Arrives { host, run, id, sent } => {
                 self.arrive(host, run, id, sent);
                 return None;
             }
-            Thing::Held { from, to, bytes } => {
+            Scheduled::Held { from, to, bytes } => {
                 self.carry_packet(from, to, bytes);
                 return None;
             }
-            Thing::Packet { from, to, bytes } => return self.packet_arrives(from, to, bytes),
-            Thing::Piece { number, to } => return self.piece_arrives(number, to),
-            Thing::Input { host, run, .. }
-            | Thing::Saves { host, run, .. }
-            | Thing::Syncs { host, run, .. }
-            | Thing::Wakes { host, run } => (host, run),
+            Scheduled::Packet { from, to, bytes } => return self.packet_arrives(from, to, bytes),
+            Scheduled::Segment { number, to } => return self.segment_arrives(number, to),
+            Scheduled::Input { host, run, .. }
+            | Scheduled::Saves { host, run, .. }
+            | Scheduled::Syncs { host, run, .. }
+            | Scheduled::Wakes { host, run } => (host, run),
         };
         let it = self.host_mut(host);
         if it.run != run || it.node.is_none() {
             return None;
         }
-        match thing {
-            Thing::Arrives { .. }
-            | Thing::Held { .. }
-            | Thing::Packet { .. }
-            | Thing::Piece { .. } => None,
-            Thing::Input { input, .. } => {
+        match scheduled {
+            Scheduled::Arrives { .. }
+            | Scheduled::Held { .. }
+            | Scheduled::Packet { .. }
+            | Scheduled::Segment { .. } => None,
+            Scheduled::Input { input, .. } => {
                 if let Input::Sent(id, _) = &*input
                     && !it.sends.remove(id)
                 {
@@ -391,7 +391,7 @@ impl World {
                 it.inbox.push_back(*input);
                 Some(host)
             }
-            Thing::Saves { save, .. } => {
+            Scheduled::Saves { save, .. } => {
                 let Output::Save(id, name, content) = *save else {
                     unreachable!("only saves are put here");
                 };
@@ -399,7 +399,7 @@ impl World {
                 it.inbox.push_back(Input::Saved(id, result));
                 Some(host)
             }
-            Thing::Syncs { append, result, .. } => {
+            Scheduled::Syncs { append, result, .. } => {
                 if append.sync && result.is_ok() {
                     let end = append.offset + append.bytes.len() as u64;
                     it.disk.sync(&append.file, end);
@@ -408,7 +408,7 @@ impl World {
                 it.inbox.push_back(Input::Appended(append.id, result));
                 Some(host)
             }
-            Thing::Wakes { .. } => {
+            Scheduled::Wakes { .. } => {
                 if it.armed_at.is_some_and(|at| at <= now) {
                     it.armed_at = None;
                 }
@@ -418,7 +418,7 @@ impl World {
     }
 
     fn arrive(&mut self, host: HostId, run: u32, id: SendId, sent: Sent) {
-        let fate = match sent {
+        let reaction = match sent {
             Sent::Request(exchange) => {
                 self.trace.note(self.now, format_args!("{host:?} tells {:?}", exchange.method));
                 self.trace.note_bytes(&exchange.body);
@@ -430,10 +430,10 @@ impl World {
                 self.receivers.take_mail(self.now, host, *session)
             }
         };
-        if let Fate::After(wait, result) = fate {
+        if let Reaction::After(wait, result) = reaction {
             let at = self.now + wait + self.network.delay;
             let input = Box::new(Input::Sent(id, result));
-            self.heap.push(at, Thing::Input { host, run, input });
+            self.heap.push(at, Scheduled::Input { host, run, input });
         }
     }
 
@@ -442,9 +442,9 @@ impl World {
             return;
         }
         let now = self.now;
-        let asked = self.host_mut(id).turn(now);
-        for asked in asked {
-            self.carry_out(id, asked);
+        let outputs = self.host_mut(id).turn(now);
+        for host_output in outputs {
+            self.execute(id, host_output);
         }
         let host = self.host_mut(id);
         let run = host.run;
@@ -452,7 +452,7 @@ impl World {
             && host.armed_at != Some(at)
         {
             host.armed_at = Some(at);
-            self.heap.push(at, Thing::Wakes { host: id, run });
+            self.heap.push(at, Scheduled::Wakes { host: id, run });
         }
     }
 
@@ -464,11 +464,11 @@ impl World {
         let result = disk.append(&append.file, append.offset, &append.bytes);
         // A write is faster than a sync, and may complete before a sync that began earlier.
         let at = if append.sync { file_at } else { self.now + file_at.since(self.now) / 4 };
-        self.heap.push(at, Thing::Syncs { host, run, append, result });
+        self.heap.push(at, Scheduled::Syncs { host, run, append, result });
     }
 
     /// Completes outputs whose I/O is not simulated in detail: gRPC calls and recorded files.
-    fn take_lightly(&mut self, host: HostId, run: u32, output: &Output, at: Instant) {
+    fn complete_stubbed(&mut self, host: HostId, run: u32, output: &Output, at: Instant) {
         let input = match output {
             Output::Grpc(send, ..) => Input::Sent(*send, Ok(Default::default())),
             Output::Record(record, path, bytes) => {
@@ -477,14 +477,14 @@ impl World {
             }
             _ => return,
         };
-        self.heap.push(at, Thing::Input { host, run, input: Box::new(input) });
+        self.heap.push(at, Scheduled::Input { host, run, input: Box::new(input) });
     }
 
-    fn carry_out(&mut self, id: HostId, asked: Asked) {
-        let Asked { output, run } = asked;
+    fn execute(&mut self, id: HostId, host_output: HostOutput) {
+        let HostOutput { output, run } = host_output;
         let now = self.now;
         let file_at = now + self.host(id).disk_delay();
-        let answer = |input| Thing::Input { host: id, run, input: Box::new(input) };
+        let input_event = |input| Scheduled::Input { host: id, run, input: Box::new(input) };
         match output {
             Output::Append(append) => self.append(id, run, append, file_at),
             Output::Remove(name) => {
@@ -503,7 +503,7 @@ impl World {
                 let host = self.host_mut(id);
                 let wall = host.now(now).wall;
                 if let Some(node) = &host.node {
-                    host.confirmed.told(node, &event);
+                    host.confirmed.observe(node, &event);
                 }
                 host.log.push((wall, event));
             }
@@ -511,12 +511,12 @@ impl World {
                 let globs = &needs.globs;
                 self.trace.note(now, format_args!("{id:?} reads {globs:?}"));
                 let files = self.host(id).disk.glob(globs);
-                self.heap.push(file_at, answer(Input::Globbed(read, files)));
+                self.heap.push(file_at, input_event(Input::Globbed(read, files)));
             }
             Output::Read(read, path) => {
                 self.trace.note(now, format_args!("{id:?} reads {path}"));
                 let content = self.host(id).disk.read(&path);
-                self.heap.push(file_at, answer(Input::Read(read, content)));
+                self.heap.push(file_at, input_event(Input::Read(read, content)));
             }
             Output::Reply(call, reply) => {
                 self.trace.note(now, format_args!("{id:?} replies {reply:?}"));
@@ -527,20 +527,20 @@ impl World {
                 self.trace.note(now, format_args!("{id:?} saves {name}"));
                 self.trace.note_bytes(&content);
                 let save = Box::new(Output::Save(save, name, content));
-                self.heap.push(file_at, Thing::Saves { host: id, run, save });
+                self.heap.push(file_at, Scheduled::Saves { host: id, run, save });
             }
             Output::Mail(send, session, deadline) => {
-                let given_up = self.host(id).clock.world_at(deadline);
-                self.send(id, run, send, Sent::Mail(session), given_up);
+                let timeout_at = self.host(id).clock.world_at(deadline);
+                self.send(id, run, send, Sent::Mail(session), timeout_at);
             }
             Output::Send(send, exchange, deadline) => {
                 let own = exchange.timeout.map(|timeout| now + timeout);
                 let deadline = self.host(id).clock.world_at(deadline);
-                let given_up = own.map_or(deadline, |own| deadline.min(own));
-                self.send(id, run, send, Sent::Request(exchange), given_up);
+                let timeout_at = own.map_or(deadline, |own| deadline.min(own));
+                self.send(id, run, send, Sent::Request(exchange), timeout_at);
             }
             Output::Grpc(..) | Output::Record(..) | Output::Trace(_) => {
-                self.take_lightly(id, run, &output, file_at);
+                self.complete_stubbed(id, run, &output, file_at);
             }
             Output::Stopped => {
                 self.trace.note(now, format_args!("{id:?} has stopped"));
@@ -549,32 +549,32 @@ impl World {
             }
             Output::Work(work, job) => {
                 let done = self.host(id).work(job);
-                self.heap.push(now, answer(Input::Worked(work, done)));
+                self.heap.push(now, input_event(Input::Worked(work, done)));
             }
         }
     }
 
-    fn send(&mut self, host: HostId, run: u32, id: SendId, sent: Sent, given_up: Instant) {
+    fn send(&mut self, host: HostId, run: u32, id: SendId, sent: Sent, timeout_at: Instant) {
         let now = self.now;
         let error = SendError {
             kind: SendErrorKind::Timeout,
             message: "context deadline exceeded".to_owned(),
         };
         self.host_mut(host).sends.insert(id);
-        self.heap.push(now + self.network.delay, Thing::Arrives { host, run, id, sent });
+        self.heap.push(now + self.network.delay, Scheduled::Arrives { host, run, id, sent });
         let input = Box::new(Input::Sent(id, Err(error)));
-        self.heap.push(given_up.max(now), Thing::Input { host, run, input });
+        self.heap.push(timeout_at.max(now), Scheduled::Input { host, run, input });
     }
 
     /// Queues an input and processes it immediately.
     fn put(&mut self, id: HostId, input: Input) {
         let run = self.host(id).run;
-        self.heap.push(self.now, Thing::Input { host: id, run, input: Box::new(input) });
+        self.heap.push(self.now, Scheduled::Input { host: id, run, input: Box::new(input) });
         self.settle();
     }
 
     fn wait_reply(&mut self, id: HostId, call: CallId) -> Result<Reply, String> {
-        let until = self.now + CALL_PATIENCE;
+        let until = self.now + CALL_TIMEOUT;
         loop {
             if let Some(reply) = self.host_mut(id).replies.remove(&call) {
                 return Ok(reply);

@@ -12,7 +12,7 @@ fn fleet(count: u32) -> Fleet {
     Fleet::new(1, count, &config("5s", "30s", "4h")).expect("it settles")
 }
 
-fn told(fleet: &Fleet) -> Vec<(u32, &'static str)> {
+fn delivered(fleet: &Fleet) -> Vec<(u32, &'static str)> {
     let short = |notice: &Notice| {
         let status = if notice.firing.is_empty() { "resolved" } else { "firing" };
         (notice.from.0, status)
@@ -25,7 +25,7 @@ fn three_nodes_deduplicate() {
     let mut fleet = fleet(3);
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(120.0);
-    assert_eq!(told(&fleet), [(0, "firing")]);
+    assert_eq!(delivered(&fleet), [(0, "firing")]);
     fleet.compare().expect("the same log everywhere");
     assert_eq!(fleet.world.errors(), [] as [&str; 0]);
 }
@@ -36,12 +36,12 @@ fn when_the_sender_dies_the_next_one_sends() {
     fleet.world.receivers_mut().behave(PAGER, Behaviour::Hangs);
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(6.0);
-    assert_eq!(fleet.world.receivers().received(PAGER).len(), 1, "the first one is at it");
+    assert_eq!(fleet.world.receivers().received(PAGER).len(), 1, "the first member is sending");
     let first = fleet.host(0);
     fleet.world.kill(first);
     fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
     fleet.run(60.0);
-    assert_eq!(told(&fleet), [(1, "firing")]);
+    assert_eq!(delivered(&fleet), [(1, "firing")]);
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn both_sides_of_a_partition_send_and_agree_afterwards() {
     fleet.run(20.0);
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(60.0);
-    assert_eq!(told(&fleet), [(0, "firing"), (1, "firing")]);
+    assert_eq!(delivered(&fleet), [(0, "firing"), (1, "firing")]);
     let silence = fleet.silence(0, "Other", 7200.0).expect("made");
     fleet.run(30.0);
     assert!(!fleet.has_silence(1, &silence));
@@ -60,13 +60,13 @@ fn both_sides_of_a_partition_send_and_agree_afterwards() {
     fleet.run(90.0);
     fleet.compare().expect("the same everywhere");
     assert!(fleet.has_silence(1, &silence));
-    assert_eq!(told(&fleet).len(), 2, "nobody repeats");
+    assert_eq!(delivered(&fleet).len(), 2, "nobody repeats");
 }
 
 /// Alertmanager issues 1005 and 4008: a node whose peer wait ends after another one sent the
 /// resolution must not send the alert as firing again.
 #[test]
-fn an_end_between_two_flushes_is_not_contradicted() {
+fn a_resolution_between_two_flushes_is_not_contradicted() {
     for after in [0.0, 3.0, 7.0, 14.0, 20.0, 29.0] {
         let mut fleet = fleet(3);
         fleet.post_all("Down", "a", None).expect("posted");
@@ -77,7 +77,7 @@ fn an_end_between_two_flushes_is_not_contradicted() {
             fleet.run(4.0);
         }
         fleet.run(180.0);
-        assert_eq!(told(&fleet), [(0, "firing"), (0, "resolved")], "after {after}");
+        assert_eq!(delivered(&fleet), [(0, "firing"), (0, "resolved")], "after {after}");
     }
 }
 
@@ -90,7 +90,7 @@ fn an_alert_that_joins_a_group_waits_for_the_next_tick() {
     fleet.post_all("Down", "b", None).expect("posted");
     fleet.run(120.0);
     let notices = fleet.notices(PAGER);
-    assert_eq!(told(&fleet), [(0, "firing"), (0, "firing")]);
+    assert_eq!(delivered(&fleet), [(0, "firing"), (0, "firing")]);
     let span = notices[1].at.since(notices[0].at);
     assert_eq!(span, Duration::from_secs(30));
 }
@@ -105,25 +105,25 @@ fn after_an_outage_of_the_receiver_one_node_delivers() {
         fleet.run(65.0);
         fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
         fleet.run(200.0);
-        assert_eq!(told(&fleet).len(), 1, "{behaviour:?}: {:?}", told(&fleet));
+        assert_eq!(delivered(&fleet).len(), 1, "{behaviour:?}: {:?}", delivered(&fleet));
     }
 }
 
 /// A member that cannot reach the receiver must not keep the others from sending.
 #[test]
 fn one_node_that_reaches_the_receiver_is_enough() {
-    for (way, interval) in
+    for (behaviour, interval) in
         [(Behaviour::Refuses, "5m"), (Behaviour::answers(503), "30s"), (Behaviour::Hangs, "1m")]
     {
         for only in 0..3 {
             let mut fleet = Fleet::new(1, 3, &config("5s", interval, "4h")).expect("it settles");
             for other in (0..3).filter(|other| *other != only) {
                 let host = fleet.host(other);
-                fleet.world.receivers_mut().behave_to(host, PAGER, Some(way.clone()));
+                fleet.world.receivers_mut().behave_to(host, PAGER, Some(behaviour.clone()));
             }
             fleet.post_all("Down", "a", None).expect("posted");
             fleet.run(240.0);
-            assert_eq!(told(&fleet), [(only as u32, "firing")], "{way:?}");
+            assert_eq!(delivered(&fleet), [(only as u32, "firing")], "{behaviour:?}");
         }
     }
 }
@@ -140,12 +140,12 @@ fn a_silence_reaches_everybody_within_two_ticks() {
     }
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(120.0);
-    assert_eq!(told(&fleet), []);
+    assert_eq!(delivered(&fleet), []);
 }
 
 /// An alert that was muted during the peer wait was not sent, and must not be logged as notified.
 #[test]
-fn an_end_that_is_muted_during_the_wait_is_not_logged_as_told() {
+fn a_resolution_muted_during_the_peer_wait_is_not_logged_as_notified() {
     let mut fleet = fleet(3);
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(20.0);
@@ -158,15 +158,15 @@ fn an_end_that_is_muted_during_the_wait_is_not_logged_as_told() {
     fleet.run(2.0);
     fleet.silence(1, "Down", 100.0).expect("made");
     fleet.run(60.0);
-    assert_eq!(told(&fleet), [(0, "firing")]);
+    assert_eq!(delivered(&fleet), [(0, "firing")]);
     let node = fleet.world.node(fleet.host(1)).expect("it runs");
     let (_, entry) = node.nflog().iter().next().expect("an entry");
-    let believed = entry.firing.len() + belief::unsure(entry).len();
-    assert_eq!((believed, entry.resolved.len()), (1, 0), "the receiver knows of no end");
+    let notified = entry.firing.len() + belief::unsure(entry).len();
+    assert_eq!((notified, entry.resolved.len()), (1, 0), "the receiver got no resolution");
 }
 
 #[test]
-fn a_storm_of_groups_is_told_once() {
+fn a_storm_of_groups_is_notified_once() {
     let groups = if cfg!(debug_assertions) { 1000 } else { 5000 };
     let mut fleet = fleet(3);
     for group in 0..groups {
@@ -181,9 +181,9 @@ fn a_storm_of_groups_is_told_once() {
         late.extend((0..3).filter(|&other| !fleet.has_silence(other, &silence)));
     }
     fleet.run(60.0);
-    let told = told(&fleet);
-    assert_eq!((told.len(), late.len()), (groups, 0), "notifications and late silences");
-    assert!(told.iter().all(|(from, _)| *from == 0));
+    let delivered = delivered(&fleet);
+    assert_eq!((delivered.len(), late.len()), (groups, 0), "notifications and late silences");
+    assert!(delivered.iter().all(|(from, _)| *from == 0));
     fleet.compare().expect("the same log everywhere");
 }
 
@@ -199,7 +199,7 @@ fn a_node_that_starts_again_repeats_nothing() {
     fleet.run(5.0);
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(180.0);
-    assert_eq!(told(&fleet), [(0, "firing")]);
+    assert_eq!(delivered(&fleet), [(0, "firing")]);
 }
 
 #[test]
@@ -250,10 +250,10 @@ fn a_fast_clock_freezes_no_entry() {
         {
             fleet.post_all("Down", "a", rest).expect("posted");
             fleet.run(150.0);
-            let last = told(&fleet).last().map(|(_, status)| *status);
-            assert_eq!(last, Some(status), "{:?}", told(&fleet));
+            let last = delivered(&fleet).last().map(|(_, status)| *status);
+            assert_eq!(last, Some(status), "{:?}", delivered(&fleet));
         }
-        assert_eq!(told(&fleet).len(), 4, "each once: {:?}", told(&fleet));
+        assert_eq!(delivered(&fleet).len(), 4, "each once: {:?}", delivered(&fleet));
         // The fast clock also does not keep another host from expiring its silence.
         fleet.expire(2, &silence).expect("ended");
         fleet.run(1.0);
@@ -263,25 +263,25 @@ fn a_fast_clock_freezes_no_entry() {
         fleet.settle(3, Duration::from_secs(120)).expect("they settle");
         fleet.run(90.0);
         fleet.compare().expect("the same everywhere");
-        assert_eq!(told(&fleet).len(), 4, "{:?}", told(&fleet));
+        assert_eq!(delivered(&fleet).len(), 4, "{:?}", delivered(&fleet));
     }
 }
 
 /// A cluster of three is partitioned into one and two. Both sides notify, and their state converges
 /// after healing.
 #[test]
-fn a_cluster_cut_two_to_one_tells_twice_and_heals() {
+fn a_cluster_partitioned_two_to_one_notifies_twice_and_heals() {
     for alone in 0..3 {
         let mut fleet = fleet(3);
         fleet.post_all("Whole", "a", None).expect("posted");
         fleet.run(20.0);
-        assert_eq!(told(&fleet), [(0, "firing")]);
+        assert_eq!(delivered(&fleet), [(0, "firing")]);
         fleet.cut(&[alone]);
         fleet.run(20.0);
         fleet.post_all("Cut", "a", None).expect("posted");
         fleet.run(60.0);
         let other = u32::from(alone == 0);
-        let mut senders: Vec<u32> = told(&fleet)[1..].iter().map(|(from, _)| *from).collect();
+        let mut senders: Vec<u32> = delivered(&fleet)[1..].iter().map(|(from, _)| *from).collect();
         senders.sort_unstable();
         let mut expected = [alone as u32, other];
         expected.sort_unstable();
@@ -296,10 +296,10 @@ fn a_cluster_cut_two_to_one_tells_twice_and_heals() {
             let silence = silence.expect("made");
             assert!((0..3).all(|n| fleet.has_silence(n, &silence)));
         }
-        assert_eq!(told(&fleet).len(), 3, "nobody repeats");
+        assert_eq!(delivered(&fleet).len(), 3, "nobody repeats");
         fleet.post_all("Cut", "a", Some(-1.0)).expect("posted");
         fleet.run(90.0);
-        assert_eq!(told(&fleet)[3..], [(0, "resolved")], "and the end is told once");
+        assert_eq!(delivered(&fleet)[3..], [(0, "resolved")], "the resolution is sent once");
     }
 }
 
@@ -314,7 +314,7 @@ fn a_sender_killed_mid_wait_loses_nothing() {
         fleet.run(after);
         fleet.world.kill(first);
         fleet.run(90.0);
-        assert_eq!(told(&fleet), [(1, "firing")], "killed after {after}");
+        assert_eq!(delivered(&fleet), [(1, "firing")], "killed after {after}");
         fleet.compare().expect("the same log everywhere");
     }
 }
@@ -333,10 +333,10 @@ fn a_member_at_a_new_address_honours_a_silence_made_during_the_move() {
             fleet.post_all(name, "a", None).expect("posted");
         }
         fleet.run(120.0);
-        assert_eq!(told(&fleet).len(), 1, "{downtime}: {:?}", told(&fleet));
+        assert_eq!(delivered(&fleet).len(), 1, "{downtime}: {:?}", delivered(&fleet));
         fleet.post_all("Later", "a", None).expect("posted");
         fleet.run(60.0);
-        assert_eq!(told(&fleet)[1..], [(moved as u32, "firing")], "{downtime}");
+        assert_eq!(delivered(&fleet)[1..], [(moved as u32, "firing")], "{downtime}");
         fleet.compare().expect("the same state everywhere");
     }
 }

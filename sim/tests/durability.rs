@@ -13,7 +13,7 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://pager/'}]}]
 #[test]
 fn nothing_that_was_confirmed_is_lost_when_the_power_fails() {
     for seed in 0..40 {
-        let mut chance = Chance::new(seed, 1);
+        let mut rng = Chance::new(seed, 1);
         let mut fleet = Fleet::unsettled(seed, 1, |_| {
             let mut spec = HostSpec::new(CONFIG);
             spec.flags.push("--storage.sync=always".into());
@@ -24,16 +24,16 @@ fn nothing_that_was_confirmed_is_lost_when_the_power_fails() {
         let host = fleet.host(0);
         let mut posted = Vec::new();
         for round in 0..12 {
-            fleet.world.disk_mut(host).delay = Duration::from_millis(chance.below(40));
-            for n in 0..chance.below(6) {
+            fleet.world.disk_mut(host).delay = Duration::from_millis(rng.below(40));
+            for n in 0..rng.below(6) {
                 let name = format!("A{round}x{n}");
-                fleet.post(0, &name, "i", Some(86_400.0)).expect("it answers");
+                fleet.post(0, &name, "i", Some(86_400.0)).expect("it responds");
                 posted.push(name);
-                fleet.silence(0, "Other", 86_400.0).expect("it answers");
-                fleet.run(chance.unit() * 2.0);
+                fleet.silence(0, "Other", 86_400.0).expect("it responds");
+                fleet.run(rng.unit() * 2.0);
             }
             fleet.world.cut_power(host);
-            fleet.run(chance.unit() * 2.0);
+            fleet.run(rng.unit() * 2.0);
             fleet.world.start(host).unwrap_or_else(|error| panic!("seed {seed}: {error}"));
             let view = fleet.world.node(host).expect("it runs").view();
             let known: Vec<&str> = view

@@ -22,7 +22,7 @@ const FAR: f64 = 1e6;
 /// A server at the moment of the forecast.
 struct Server {
     fleet: Fleet,
-    chance: Chance,
+    rng: Chance,
     alerts: Vec<Value>,
     asked_at: Instant,
 }
@@ -46,18 +46,18 @@ impl Sent {
     }
 }
 
-fn config(chance: &mut Chance) -> String {
+fn config(rng: &mut Chance) -> String {
     let mut timers = || {
         format!(
             "group_by: [{}], group_wait: {}, group_interval: {}, repeat_interval: {}",
-            chance.pick(&["alertname", "team", "alertname, instance"]),
-            chance.pick(&["1s", "10s", "30s"]),
-            chance.pick(&["20s", "1m", "5m"]),
-            chance.pick(&["330s", "1250s", "4h"]),
+            rng.pick(&["alertname", "team", "alertname, instance"]),
+            rng.pick(&["1s", "10s", "30s"]),
+            rng.pick(&["20s", "1m", "5m"]),
+            rng.pick(&["330s", "1250s", "4h"]),
         )
     };
     let (root, child) = (timers(), timers());
-    let first = chance.below(45);
+    let first = rng.below(45);
     let times = (0..24).map(|hour| {
         format!("{{start_time: '{hour:02}:{first:02}', end_time: '{hour:02}:{:02}'}}", first + 14)
     });
@@ -70,10 +70,10 @@ fn config(chance: &mut Chance) -> String {
          receivers:\n\
          - {{name: a, webhook_configs: [{{url: 'http://a0/', send_resolved: {}}}, {{url: 'http://a1/'}}]}}\n\
          - {{name: b, webhook_configs: [{{url: 'http://b0/'}}]}}\n",
-        chance.pick(&["mute_time_intervals", "active_time_intervals"]),
-        chance.happens(0.5),
+        rng.pick(&["mute_time_intervals", "active_time_intervals"]),
+        rng.happens(0.5),
         times.collect::<Vec<_>>().join(", "),
-        chance.happens(0.5),
+        rng.happens(0.5),
     )
 }
 
@@ -92,26 +92,26 @@ fn responds(status: u16) -> Behaviour {
 impl Server {
     /// Plays the past of a seed. The same seed gives the same server.
     fn new(seed: u64) -> Self {
-        let mut chance = Chance::new(seed, 0);
-        let flags = chance.happens(0.3).then(|| "--no-dispatch.flush-on-unmute".to_owned());
-        let spec = HostSpec { flags: Vec::from_iter(flags), ..HostSpec::new(config(&mut chance)) };
+        let mut rng = Chance::new(seed, 0);
+        let flags = rng.happens(0.3).then(|| "--no-dispatch.flush-on-unmute".to_owned());
+        let spec = HostSpec { flags: Vec::from_iter(flags), ..HostSpec::new(config(&mut rng)) };
         let fleet = Fleet::standalone(seed, spec).expect("it starts");
         let alerts = (0..9).map(|n| {
             json!({
                 "alertname": format!("A{}", n / 3),
                 "instance": format!("i{}", n % 3),
-                "team": chance.pick(&["db", "web"]),
-                "severity": chance.pick(&["high", "low", "low", "other"]),
+                "team": rng.pick(&["db", "web"]),
+                "severity": rng.pick(&["high", "low", "low", "other"]),
             })
         });
         let (alerts, asked_at) = (alerts.collect(), fleet.world.now());
-        let mut server = Self { fleet, chance, alerts, asked_at };
+        let mut server = Self { fleet, rng, alerts, asked_at };
         server.fleet.run(20.0);
-        let steps = 3 + server.chance.below(15);
-        let outage = server.chance.below(2 * steps);
+        let steps = 3 + server.rng.below(15);
+        let outage = server.rng.below(2 * steps);
         for step in 0..steps {
             if step == outage {
-                let status = *server.chance.pick(&[400, 503]);
+                let status = *server.rng.pick(&[400, 503]);
                 server.fleet.world.receivers_mut().behave(UNRELIABLE, responds(status));
             }
             server.step();
@@ -122,8 +122,8 @@ impl Server {
     }
 
     fn step(&mut self) {
-        let labels = self.chance.pick(&self.alerts).clone();
-        match self.chance.below(6) {
+        let labels = self.rng.pick(&self.alerts).clone();
+        match self.rng.below(6) {
             0 => {
                 let silence = self.silence(&labels);
                 self.request("POST", "/api/v2/silences", &silence);
@@ -131,7 +131,7 @@ impl Server {
             1 => self.post(&labels, 0.0),
             _ => self.post(&labels, FAR),
         }
-        self.fleet.run(0.5 + self.chance.unit() * *self.chance.pick(&[5.0, 100.0]));
+        self.fleet.run(0.5 + self.rng.unit() * *self.rng.pick(&[5.0, 100.0]));
     }
 
     fn post(&mut self, labels: &Value, lasts: f64) {
@@ -144,11 +144,11 @@ impl Server {
     }
 
     fn silence(&mut self, labels: &Value) -> Value {
-        let (now, label) = (self.fleet.world.now(), *self.chance.pick(&["alertname", "instance"]));
+        let (now, label) = (self.fleet.world.now(), *self.rng.pick(&["alertname", "instance"]));
         json!({
             "matchers": [{"name": label, "value": labels[label], "isRegex": false}],
             "startsAt": self.fleet.stamp(now, 0.0),
-            "endsAt": self.fleet.stamp(now, 60.0 + self.chance.unit() * 1800.0),
+            "endsAt": self.fleet.stamp(now, 60.0 + self.rng.unit() * 1800.0),
             "createdBy": "test",
             "comment": "test",
         })
@@ -252,7 +252,7 @@ fn the_forecast_of_an_alert_is_what_the_server_sends() {
         let mut server = Server::new(seed);
         let firing = server.request("GET", "/api/v2/alerts", &Value::Null);
         let Some(firing) = firing.as_array().filter(|all| !all.is_empty()) else { return [0, 0] };
-        let alert = server.chance.pick(firing);
+        let alert = server.rng.pick(firing);
         let path = format!("/api/v2/alerts/{}/explain", text(&alert["fingerprint"]));
         let forecast = &server.request("GET", &path, &Value::Null)["forecast"];
         let case = if ends { "ifItEndsNow" } else { "ifNothingChanges" };
@@ -280,7 +280,7 @@ fn the_forecast_of_an_alert_is_what_the_server_sends() {
 fn the_forecast_of_a_silence_is_the_difference_that_it_makes() {
     let [held_back, at_its_end] = sums(for_each_seed(20, |seed| {
         let (mut server, without) = (Server::new(seed), Server::new(seed).watch());
-        let labels = server.chance.pick(&server.alerts).clone();
+        let labels = server.rng.pick(&server.alerts).clone();
         let silence = server.silence(&labels);
         let forecast = server.request("POST", "/api/v2/silences/forecast", &silence);
         let (held, after) =

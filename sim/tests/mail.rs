@@ -26,7 +26,7 @@ fn world(behaviour: Option<Behaviour>) -> World {
 }
 
 #[test]
-fn a_mail_is_handed_in_once() {
+fn a_mail_is_sent_once() {
     let mut world = world(None);
     world.run_for(Duration::from_secs(100));
     let [mail] = world.receivers().received(POST) else { panic!("one mail") };
@@ -37,7 +37,7 @@ fn a_mail_is_handed_in_once() {
 }
 
 #[test]
-fn a_refused_mail_is_handed_in_again() {
+fn a_rejected_mail_is_retried() {
     let mut world = world(Some(Behaviour::answers(451)));
     world.run_for(Duration::from_secs(5));
     let refused = world.receivers().received(POST).len();
@@ -69,7 +69,7 @@ fn a_retry_keeps_its_message_id_unless_its_alerts_change() {
 }
 
 #[test]
-fn a_silent_server_is_given_up() {
+fn a_hanging_server_times_out() {
     let mut world = world(Some(Behaviour::Hangs));
     world.run_for(Duration::from_secs(100));
     assert!(!world.errors().is_empty());

@@ -17,7 +17,7 @@ fn resident() -> u64 {
 
 /// `CAMPANA_OUTAGE_GROUPS=10000` runs a large variant, which needs a release build.
 #[test]
-fn a_receiver_that_fails_for_an_hour_is_told_everything_afterwards_and_costs_no_more() {
+fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
     let wanted = env::var("CAMPANA_OUTAGE_GROUPS").ok();
     let groups: usize = wanted.map_or(300, |text| text.parse().expect("a number of groups"));
     let mut fleet = Fleet::new(1, 1, &config("30s", "5m", "4h")).expect("it settles");
@@ -44,6 +44,6 @@ fn a_receiver_that_fails_for_an_hour_is_told_everything_afterwards_and_costs_no_
     fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
     fleet.run(600.0);
     let notices = fleet.notices(PAGER);
-    let told: BTreeSet<&String> = notices.iter().map(|notice| &notice.group).collect();
-    assert_eq!((told.len(), notices.len()), (groups, groups), "everything once");
+    let delivered: BTreeSet<&String> = notices.iter().map(|notice| &notice.group).collect();
+    assert_eq!((delivered.len(), notices.len()), (groups, groups), "everything once");
 }

@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 type Expected<'a> = (RangeInclusive<f64>, u32, &'a str);
 
 /// Formats the alerts of a notification.
-fn said(notice: &Notice) -> String {
+fn describe(notice: &Notice) -> String {
     let mut text = String::new();
     for (status, alerts) in [("firing", &notice.firing), ("resolved", &notice.resolved)] {
         for alert in alerts {
             let gap = if text.is_empty() { "" } else { ", " };
-            write!(text, "{gap}{status} {alert}").expect("texts take everything");
+            write!(text, "{gap}{status} {alert}").expect("writing to a string cannot fail");
         }
     }
     text
@@ -27,18 +27,18 @@ fn said(notice: &Notice) -> String {
 
 /// Asserts the complete list of notifications that a receiver accepted since a time.
 #[track_caller]
-fn assert_told(fleet: &Fleet, receiver: &str, since: Instant, expected: &[Expected<'_>]) {
+fn assert_delivered(fleet: &Fleet, receiver: &str, since: Instant, expected: &[Expected<'_>]) {
     let notices = fleet.notices(receiver);
-    let told: Vec<(f64, u32, String)> = notices
+    let delivered: Vec<(f64, u32, String)> = notices
         .iter()
         .filter(|notice| notice.at >= since)
-        .map(|notice| (notice.at.since(since).as_secs_f64(), notice.from.0, said(notice)))
+        .map(|notice| (notice.at.since(since).as_secs_f64(), notice.from.0, describe(notice)))
         .collect();
-    let is_right = told.len() == expected.len()
-        && told.iter().zip(expected).all(|((at, from, text), (when, who, what))| {
+    let is_right = delivered.len() == expected.len()
+        && delivered.iter().zip(expected).all(|((at, from, text), (when, who, what))| {
             when.contains(at) && from == who && text == what
         });
-    assert!(is_right, "{receiver} was told\n  {told:?}, and not\n  {expected:?}");
+    assert!(is_right, "{receiver} got\n  {delivered:?}, and not\n  {expected:?}");
 }
 
 /// A configuration with this route and these receivers.
@@ -54,22 +54,22 @@ fn receiver(name: &str, hosts: &[&str]) -> String {
 }
 
 /// Returns a behaviour that responds with 200 after some seconds.
-fn answers_after(seconds: f64) -> Behaviour {
+fn responds_after(seconds: f64) -> Behaviour {
     Behaviour::Answers { status: 200, headers: Vec::new(), after: Duration::from_secs_f64(seconds) }
 }
 
 /// Posts something to the first host.
 fn request(fleet: &mut Fleet, target: &str, body: &Value) {
     let first = fleet.host(0);
-    let answer = fleet.world.request(first, "POST", target, body.to_string().as_bytes());
-    assert_eq!(answer.expect("it answers").status, 200);
+    let response = fleet.world.request(first, "POST", target, body.to_string().as_bytes());
+    assert_eq!(response.expect("it responds").status, 200);
 }
 
 // --- concurrency slots ---
 
 /// The notifications of one webhook never wait for those of another.
 #[test]
-fn a_webhook_that_hangs_keeps_no_other_from_its_notifications() {
+fn a_hanging_webhook_does_not_block_another() {
     let config = setup("repeat_interval: 4h", &receiver("team", &["dead", PAGER]));
     let mut fleet = Fleet::new(1, 1, &config).expect("it settles");
     fleet.world.receivers_mut().behave("dead", Behaviour::Hangs);
@@ -79,7 +79,7 @@ fn a_webhook_that_hangs_keeps_no_other_from_its_notifications() {
     }
     fleet.run(40.0);
     let notices = fleet.notices(PAGER);
-    assert_eq!(notices.len(), 300, "all groups are told after group_wait");
+    assert_eq!(notices.len(), 300, "all groups are notified after group_wait");
     let last = notices.iter().map(|notice| notice.at.since(since)).max().expect("300 notices");
     assert!(last <= Duration::from_secs(35), "{last:?}");
 }
@@ -90,7 +90,7 @@ fn a_webhook_that_hangs_keeps_no_other_from_its_notifications() {
 fn groups_that_hang_do_not_starve_the_others() {
     let config = setup("group_wait: 30s, group_interval: 1m", &receiver("team", &[PAGER]));
     let mut fleet = Fleet::new(1, 1, &config).expect("it settles");
-    fleet.world.receivers_mut().behave(PAGER, answers_after(0.1));
+    fleet.world.receivers_mut().behave(PAGER, responds_after(0.1));
     fleet.world.receivers_mut().behave_about(PAGER, "\"alertname\":\"Stuck", Behaviour::Hangs);
     let since = fleet.world.now();
     // Those that hang flush just before the others, each time.
@@ -101,11 +101,11 @@ fn groups_that_hang_do_not_starve_the_others() {
     }
     // `group_wait` or `group_interval`, the longest flush, and the wait for a slot.
     fleet.world.run_until(since + Duration::from_secs(60 + 60 + 5));
-    let mut told: Vec<String> = fleet.notices(PAGER).iter().map(said).collect();
-    told.sort();
+    let mut delivered: Vec<String> = fleet.notices(PAGER).iter().map(describe).collect();
+    delivered.sort();
     let mut all: Vec<String> = (0..200).map(|number| format!("firing Group{number}/")).collect();
     all.sort();
-    assert_eq!(told, all, "each once");
+    assert_eq!(delivered, all, "each once");
 }
 
 // --- peer waits and leases ---
@@ -113,7 +113,7 @@ fn groups_that_hang_do_not_starve_the_others() {
 /// Fires one alert in a cluster of two whose first member cannot deliver, and expects the second to
 /// notify within the window `when`.
 #[track_caller]
-fn second_tells(
+fn second_notifies(
     peer_timeout: &str,
     route: &str,
     when: RangeInclusive<f64>,
@@ -126,22 +126,22 @@ fn second_tells(
     let since = fleet.world.now();
     fleet.post_all("Down", "a", Some(7200.0)).expect("posted");
     fleet.run(300.0);
-    assert_told(&fleet, PAGER, since, &[(when, 1, "firing Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(when, 1, "firing Down/a")]);
 }
 
 #[test]
-fn the_second_member_tells_when_flushes_are_shorter_than_turns() {
-    for way in [Behaviour::Refuses, Behaviour::answers(503), Behaviour::Hangs] {
-        second_tells("15s", "group_wait: 0s, group_interval: 10s", 15.0..=18.0, |fleet| {
+fn the_second_member_notifies_when_flushes_are_shorter_than_the_peer_timeout() {
+    for behaviour in [Behaviour::Refuses, Behaviour::answers(503), Behaviour::Hangs] {
+        second_notifies("15s", "group_wait: 0s, group_interval: 10s", 15.0..=18.0, |fleet| {
             let first = fleet.host(0);
-            fleet.world.receivers_mut().behave_to(first, PAGER, Some(way.clone()));
+            fleet.world.receivers_mut().behave_to(first, PAGER, Some(behaviour.clone()));
         });
     }
 }
 
 /// The first member takes the lease and dies.
 #[test]
-fn a_member_that_dies_in_its_turn_delays_by_one_turn() {
+fn a_member_that_dies_with_the_lease_delays_by_one_peer_timeout() {
     let config = setup("group_wait: 0s, group_interval: 10s", &receiver("team", &[PAGER]));
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
     let first = fleet.host(0);
@@ -151,19 +151,19 @@ fn a_member_that_dies_in_its_turn_delays_by_one_turn() {
     fleet.run(20.0);
     fleet.world.kill(first);
     fleet.run(300.0);
-    assert_told(&fleet, PAGER, since, &[(15.0..=30.0, 1, "firing Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(15.0..=30.0, 1, "firing Down/a")]);
 }
 
 #[test]
-fn short_peer_timeouts_keep_the_second_member_from_nothing() {
+fn short_peer_timeouts_do_not_block_the_second_member() {
     for (peer_timeout, seconds) in [("1s", 1.0), ("500ms", 0.5), ("200ms", 0.2)] {
         let when = seconds..=2.0 * seconds + 0.5;
         let route = "group_wait: 0s, group_interval: 5m";
-        second_tells(peer_timeout, route, when.clone(), |fleet| {
+        second_notifies(peer_timeout, route, when.clone(), |fleet| {
             let first = fleet.host(0);
             fleet.world.kill(first);
         });
-        second_tells(peer_timeout, route, when, |fleet| {
+        second_notifies(peer_timeout, route, when, |fleet| {
             let first = fleet.host(0);
             fleet.world.receivers_mut().behave_to(first, PAGER, Some(Behaviour::Refuses));
         });
@@ -171,7 +171,7 @@ fn short_peer_timeouts_keep_the_second_member_from_nothing() {
 }
 
 #[test]
-fn short_peer_timeouts_end_no_outage_in_silence() {
+fn short_peer_timeouts_lose_no_notification_after_an_outage() {
     for (peer_timeout, seconds) in [("1s", 1.0), ("500ms", 0.5), ("200ms", 0.2)] {
         let config = setup("group_wait: 0s, group_interval: 10s", &receiver("team", &[PAGER]));
         let flag = format!("--cluster.peer-timeout={peer_timeout}");
@@ -182,21 +182,21 @@ fn short_peer_timeouts_end_no_outage_in_silence() {
         fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
         let since = fleet.world.now();
         fleet.run(300.0);
-        let told = fleet.notices(PAGER);
-        let texts: Vec<String> = told.iter().map(said).collect();
+        let delivered = fleet.notices(PAGER);
+        let texts: Vec<String> = delivered.iter().map(describe).collect();
         // The peer may learn too late of a lease that is shorter than a gossip tick.
         let times = if seconds < 0.4 { 1..=2 } else { 1..=1 };
         assert!(times.contains(&texts.len()), "peer-timeout {peer_timeout}: {texts:?}");
         assert!(texts.iter().all(|text| text == "firing Down/a"), "{texts:?}");
         // A tick, a flush in progress, and the peer waits of both members.
         let bound = Duration::from_secs_f64(10.0 + 10.0 + 4.0 * seconds + 1.0);
-        assert!(told[0].at.since(since) <= bound, "{:?}", told[0].at.since(since));
+        assert!(delivered[0].at.since(since) <= bound, "{:?}", delivered[0].at.since(since));
     }
 }
 
 /// The second member flushes first, and defers while the first member is sending.
 #[test]
-fn a_turn_taken_back_is_passed_on_at_once() {
+fn a_released_lease_is_taken_over_immediately() {
     let config = setup("group_wait: 10s, group_interval: 5m", &receiver("team", &[PAGER]));
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
     let first = fleet.host(0);
@@ -209,15 +209,15 @@ fn a_turn_taken_back_is_passed_on_at_once() {
     fleet.post(0, "Down", "a", Some(7200.0)).expect("posted");
     // The first member flushes after 20 s and gets a permanent error after 28 s.
     fleet.run(120.0);
-    assert_told(&fleet, PAGER, since, &[(28.0..=30.0, 1, "firing Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(28.0..=30.0, 1, "firing Down/a")]);
 }
 
 // --- false resolutions ---
 
 #[test]
-fn a_restart_is_not_the_end_of_what_fires() {
+fn a_restart_does_not_resolve_a_firing_alert() {
     for members in [1, 2] {
-        for away in [240.0, 270.0, 300.0] {
+        for downtime in [240.0, 270.0, 300.0] {
             let mut fleet = Fleet::new(1, members, &config("5s", "30s", "4h")).expect("it settles");
             let all: Vec<usize> = (0..members as usize).collect();
             let mut sender = Sender::new(&fleet, &all);
@@ -227,36 +227,36 @@ fn a_restart_is_not_the_end_of_what_fires() {
             sender.run(&mut fleet, 62.0).expect("posted");
             let first = fleet.host(0);
             fleet.world.kill(first);
-            sender.run(&mut fleet, away).expect("posted");
+            sender.run(&mut fleet, downtime).expect("posted");
             fleet.world.start(first).expect("it starts");
             sender.run(&mut fleet, 900.0).expect("posted");
-            assert_told(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
+            assert_delivered(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
         }
     }
 }
 
 /// An alert that resolved during downtime is notified when its sender posts the resolution.
 #[test]
-fn an_end_during_a_restart_is_told_when_it_is_said() {
+fn a_resolution_during_a_restart_is_notified_when_it_is_posted() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 62.0).expect("posted");
     let first = fleet.host(0);
     fleet.world.kill(first);
-    sender.run(&mut fleet, 60.0).expect("nobody hears it");
-    sender.end(&mut fleet, "Down", "a").expect("nobody hears it");
-    sender.run(&mut fleet, 240.0).expect("nobody hears it");
+    sender.run(&mut fleet, 60.0).expect("the host is down");
+    sender.end(&mut fleet, "Down", "a").expect("the host is down");
+    sender.run(&mut fleet, 240.0).expect("the host is down");
     let since = fleet.world.now();
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 900.0).expect("posted");
     // The next resend is after 58 s; the group's next tick at most 30 s later.
-    assert_told(&fleet, PAGER, since, &[(58.0..=90.0, 0, "resolved Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(58.0..=90.0, 0, "resolved Down/a")]);
 }
 
 /// An alert that is no longer posted keeps firing for its validity period after the restart.
 #[test]
-fn an_end_that_lapsed_during_a_restart_is_told_after_its_span() {
+fn an_alert_that_expired_during_a_restart_resolves_after_its_validity_period() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
@@ -267,7 +267,7 @@ fn an_end_that_lapsed_during_a_restart_is_told_after_its_span() {
     let since = fleet.world.now();
     fleet.world.start(first).expect("it starts");
     fleet.run(900.0);
-    assert_told(&fleet, PAGER, since, &[(240.0..=275.0, 0, "resolved Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(240.0..=275.0, 0, "resolved Down/a")]);
 }
 
 /// Restored and never delivered: it is not held back until its sender says that it has resolved.
@@ -280,23 +280,23 @@ fn an_alert_that_resolved_during_a_restart_is_delivered_and_then_resolved() {
     sender.run(&mut fleet, 5.0).expect("posted");
     let first = fleet.host(0);
     fleet.world.kill(first);
-    sender.run(&mut fleet, 20.0).expect("nobody hears it");
-    sender.end(&mut fleet, "Down", "a").expect("nobody hears it");
-    sender.run(&mut fleet, 40.0).expect("nobody hears it");
+    sender.run(&mut fleet, 20.0).expect("the host is down");
+    sender.end(&mut fleet, "Down", "a").expect("the host is down");
+    sender.run(&mut fleet, 40.0).expect("the host is down");
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 900.0).expect("posted");
     let expected = [(65.0..=76.0, 0, "firing Down/a"), (120.0..=150.0, 0, "resolved Down/a")];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 // --- alerts that fire again ---
 
 /// The response to the resolved notification arrives after the alert fires again.
 #[test]
-fn an_alert_that_fires_while_its_end_is_being_told_is_told_again() {
+fn an_alert_that_fires_while_its_resolution_is_in_flight_is_notified_again() {
     for members in [1, 2] {
         let mut fleet = Fleet::new(1, members, &config("5s", "30s", "4h")).expect("it settles");
-        fleet.world.receivers_mut().behave(PAGER, answers_after(3.0));
+        fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
         let all: Vec<usize> = (0..members as usize).collect();
         let mut sender = Sender::new(&fleet, &all);
         let since = fleet.world.now();
@@ -312,46 +312,46 @@ fn an_alert_that_fires_while_its_end_is_being_told_is_told_again() {
             (34.0..=36.0, 0, "resolved Down/a"),
             (36.0..=68.0, 0, "firing Down/a"),
         ];
-        assert_told(&fleet, PAGER, since, &expected);
+        assert_delivered(&fleet, PAGER, since, &expected);
     }
 }
 
 #[test]
-fn what_fires_again_after_a_kill_midway_is_told_again() {
+fn a_new_episode_is_notified_after_a_kill_interrupted_the_resolution() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 20.0).expect("posted");
-    fleet.world.receivers_mut().behave(PAGER, answers_after(3.0));
+    fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
     let since = fleet.world.now();
     sender.end(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 16.0).expect("posted");
     let first = fleet.host(0);
     fleet.world.kill(first);
-    sender.run(&mut fleet, 10.0).expect("nobody hears it");
-    sender.fire(&mut fleet, "Down", "a").expect("nobody hears it");
-    sender.run(&mut fleet, 5.0).expect("nobody hears it");
+    sender.run(&mut fleet, 10.0).expect("the host is down");
+    sender.fire(&mut fleet, "Down", "a").expect("the host is down");
+    sender.run(&mut fleet, 5.0).expect("the host is down");
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 300.0).expect("posted");
     // The next resend is 9 s after the start, the group's next tick at most 30 s later.
     let expected = [(14.0..=16.0, 0, "resolved Down/a"), (31.0..=75.0, 0, "firing Down/a")];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 /// The receiver accepted the firing notification, but the process died before the response.
 #[test]
-fn the_end_of_a_page_that_a_kill_cut_off_is_told() {
+fn the_resolution_is_sent_after_a_kill_interrupted_the_firing_notification() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
-    fleet.world.receivers_mut().behave(PAGER, answers_after(3.0));
+    fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
     let mut sender = Sender::new(&fleet, &[0]);
     let since = fleet.world.now();
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 6.0).expect("posted");
     let first = fleet.host(0);
     fleet.world.kill(first);
-    sender.run(&mut fleet, 10.0).expect("nobody hears it");
-    sender.end(&mut fleet, "Down", "a").expect("nobody hears it");
-    sender.run(&mut fleet, 40.0).expect("nobody hears it");
+    sender.run(&mut fleet, 10.0).expect("the host is down");
+    sender.end(&mut fleet, "Down", "a").expect("the host is down");
+    sender.run(&mut fleet, 40.0).expect("the host is down");
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 300.0).expect("posted");
     // The first request got no response, so the alert is still owed.
@@ -360,27 +360,27 @@ fn the_end_of_a_page_that_a_kill_cut_off_is_told() {
         (56.0..=67.0, 0, "firing Down/a"),
         (60.0..=95.0, 0, "resolved Down/a"),
     ];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 #[test]
-fn an_orderly_stop_while_an_end_is_being_told_tells_it_once() {
+fn a_shutdown_with_a_resolution_in_flight_sends_it_once() {
     for members in [1, 2] {
         let mut fleet = Fleet::new(1, members, &config("5s", "30s", "4h")).expect("it settles");
         let all: Vec<usize> = (0..members as usize).collect();
         let mut sender = Sender::new(&fleet, &all);
         sender.fire(&mut fleet, "Down", "a").expect("posted");
         sender.run(&mut fleet, 20.0).expect("posted");
-        fleet.world.receivers_mut().behave(PAGER, answers_after(3.0));
+        fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
         let since = fleet.world.now();
         sender.end(&mut fleet, "Down", "a").expect("posted");
         sender.run(&mut fleet, 16.0).expect("posted");
         let first = fleet.host(0);
         fleet.world.stop(first).expect("it ends");
-        sender.run(&mut fleet, 10.0).expect("nobody hears it");
+        sender.run(&mut fleet, 10.0).expect("the host is down");
         fleet.world.start(first).expect("it starts");
         sender.run(&mut fleet, 300.0).expect("posted");
-        assert_told(&fleet, PAGER, since, &[(14.0..=16.0, 0, "resolved Down/a")]);
+        assert_delivered(&fleet, PAGER, since, &[(14.0..=16.0, 0, "resolved Down/a")]);
     }
 }
 
@@ -388,7 +388,7 @@ fn an_orderly_stop_while_an_end_is_being_told_tells_it_once() {
 
 /// An alert resolves under a temporary configuration, and then the old one is restored.
 #[test]
-fn what_fires_again_after_a_reload_there_and_back_is_told() {
+fn a_new_episode_is_notified_after_a_reverted_reload() {
     let old = config("5s", "30s", "4h");
     let moved = old.replace(
         "receivers:",
@@ -407,20 +407,20 @@ fn what_fires_again_after_a_reload_there_and_back_is_told() {
         fleet.run(20.0);
         sender.end(&mut fleet, "Down", "a").expect("posted");
         fleet.run(60.0);
-        assert_eq!(fleet.notices(PAGER).last().map(said).as_deref(), Some("resolved Down/a"));
+        assert_eq!(fleet.notices(PAGER).last().map(describe).as_deref(), Some("resolved Down/a"));
         fleet.reload(&old).expect("a good configuration");
         fleet.run(60.0);
         let since = fleet.world.now();
         sender.fire(&mut fleet, "Down", "a").expect("posted");
         fleet.run(200.0);
-        assert_told(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
+        assert_delivered(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
     }
 }
 
 /// A receiver that got the firing notification gets the resolution, even if another receiver was
 /// notified in between.
 #[test]
-fn the_first_receiver_hears_the_end_after_a_reload_there_and_back() {
+fn the_first_receiver_gets_the_resolution_after_a_reverted_reload() {
     let old = config("5s", "30s", "4h");
     let other = old.replace(PAGER, "other").replace("team", "crew");
     let mut fleet = Fleet::new(1, 1, &old).expect("it settles");
@@ -432,18 +432,18 @@ fn the_first_receiver_hears_the_end_after_a_reload_there_and_back() {
     fleet.run(40.0);
     sender.end(&mut fleet, "Down", "a").expect("posted");
     fleet.run(60.0);
-    let told: Vec<String> = fleet.notices("other").iter().map(said).collect();
-    assert_eq!(told, ["firing Down/a", "resolved Down/a"]);
+    let delivered: Vec<String> = fleet.notices("other").iter().map(describe).collect();
+    assert_eq!(delivered, ["firing Down/a", "resolved Down/a"]);
     let since = fleet.world.now();
     fleet.reload(&old).expect("a good configuration");
     fleet.run(300.0);
-    assert_told(&fleet, PAGER, since, &[(0.0..=35.0, 0, "resolved Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(0.0..=35.0, 0, "resolved Down/a")]);
 }
 
 // --- muting ---
 
 #[test]
-fn every_end_is_told_to_whom_wants_the_muted_ones() {
+fn every_resolution_is_sent_with_resolve_muted() {
     let config = setup(
         "group_wait: 5s, group_interval: 30s",
         "- {name: team, resolve_muted: true, webhook_configs: [{url: 'http://pager/'}]}\n",
@@ -464,17 +464,17 @@ fn every_end_is_told_to_whom_wants_the_muted_ones() {
         (34.0..=37.0, 0, "resolved Down/a"),
         (64.0..=67.0, 0, "resolved Down/b"),
     ];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 #[test]
-fn what_ended_silenced_is_told_when_it_fires_again() {
+fn an_alert_that_resolved_while_silenced_is_notified_when_it_fires_again() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
     // Each change is posted only once.
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     fleet.run(20.0);
-    assert_eq!(fleet.notices(PAGER).iter().map(said).collect::<Vec<_>>(), ["firing Down/a"]);
+    assert_eq!(fleet.notices(PAGER).iter().map(describe).collect::<Vec<_>>(), ["firing Down/a"]);
     fleet.silence(0, "Down", 60.0).expect("made");
     fleet.run(10.0);
     sender.end(&mut fleet, "Down", "a").expect("posted");
@@ -482,7 +482,7 @@ fn what_ended_silenced_is_told_when_it_fires_again() {
     let since = fleet.world.now();
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     fleet.run(200.0);
-    assert_told(&fleet, PAGER, since, &[(4.0..=37.0, 0, "firing Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(4.0..=37.0, 0, "firing Down/a")]);
 }
 
 // --- corrected configurations ---
@@ -493,7 +493,7 @@ fn what_ended_silenced_is_told_when_it_fires_again() {
 fn correction_works(
     (wrong, right): (&str, &str),
     restarts: bool,
-    (told, when): (&str, RangeInclusive<f64>),
+    (hook, when): (&str, RangeInclusive<f64>),
 ) {
     let mut fleet = Fleet::new(1, 1, wrong).expect("it settles");
     fleet.world.receivers_mut().behave("nobody", Behaviour::Refuses);
@@ -501,10 +501,10 @@ fn correction_works(
     sender.fire(&mut fleet, "Cause", "a").expect("posted");
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 65.0).expect("posted");
-    let is_told = |fleet: &Fleet| {
-        fleet.notices(told).iter().any(|notice| notice.firing == ["Down/a".to_owned()])
+    let is_delivered = |fleet: &Fleet| {
+        fleet.notices(hook).iter().any(|notice| notice.firing == ["Down/a".to_owned()])
     };
-    assert!(!is_told(&fleet), "the first configuration is wrong");
+    assert!(!is_delivered(&fleet), "the first configuration is wrong");
     let since = fleet.world.now();
     let first = fleet.host(0);
     if restarts {
@@ -515,10 +515,10 @@ fn correction_works(
         fleet.reload(right).expect("a good configuration");
     }
     sender.run(&mut fleet, 200.0).expect("posted");
-    let notices = fleet.notices(told);
+    let notices = fleet.notices(hook);
     let first = notices.iter().find(|notice| notice.firing == ["Down/a".to_owned()]);
     let after = first.map(|notice| notice.at.since(since).as_secs_f64());
-    assert!(after.is_some_and(|after| when.contains(&after)), "{told} is told after {after:?}");
+    assert!(after.is_some_and(|after| when.contains(&after)), "{hook} is notified after {after:?}");
     let repeats = notices.iter().filter(|notice| notice.firing == ["Down/a".to_owned()]).count();
     assert_eq!(repeats, 1, "and once");
 }
@@ -541,14 +541,14 @@ fn a_corrected_address_is_used_at_once_after_a_restart() {
 }
 
 #[test]
-fn an_added_webhook_is_told_at_once() {
+fn an_added_webhook_is_notified_immediately() {
     let wrong = setup(SLOW_ROUTE, &receiver("team", &["other"]));
     let right = setup(SLOW_ROUTE, &receiver("team", &["other", PAGER]));
     correction_works((&wrong, &right), false, (PAGER, 0.0..=6.0));
 }
 
 #[test]
-fn what_a_removed_inhibition_held_back_is_told_at_once() {
+fn removing_an_inhibit_rule_notifies_immediately() {
     let right = setup(SLOW_ROUTE, &receiver("team", &[PAGER]));
     let rule = "inhibit_rules:\n- {source_matchers: [alertname=Cause], \
                 target_matchers: [alertname=Down], equal: [instance]}\n";
@@ -556,7 +556,7 @@ fn what_a_removed_inhibition_held_back_is_told_at_once() {
 }
 
 #[test]
-fn what_a_silence_held_back_that_ended_during_a_restart_is_told_at_once() {
+fn a_silence_that_expired_during_a_restart_releases_its_alerts_immediately() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "5m", "4h")).expect("it settles");
     let mut sender = Sender::new(&fleet, &[0]);
     fleet.silence(0, "Down", 60.0).expect("made");
@@ -564,11 +564,11 @@ fn what_a_silence_held_back_that_ended_during_a_restart_is_told_at_once() {
     sender.run(&mut fleet, 50.0).expect("posted");
     let first = fleet.host(0);
     fleet.world.stop(first).expect("it ends");
-    sender.run(&mut fleet, 20.0).expect("nobody hears it");
+    sender.run(&mut fleet, 20.0).expect("the host is down");
     let since = fleet.world.now();
     fleet.world.start(first).expect("it starts");
     sender.run(&mut fleet, 600.0).expect("posted");
-    assert_told(&fleet, PAGER, since, &[(0.0..=75.0, 0, "firing Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(0.0..=75.0, 0, "firing Down/a")]);
 }
 
 /// Reloading an unchanged configuration sends nothing and keeps the group's timer.
@@ -586,7 +586,7 @@ fn a_reload_that_changes_nothing_moves_no_tick() {
     sender.run(&mut fleet, 600.0).expect("posted");
     let expected =
         [(4.0..=6.0, 0, "firing Down/a"), (304.0..=306.0, 0, "firing Down/a, firing Down/b")];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 // --- ticks ---
@@ -608,13 +608,13 @@ fn ticks_are_spaced_from_the_first_flush_after_the_start_delay() {
     sender.run(&mut fleet, 120.0).expect("posted");
     let expected =
         [(30.0..=30.05, 0, "firing Down/a"), (60.0..=60.5, 0, "firing Down/a, firing Down/b")];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 // --- members that know different alerts ---
 
 #[test]
-fn members_that_know_different_alerts_of_a_group_do_not_take_turns() {
+fn members_with_different_alerts_of_a_group_notify_each_once() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "4h")).expect("it settles");
     let mut senders = [Sender::new(&fleet, &[0]), Sender::new(&fleet, &[1])];
     for (sender, instance) in senders.iter_mut().zip(["a", "b"]) {
@@ -623,8 +623,13 @@ fn members_that_know_different_alerts_of_a_group_do_not_take_turns() {
     run_both(&mut fleet, &mut senders, 3600.0);
     for alert in ["Down/a", "Down/b"] {
         let notices = fleet.notices(PAGER);
-        let told = notices.iter().filter(|it| it.firing.iter().any(|firing| firing == alert));
-        assert_eq!(told.count(), 1, "{alert}: {:?}", notices.iter().map(said).collect::<Vec<_>>());
+        let delivered = notices.iter().filter(|it| it.firing.iter().any(|firing| firing == alert));
+        assert_eq!(
+            delivered.count(),
+            1,
+            "{alert}: {:?}",
+            notices.iter().map(describe).collect::<Vec<_>>()
+        );
     }
 }
 
@@ -641,7 +646,7 @@ fn run_both(fleet: &mut Fleet, senders: &mut [Sender; 2], seconds: f64) {
 /// The alert expires at a member that gets no more posts, while it still fires at the other.
 /// Another webhook of the receiver hangs, so that the group retries at each interval.
 #[test]
-fn a_member_that_hears_nothing_of_an_alert_ends_it_once_at_most() {
+fn a_member_that_gets_no_posts_resolves_an_alert_at_most_once() {
     let config = setup("group_wait: 5s, group_interval: 30s", &receiver("team", &[PAGER, "dead"]));
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
     fleet.world.receivers_mut().behave("dead", Behaviour::Hangs);
@@ -650,15 +655,15 @@ fn a_member_that_hears_nothing_of_an_alert_ends_it_once_at_most() {
         sender.fire(&mut fleet, "Down", "a").expect("posted");
     }
     run_both(&mut fleet, &mut senders, 60.0);
-    let [_, heard] = &mut senders;
-    heard.run(&mut fleet, 1800.0).expect("posted");
-    let told: Vec<String> = fleet.notices(PAGER).iter().map(said).collect();
-    assert_eq!(told, ["firing Down/a", "resolved Down/a", "firing Down/a"]);
+    let [_, second_sender] = &mut senders;
+    second_sender.run(&mut fleet, 1800.0).expect("posted");
+    let delivered: Vec<String> = fleet.notices(PAGER).iter().map(describe).collect();
+    assert_eq!(delivered, ["firing Down/a", "resolved Down/a", "firing Down/a"]);
 }
 
 /// The sender repeats the resolution for 15 minutes, while the group keeps firing.
 #[test]
-fn an_end_that_is_repeated_is_told_once() {
+fn a_repeated_resolution_is_notified_once() {
     for members in [1, 2] {
         let mut fleet = Fleet::new(1, members, &config("5s", "30s", "4h")).expect("it settles");
         let all: Vec<usize> = (0..members as usize).collect();
@@ -674,15 +679,16 @@ fn an_end_that_is_repeated_is_told_once() {
         }
         sender.run(&mut fleet, 1200.0).expect("posted");
         let notices = fleet.notices(PAGER);
-        let told = notices.iter().filter(|it| it.resolved.iter().any(|alert| alert == "Down/a"));
-        assert_eq!(told.count(), 1, "{:?}", notices.iter().map(said).collect::<Vec<_>>());
+        let delivered =
+            notices.iter().filter(|it| it.resolved.iter().any(|alert| alert == "Down/a"));
+        assert_eq!(delivered.count(), 1, "{:?}", notices.iter().map(describe).collect::<Vec<_>>());
     }
 }
 
 /// Another member notified last, with its own alert, and its log entry carries the first alert
 /// over.
 #[test]
-fn an_end_that_only_one_member_knows_is_told_after_another_one_spoke() {
+fn a_resolution_known_to_one_member_is_sent_after_a_peer_notified() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "4h")).expect("it settles");
     let mut senders = [Sender::new(&fleet, &[0]), Sender::new(&fleet, &[1])];
     senders[0].fire(&mut fleet, "Down", "a").expect("posted");
@@ -694,12 +700,12 @@ fn an_end_that_only_one_member_knows_is_told_after_another_one_spoke() {
     run_both(&mut fleet, &mut senders, 300.0);
     // That notification resolves the whole group at the receiver.
     let expected = [(0.0..=35.0, 0, "resolved Down/a"), (0.0..=80.0, 1, "firing Down/b")];
-    assert_told(&fleet, PAGER, since, &expected);
+    assert_delivered(&fleet, PAGER, since, &expected);
 }
 
 /// The member that notified dies as soon as the new member is ready to notify.
 #[test]
-fn a_member_that_joins_while_something_is_told_does_not_repeat_it() {
+fn a_member_that_joins_during_a_notification_does_not_repeat_it() {
     let config = config("5s", "30s", "4h");
     for tenths in 0..12 {
         let mut fleet = Fleet::with_flags(1, 2, &config, &[]).expect("it settles");
@@ -712,13 +718,13 @@ fn a_member_that_joins_while_something_is_told_does_not_repeat_it() {
         sender.run(&mut fleet, 20.0).expect("posted");
         fleet.world.kill(fleet.host(0));
         sender.run(&mut fleet, 400.0).expect("posted");
-        assert_told(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
+        assert_delivered(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
     }
 }
 
 /// One member's delivery is unconfirmed, and the other's confirmed delivery takes precedence.
 #[test]
-fn what_a_member_could_not_tell_is_not_repeated_by_the_one_that_told_it() {
+fn an_unconfirmed_attempt_of_a_peer_does_not_repeat_a_delivery() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "4h")).expect("it settles");
     let second = fleet.host(1);
     fleet.world.receivers_mut().behave_to(second, PAGER, Some(Behaviour::Hangs));
@@ -729,12 +735,12 @@ fn what_a_member_could_not_tell_is_not_repeated_by_the_one_that_told_it() {
     sender.run(&mut fleet, 70.0).expect("posted");
     fleet.world.network.heal();
     sender.run(&mut fleet, 600.0).expect("posted");
-    assert_told(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(4.0..=7.0, 0, "firing Down/a")]);
 }
 
 /// Log entries normally last for two repeat intervals, which is too short while repeats fail.
 #[test]
-fn a_member_that_starts_while_nothing_can_be_told_learns_what_was_told_long_ago() {
+fn a_member_that_starts_during_a_receiver_outage_learns_old_log_entries() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "1m")).expect("it settles");
     let first = fleet.host(0);
     let second = fleet.host(1);
@@ -751,13 +757,13 @@ fn a_member_that_starts_while_nothing_can_be_told_learns_what_was_told_long_ago(
     sender.end(&mut fleet, "Down", "a").expect("posted");
     fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
     sender.run(&mut fleet, 200.0).expect("posted");
-    assert_told(&fleet, PAGER, since, &[(460.0..=530.0, 1, "resolved Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(460.0..=530.0, 1, "resolved Down/a")]);
 }
 
 /// Both members sent the resolution during a partition, and the surviving one also sent the next
 /// episode.
 #[test]
-fn a_start_does_not_end_what_fires_again_since_the_members_were_apart() {
+fn a_restart_does_not_resolve_an_episode_that_began_during_a_partition() {
     let flags = ["--dispatch.warm-up=0s"];
     let mut fleet = Fleet::with_flags(1, 2, &config("5s", "30s", "4h"), &flags).expect("it starts");
     fleet.settle(2, Duration::from_secs(60)).expect("it settles");
@@ -773,24 +779,24 @@ fn a_start_does_not_end_what_fires_again_since_the_members_were_apart() {
     }
     run_both(&mut fleet, &mut senders, 50.0);
     fleet.world.kill(fleet.host(0));
-    let [_, heard] = &mut senders;
-    heard.fire(&mut fleet, "Down", "a").expect("posted");
-    heard.run(&mut fleet, 20.0).expect("posted");
+    let [_, second_sender] = &mut senders;
+    second_sender.fire(&mut fleet, "Down", "a").expect("posted");
+    second_sender.run(&mut fleet, 20.0).expect("posted");
     fleet.world.network.heal();
     fleet.world.start(fleet.host(0)).expect("it starts");
-    heard.run(&mut fleet, 100.0).expect("posted");
-    let told: Vec<String> = fleet.notices(PAGER).iter().map(said).collect();
+    second_sender.run(&mut fleet, 100.0).expect("posted");
+    let delivered: Vec<String> = fleet.notices(PAGER).iter().map(describe).collect();
     let apart = ["firing Down/a", "resolved Down/a", "resolved Down/a", "firing Down/a"];
-    assert_eq!(told[..4], apart);
+    assert_eq!(delivered[..4], apart);
     // It is unknown which of the two the receiver got last, so the firing alert is sent again.
-    assert_eq!(told[4..], ["firing Down/a"]);
+    assert_eq!(delivered[4..], ["firing Down/a"]);
 }
 
 // --- regrouping after a restart ---
 
 /// Restarts with another configuration while a notified alert fires, and then resolves the alert.
 /// Returns the notifications since the restart.
-fn told_after_a_start_with(new: &dyn Fn(&str) -> String) -> Vec<String> {
+fn delivered_after_a_restart_with(new: &dyn Fn(&str) -> String) -> Vec<String> {
     let old = config("5s", "30s", "4h");
     let new = new(&old);
     assert_ne!(new, old);
@@ -807,26 +813,26 @@ fn told_after_a_start_with(new: &dyn Fn(&str) -> String) -> Vec<String> {
     sender.run(&mut fleet, 300.0).expect("posted");
     sender.end(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 300.0).expect("posted");
-    fleet.notices(PAGER)[before..].iter().map(said).collect()
+    fleet.notices(PAGER)[before..].iter().map(describe).collect()
 }
 
 #[test]
-fn a_route_that_is_written_anew_during_a_restart_repeats_nothing() {
+fn a_route_that_is_rewritten_during_a_restart_repeats_nothing() {
     let routed = |old: &str| {
         old.replace("receivers:", "  routes: [{matchers: [alertname=Down]}]\nreceivers:")
     };
-    assert_eq!(told_after_a_start_with(&routed), ["resolved Down/a"]);
+    assert_eq!(delivered_after_a_restart_with(&routed), ["resolved Down/a"]);
 }
 
 /// The group is a different one, so its first notification is not a duplicate.
 #[test]
-fn a_group_that_is_made_otherwise_during_a_restart_tells_its_end() {
+fn an_alert_that_is_regrouped_during_a_restart_sends_its_resolution() {
     let regrouped = |old: &str| old.replace("[alertname]", "[alertname, instance]");
-    assert_eq!(told_after_a_start_with(&regrouped), ["firing Down/a", "resolved Down/a"]);
+    assert_eq!(delivered_after_a_restart_with(&regrouped), ["firing Down/a", "resolved Down/a"]);
 }
 
 #[test]
-fn an_alert_that_ended_right_before_its_group_is_made_otherwise_is_told_as_over() {
+fn a_resolution_just_before_regrouping_is_sent() {
     let old = config("5s", "30s", "4h");
     let mut fleet = Fleet::new(1, 1, &old).expect("it settles");
     let mut sender = Sender::new(&fleet, &[0]);
@@ -836,5 +842,5 @@ fn an_alert_that_ended_right_before_its_group_is_made_otherwise_is_told_as_over(
     sender.end(&mut fleet, "Down", "a").expect("posted");
     fleet.reload(&old.replace("[alertname]", "[alertname, instance]")).expect("a good one");
     sender.run(&mut fleet, 300.0).expect("posted");
-    assert_told(&fleet, PAGER, since, &[(0.0..=35.0, 0, "resolved Down/a")]);
+    assert_delivered(&fleet, PAGER, since, &[(0.0..=35.0, 0, "resolved Down/a")]);
 }

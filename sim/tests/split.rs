@@ -17,7 +17,7 @@ fn cluster_of(team: u32) -> u32 {
 #[test]
 fn clusters_that_share_alerts_by_label_are_independent() {
     let (short_of_one, lost) = (3, 7);
-    let mut told = Vec::new();
+    let mut delivered = Vec::new();
     for number in 0..CLUSTERS {
         let seed = u64::from(number);
         let mut fleet = Fleet::new(seed, 2, &config("5s", "30s", "4h")).expect("it settles");
@@ -37,14 +37,15 @@ fn clusters_that_share_alerts_by_label_are_independent() {
         }
         fleet.run(120.0);
         let notices = fleet.notices(PAGER);
-        told.extend(notices.iter().flat_map(|notice| notice.firing.clone()));
+        delivered.extend(notices.iter().flat_map(|notice| notice.firing.clone()));
     }
-    told.sort();
+    delivered.sort();
     let mut expected: Vec<String> = (0..TEAMS)
         .filter(|team| cluster_of(*team) != lost)
         .map(|team| format!("Team{team}"))
         .collect();
     expected.sort();
-    let names: Vec<&str> = told.iter().map(|name| name.split('/').next().unwrap_or(name)).collect();
+    let names: Vec<&str> =
+        delivered.iter().map(|name| name.split('/').next().unwrap_or(name)).collect();
     assert_eq!(names, expected);
 }

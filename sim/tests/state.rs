@@ -45,19 +45,19 @@ fn join(fleet: &mut Fleet) -> (Duration, bool) {
     let is_ready = |fleet: &Fleet| fleet.views().any(|(id, _, ready)| id == host && ready);
     let mut was_waiting = false;
     while !is_ready(fleet) {
-        let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it answers");
+        let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it responds");
         was_waiting |= ready.status == 503 && count(fleet, number) <= SILENCES;
         assert!(fleet.world.now().since(began) < Duration::from_secs(300), "it settles");
         fleet.run(0.1);
     }
     assert_eq!(count(fleet, number), SILENCES + 1, "it is ready once it has all");
-    let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it answers");
+    let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it responds");
     assert_eq!((ready.status, &*ready.body), (200, b"OK".as_slice()));
     (fleet.world.now().since(began), was_waiting)
 }
 
 #[test]
-fn who_joins_has_every_silence_before_it_notifies() {
+fn a_joining_member_has_every_silence_before_it_notifies() {
     let mut fleet = fleet(1);
     let (took, _) = join(&mut fleet);
     assert!(took < Duration::from_secs(20), "{took:?}");
@@ -68,13 +68,13 @@ fn who_joins_has_every_silence_before_it_notifies() {
 }
 
 #[test]
-fn loss_and_broken_streams_delay_it_and_runs_repeat() {
+fn loss_and_broken_streams_delay_the_join_deterministically() {
     let run = |seed| {
         let mut fleet = fleet(seed);
         fleet.world.network.link.loss = 0.1;
         fleet.world.network.link.breaks = 0.2;
         let (_, was_waiting) = join(&mut fleet);
-        assert!(was_waiting, "it says what it waits for");
+        assert!(was_waiting, "it reports that it is not ready");
         fleet.run(60.0);
         assert_eq!(fleet.notices(PAGER), []);
         fleet.world.trace().digest()

@@ -88,7 +88,7 @@ fn sources(module: &str) -> Vec<(String, String)> {
 
 #[test]
 fn the_model_and_the_comparison_use_nothing_from_core() {
-    let independent = ["model", "schedule", "compare", "rules", "chance"];
+    let independent = ["model", "schedule", "compare", "rules", "rng"];
     let modules = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src")).expect("sources");
     let modules = modules.filter_map(|it| Some(it.ok()?.path().file_stem()?.to_str()?.to_owned()));
     let mut forbidden: Vec<String> = modules.filter(|it| !independent.contains(&&**it)).collect();

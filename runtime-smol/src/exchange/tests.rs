@@ -13,18 +13,18 @@ use campana_core::{
 use campana_host::log::Log;
 
 use super::*;
-use crate::names::Names;
+use crate::resolver::Resolver;
 
 /// Serves connections in sequence, with one of the given responses per request, and returns the
 /// requests. An empty response closes the connection.
 fn server(connections: Vec<Vec<String>>) -> (String, thread::JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}/hook?k", listener.local_addr().expect("bound"));
-    let asked = thread::spawn(move || {
-        let mut asked = Vec::new();
-        for answers in connections {
+    let requests = thread::spawn(move || {
+        let mut requests = Vec::new();
+        for responses in connections {
             let (mut stream, _) = listener.accept().expect("a client");
-            for answer in answers.iter().filter(|answer| !answer.is_empty()) {
+            for response in responses.iter().filter(|response| !response.is_empty()) {
                 let mut request = Vec::new();
                 let mut buf = [0; 4096];
                 let done = |r: &[u8]| {
@@ -36,23 +36,23 @@ fn server(connections: Vec<Vec<String>>) -> (String, thread::JoinHandle<Vec<Stri
                 while !done(&request) {
                     let n = stream.read(&mut buf).expect("readable");
                     if n == 0 {
-                        return asked;
+                        return requests;
                     }
                     request.extend_from_slice(&buf[..n]);
                 }
-                asked.push(String::from_utf8(request).expect("text"));
-                stream.write_all(answer.as_bytes()).expect("written");
+                requests.push(String::from_utf8(request).expect("text"));
+                stream.write_all(response.as_bytes()).expect("written");
             }
         }
-        asked
+        requests
     });
-    (url, asked)
+    (url, requests)
 }
 
 fn dialer() -> &'static Dialer {
-    let names = Box::leak(Box::new(Names::new().expect("a thread")));
+    let resolver = Box::leak(Box::new(Resolver::new().expect("a thread")));
     let log = Log { level: Level::Error, format: Format::Logfmt };
-    Box::leak(Box::new(Dialer { names, egress: Egress::default(), log }))
+    Box::leak(Box::new(Dialer { resolver, egress: Egress::default(), log }))
 }
 
 fn client() -> &'static Client {
@@ -88,22 +88,23 @@ fn send(client: &'static Client, exchange: Exchange) -> Result<Answer, SendError
 }
 
 #[test]
-fn a_connection_is_used_again_until_it_is_closed() {
-    let (url, asked) = server(vec![vec![ok("one"), ok("two"), String::new()], vec![ok("three")]]);
+fn a_connection_is_reused_until_it_is_closed() {
+    let (url, requests) =
+        server(vec![vec![ok("one"), ok("two"), String::new()], vec![ok("three")]]);
     let client = client();
     for (n, text) in ["one", "two", "three"].into_iter().enumerate() {
         if n == 2 {
             thread::sleep(Duration::from_millis(50));
         }
-        let answer = send(client, exchange(&url)).expect("an answer");
-        assert_eq!((answer.status, answer.body.as_slice()), (200, text.as_bytes()));
-        assert_eq!(answer.header("x-a"), Some("b"));
+        let response = send(client, exchange(&url)).expect("a response");
+        assert_eq!((response.status, response.body.as_slice()), (200, text.as_bytes()));
+        assert_eq!(response.header("x-a"), Some("b"));
     }
-    let asked = asked.join().expect("served");
-    assert_eq!(asked.len(), 3);
+    let requests = requests.join().expect("served");
+    assert_eq!(requests.len(), 3);
     let host = url.strip_prefix("http://").and_then(|u| u.split('/').next()).expect("a host");
     assert_eq!(
-        asked[0],
+        requests[0],
         format!(
             "POST /hook?k HTTP/1.1\r\nHost: {host}\r\nContent-Type: application/json\
              \r\nAuthorization: Bearer x\r\nContent-Length: 2\r\n\r\n{{}}"
@@ -112,33 +113,37 @@ fn a_connection_is_used_again_until_it_is_closed() {
 }
 
 #[test]
-fn redirects_are_followed_as_asked() {
+fn redirects_are_followed_as_configured() {
     let to = |status: u16, location: &str| {
         format!("HTTP/1.1 {status} x\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n")
     };
-    let (url, asked) = server(vec![vec![to(307, "/a"), to(302, "b"), ok("there")]]);
-    assert_eq!(send(client(), exchange(&url)).expect("an answer").body, b"there");
-    let asked = asked.join().expect("served");
-    assert!(asked[1].starts_with("POST /a HTTP/1.1\r\n") && asked[1].ends_with("\r\n\r\n{}"));
-    assert!(asked[2].starts_with("POST /b HTTP/1.1\r\n") && asked[2].ends_with("\r\n\r\n{}"));
+    let (url, requests) = server(vec![vec![to(307, "/a"), to(302, "b"), ok("there")]]);
+    assert_eq!(send(client(), exchange(&url)).expect("a response").body, b"there");
+    let requests = requests.join().expect("served");
+    assert!(requests[1].starts_with("POST /a HTTP/1.1\r\n") && requests[1].ends_with("\r\n\r\n{}"));
+    assert!(requests[2].starts_with("POST /b HTTP/1.1\r\n") && requests[2].ends_with("\r\n\r\n{}"));
 
-    let (url, asked) = server(vec![vec![to(303, "b"), ok("there")]]);
-    let question = Exchange { method: "GET", body: Vec::new().into(), ..exchange(&url) };
-    assert_eq!(send(client(), question).expect("an answer").body, b"there");
-    let asked = asked.join().expect("served");
-    assert!(asked[1].starts_with("GET /b HTTP/1.1\r\nHost: "));
-    assert!(asked[1].ends_with("\r\n\r\n") && !asked[1].contains("Content-"), "{}", asked[1]);
+    let (url, requests) = server(vec![vec![to(303, "b"), ok("there")]]);
+    let get = Exchange { method: "GET", body: Vec::new().into(), ..exchange(&url) };
+    assert_eq!(send(client(), get).expect("a response").body, b"there");
+    let requests = requests.join().expect("served");
+    assert!(requests[1].starts_with("GET /b HTTP/1.1\r\nHost: "));
+    assert!(
+        requests[1].ends_with("\r\n\r\n") && !requests[1].contains("Content-"),
+        "{}",
+        requests[1]
+    );
 
-    let (elsewhere, asked) = server(vec![vec![ok("")]]);
+    let (elsewhere, requests) = server(vec![vec![ok("")]]);
     let elsewhere = elsewhere.replace("127.0.0.1", "localhost");
     let (url, _) = server(vec![vec![to(307, &elsewhere)]]);
-    send(client(), exchange(&url)).expect("an answer");
-    assert!(!asked.join().expect("served")[0].contains("Authorization"));
+    send(client(), exchange(&url)).expect("a response");
+    assert!(!requests.join().expect("served")[0].contains("Authorization"));
 
     let (url, _) = server(vec![vec![to(302, "/a")]]);
     let mut stay = exchange(&url);
     stay.http = Arc::new(HttpConfig { follow_redirects: false, ..HttpConfig::default() });
-    assert_eq!(send(client(), stay).expect("an answer").status, 302);
+    assert_eq!(send(client(), stay).expect("a response").status, 302);
 
     let (url, _) = server(vec![(0..12).map(|_| to(302, "/a")).collect()]);
     let error = send(client(), exchange(&url)).expect_err("no end");
@@ -165,14 +170,14 @@ fn failures_have_kinds_and_keep_secrets() {
 }
 
 #[test]
-fn large_answers_are_cut() {
+fn large_responses_are_truncated() {
     let (url, _) = server(vec![vec![ok(&"x".repeat(100_000)), ok("next")]]);
     let client = client();
-    let answer = send(client, exchange(&url)).expect("an answer");
-    assert_eq!(answer.body.len(), ANSWER_BYTES_MAX);
-    assert_eq!(send(client, exchange(&url)).expect("an answer").body, b"next");
+    let response = send(client, exchange(&url)).expect("a response");
+    assert_eq!(response.body.len(), ANSWER_BYTES_MAX);
+    assert_eq!(send(client, exchange(&url)).expect("a response").body, b"next");
     let (url, _) = server(vec![vec![ok(&"x".repeat(5_000_000))], vec![ok("new")]]);
-    assert_eq!(send(client, exchange(&url)).expect("an answer").body.len(), ANSWER_BYTES_MAX);
+    assert_eq!(send(client, exchange(&url)).expect("a response").body.len(), ANSWER_BYTES_MAX);
 }
 
 /// Starts a TLS server that uses HTTP/2 if it is offered. It responds with the number of the
@@ -190,7 +195,7 @@ fn tls_server(executor: &'static Executor<'static>) -> String {
         .with_no_client_auth()
         .with_single_cert(vec![chain], key)
         .expect("settings");
-    settings.alpn_protocols = BOTH.iter().map(|name| name.to_vec()).collect();
+    settings.alpn_protocols = ALPN_WITH_HTTP2.iter().map(|name| name.to_vec()).collect();
     let acceptor = futures_rustls::TlsAcceptor::from(Arc::new(settings));
     let listener = Async::<TcpListener>::bind(([127, 0, 0, 1], 0)).expect("a port");
     let port = listener.get_ref().local_addr().expect("bound").port();
@@ -198,28 +203,28 @@ fn tls_server(executor: &'static Executor<'static>) -> String {
         for number in 0.. {
             let (stream, _) = listener.accept().await.expect("a client");
             let stream = acceptor.accept(stream).await.expect("a handshake");
-            let is_two = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
-            let answer = service_fn(move |request: Request<Incoming>| async move {
+            let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
+            let response = service_fn(move |request: Request<Incoming>| async move {
                 let (head, body) = request.into_parts();
                 let body = body.collect().await?.to_bytes();
                 let host =
                     head.headers.get("host").map_or("none", |host| host.to_str().unwrap_or("?"));
-                let heard = format!(
+                let received = format!(
                     "{number} {:?} {} host={host} {}",
                     head.version,
                     head.uri.path(),
                     String::from_utf8_lossy(&body)
                 );
-                Ok::<_, hyper::Error>(Response::new(Full::new(Bytes::from(heard))))
+                Ok::<_, hyper::Error>(Response::new(Full::new(Bytes::from(received))))
             });
             executor
                 .spawn(async move {
                     let stream = Wire::new(stream);
-                    if is_two {
+                    if is_http2 {
                         let builder = conn::http2::Builder::new(Tasks(executor));
-                        drop(builder.serve_connection(stream, answer).await);
+                        drop(builder.serve_connection(stream, response).await);
                     } else {
-                        drop(conn::http1::Builder::new().serve_connection(stream, answer).await);
+                        drop(conn::http1::Builder::new().serve_connection(stream, response).await);
                     }
                 })
                 .detach();
@@ -233,7 +238,7 @@ const SERVER_CERT: &[u8] = include_bytes!("../../../tests/testdata/tls/server.pe
 const SERVER_KEY: &[u8] = include_bytes!("../../../tests/testdata/tls/server.key");
 
 #[test]
-fn http_2_is_spoken_where_it_is_offered_and_wanted() {
+fn http_2_is_used_if_offered_and_enabled() {
     let executor: &'static Executor<'static> = Box::leak(Box::default());
     thread::spawn(|| async_io::block_on(executor.run(future::pending::<()>())));
     let url = tls_server(executor);
@@ -246,8 +251,8 @@ fn http_2_is_spoken_where_it_is_offered_and_wanted() {
         let http = HttpConfig { tls: Some(tls), enable_http2, ..HttpConfig::default() };
         let exchange = Exchange { http: Arc::new(http), ..exchange(&url) };
         let at = Instant::now().checked_add(Duration::from_secs(30));
-        let answer = async_io::block_on(client.deliver(exchange, at)).expect("an answer");
-        String::from_utf8(answer.body).expect("text")
+        let response = async_io::block_on(client.deliver(exchange, at)).expect("a response");
+        String::from_utf8(response.body).expect("text")
     };
     assert_eq!(ask(true), "0 HTTP/2.0 /hook host=none {}");
     assert_eq!(ask(true), "0 HTTP/2.0 /hook host=none {}", "the connection is used again");

@@ -10,15 +10,15 @@ use std::{
     time::Instant,
 };
 
-use super::{Course, draw, grid, play};
-use crate::crowd::{self, attempt};
+use super::{FaultScenario, draw, grid, play};
+use crate::parallel::{self, attempt};
 
 /// The maximum number of failed scenarios that are printed for each kind of violation.
 const SHOWN_MAX: usize = 200;
 
 /// The command-line options.
 #[derive(Debug)]
-struct Asked {
+struct Options {
     from: u64,
     count: u64,
     only: Option<String>,
@@ -31,106 +31,107 @@ struct Asked {
 ///
 /// # Errors
 /// The arguments are invalid.
-pub fn courses_command(words: &[String]) -> Result<bool, String> {
-    let asked = read(words, &["--from", "--count", "--seed", "--jobs"])?;
-    if let Some(seed) = &asked.only {
+pub fn courses_command(args: &[String]) -> Result<bool, String> {
+    let options = read(args, &["--from", "--count", "--seed", "--jobs"])?;
+    if let Some(seed) = &options.only {
         let seed = seed.parse().map_err(|_| format!("--seed: {seed:?} is no number"))?;
-        return show(&draw(seed), asked.traces).map_err(|error| error.to_string());
+        return show(&draw(seed), options.traces).map_err(|error| error.to_string());
     }
-    let course = |number| draw(asked.from + number);
-    many(asked.count, asked.jobs, course).map_err(|error| error.to_string())
+    let scenario = |number| draw(options.from + number);
+    many(options.count, options.jobs, scenario).map_err(|error| error.to_string())
 }
 
 /// Runs the whole grid, or one scenario (`--only`) with its timeline. Returns whether all passed.
 ///
 /// # Errors
 /// The arguments are invalid.
-pub fn grid_command(words: &[String]) -> Result<bool, String> {
-    let asked = read(words, &["--only", "--jobs"])?;
-    let courses = grid();
-    if let Some(name) = &asked.only {
-        let is_it = |course: &&Course| course.name.ends_with(&format!(" {name}"));
-        let course = courses.iter().find(is_it);
-        let course = course.ok_or_else(|| format!("--only: no course of the grid is {name}"))?;
-        return show(course, asked.traces).map_err(|error| error.to_string());
+pub fn grid_command(args: &[String]) -> Result<bool, String> {
+    let options = read(args, &["--only", "--jobs"])?;
+    let scenarios = grid();
+    if let Some(name) = &options.only {
+        let is_it = |scenario: &&FaultScenario| scenario.name.ends_with(&format!(" {name}"));
+        let scenario = scenarios.iter().find(is_it);
+        let scenario =
+            scenario.ok_or_else(|| format!("--only: no course of the grid is {name}"))?;
+        return show(scenario, options.traces).map_err(|error| error.to_string());
     }
-    many(courses.len() as u64, asked.jobs, |number| courses[number as usize].clone())
+    many(scenarios.len() as u64, options.jobs, |number| scenarios[number as usize].clone())
         .map_err(|error| error.to_string())
 }
 
-fn read(words: &[String], known: &[&str]) -> Result<Asked, String> {
-    let mut asked = Asked { from: 1, count: 1000, only: None, jobs: 2, traces: false };
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
-        if word == "--trace" {
-            asked.traces = true;
+fn read(args: &[String], known: &[&str]) -> Result<Options, String> {
+    let mut options = Options { from: 1, count: 1000, only: None, jobs: 2, traces: false };
+    let mut args = args.iter();
+    while let Some(arg) = args.next() {
+        if arg == "--trace" {
+            options.traces = true;
             continue;
         }
-        if !known.contains(&word.as_str()) {
+        if !known.contains(&arg.as_str()) {
             let known = known.join(", ");
-            return Err(format!("unknown option {word:?}; there are {known} and --trace"));
+            return Err(format!("unknown option {arg:?}; there are {known} and --trace"));
         }
-        let value = words.next().ok_or_else(|| format!("{word} needs a value"))?;
-        let number = || value.parse::<u64>().map_err(|_| format!("{word}: {value:?} is no number"));
-        match word.as_str() {
-            "--from" => asked.from = number()?,
-            "--count" => asked.count = number()?,
-            "--jobs" => asked.jobs = number()?.max(1),
-            _ => asked.only = Some(value.clone()),
+        let value = args.next().ok_or_else(|| format!("{arg} needs a value"))?;
+        let number = || value.parse::<u64>().map_err(|_| format!("{arg}: {value:?} is no number"));
+        match arg.as_str() {
+            "--from" => options.from = number()?,
+            "--count" => options.count = number()?,
+            "--jobs" => options.jobs = number()?.max(1),
+            _ => options.only = Some(value.clone()),
         }
     }
-    Ok(asked)
+    Ok(options)
 }
 
 /// Runs one scenario and prints its timeline.
-fn show(course: &Course, traces: bool) -> io::Result<bool> {
+fn show(scenario: &FaultScenario, traces: bool) -> io::Result<bool> {
     let mut out = io::stdout().lock();
-    writeln!(out, "{:?} {:?}", course.setup, course.file)?;
-    for alert in &course.alerts {
+    writeln!(out, "{:?} {:?}", scenario.setup, scenario.file)?;
+    for alert in &scenario.alerts {
         writeln!(out, "{alert:?}")?;
     }
-    for (at, step) in &course.steps {
+    for (at, step) in &scenario.steps {
         writeln!(out, "after {:.3} s: {step:?}", at.as_secs_f64())?;
     }
-    match attempt(|| play(course, traces)) {
+    match attempt(|| play(scenario, traces)) {
         Ok(played) => {
             for line in &played.timeline {
                 writeln!(out, "{line}")?;
             }
-            writeln!(out, "{}, trace {:016x}", course.name, played.digest)?;
+            writeln!(out, "{}, trace {:016x}", scenario.name, played.digest)?;
             for problem in &played.problems {
                 writeln!(out, "PROBLEM: {problem}")?;
             }
             Ok(played.problems.is_empty())
         }
         Err(error) => {
-            writeln!(out, "{}: {error}", course.name)?;
+            writeln!(out, "{}: {error}", scenario.name)?;
             Ok(false)
         }
     }
 }
 
 /// Runs many scenarios in parallel, and prints one line for each that fails.
-fn many(count: u64, jobs: u64, course: impl Fn(u64) -> Course + Sync) -> io::Result<bool> {
+fn many(count: u64, jobs: u64, scenario: impl Fn(u64) -> FaultScenario + Sync) -> io::Result<bool> {
     let began = Instant::now();
-    let told = AtomicUsize::new(0);
+    let delivered = AtomicUsize::new(0);
     let failed: Mutex<BTreeMap<u64, (String, Vec<String>)>> = Mutex::default();
-    crowd::side_by_side(
+    parallel::for_each(
         count,
         jobs,
         || true,
         |number| {
-            let course = course(number);
-            let problems = match attempt(|| play(&course, false)) {
+            let scenario = scenario(number);
+            let problems = match attempt(|| play(&scenario, false)) {
                 Ok(played) => {
-                    told.fetch_add(played.told, Ordering::Relaxed);
+                    delivered.fetch_add(played.delivered, Ordering::Relaxed);
                     played.problems
                 }
                 Err(error) => vec![error],
             };
             if !problems.is_empty() {
                 let mut failed = failed.lock().unwrap_or_else(PoisonError::into_inner);
-                failed.insert(number, (course.name, problems));
+                failed.insert(number, (scenario.name, problems));
             }
         },
     );
@@ -146,9 +147,13 @@ fn many(count: u64, jobs: u64, course: impl Fn(u64) -> Course + Sync) -> io::Res
             writeln!(out, "{name}: {first}")?;
         }
     }
-    let told = told.into_inner();
+    let delivered = delivered.into_inner();
     let seconds = began.elapsed().as_secs();
-    writeln!(out, "{count} courses in {seconds} s, {told} notifications, {} failed", failed.len())?;
+    writeln!(
+        out,
+        "{count} courses in {seconds} s, {delivered} notifications, {} failed",
+        failed.len()
+    )?;
     for (kind, count) in kinds {
         writeln!(out, "{count:>7} {kind}")?;
     }

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use super::course::{Alert, CAUSE, Course, File, Setup, Step, WEBHOOKS};
-use crate::{chance::Chance, receivers::Behaviour};
+use super::scenario::{Alert, CAUSE, FaultScenario, File, Setup, Step, WEBHOOKS};
+use crate::{receivers::Behaviour, rng::Chance};
 
 const HOURS: Duration = Duration::from_secs(4 * 3600);
 /// A short `repeat_interval`. Log entries last twice as long, which exceeds every downtime.
@@ -12,14 +12,14 @@ const MINUTES: Duration = Duration::from_secs(180);
 /// The offsets of events from a critical moment, in milliseconds.
 const OFFSETS: [i64; 14] = [-1500, -300, -20, -1, 0, 1, 3, 5, 20, 50, 150, 600, 1100, 2500];
 /// The downtimes of a member, in milliseconds.
-const AWAY: [u64; 8] = [1, 500, 2_000, 10_000, 20_000, 70_000, 245_000, 310_000];
+const DOWNTIMES: [u64; 8] = [1, 500, 2_000, 10_000, 20_000, 70_000, 245_000, 310_000];
 
 /// Generates the scenario of a seed.
-pub fn draw(seed: u64) -> Course {
-    let mut chance = Chance::new(seed, 20);
-    let setup = setup(&mut chance);
-    let mut draw = Draw { steps: Vec::new(), moments: Vec::new(), setup, chance };
-    let file = match draw.chance.below(8) {
+pub fn draw(seed: u64) -> FaultScenario {
+    let mut rng = Chance::new(seed, 20);
+    let setup = setup(&mut rng);
+    let mut draw = Draw { steps: Vec::new(), moments: Vec::new(), setup, rng };
+    let file = match draw.rng.below(8) {
         0 | 1 => File::Inhibits,
         2 => File::Quiet,
         _ => File::Plain,
@@ -34,38 +34,38 @@ pub fn draw(seed: u64) -> Course {
         draw.steps.push((at, Step::Fire(alert)));
         draw.live(alert, at);
     }
-    for _ in 0..=draw.chance.below(3) {
+    for _ in 0..=draw.rng.below(3) {
         draw.disturb(file);
     }
     let mut steps = draw.steps;
     steps.sort_by_key(|(at, _)| *at);
-    let watch = Duration::from_secs(if draw.chance.happens(0.2) { 330 } else { 40 });
+    let watch = Duration::from_secs(if draw.rng.happens(0.2) { 330 } else { 40 });
     let name = format!("courses --seed {seed}");
-    Course { name, seed, setup: draw.setup, file, alerts, steps, watch }
+    FaultScenario { name, seed, setup: draw.setup, file, alerts, steps, watch }
 }
 
-fn setup(chance: &mut Chance) -> Setup {
+fn setup(rng: &mut Chance) -> Setup {
     let millis = |&millis: &u64| Duration::from_millis(millis);
-    let group_interval = millis(chance.pick(&[1000, 5000, 10_000, 30_000, 60_000]));
-    let quiet = 1 + chance.below(2) as u32;
+    let group_interval = millis(rng.pick(&[1000, 5000, 10_000, 30_000, 60_000]));
+    let quiet = 1 + rng.below(2) as u32;
     Setup {
-        members: *chance.pick(&[1, 1, 1, 2, 2, 3]),
-        peer_timeout: millis(chance.pick(&[200, 500, 1000, 3000, 15_000, 15_000])),
-        start_delay: millis(chance.pick(&[0, 0, 0, 5000, 30_000])),
-        warm_up: millis(chance.pick(&[0, 15_000, 15_000])),
-        flushes_on_unmute: chance.happens(0.8),
-        group_wait: millis(chance.pick(&[0, 1000, 5000, 30_000])),
+        members: *rng.pick(&[1, 1, 1, 2, 2, 3]),
+        peer_timeout: millis(rng.pick(&[200, 500, 1000, 3000, 15_000, 15_000])),
+        start_delay: millis(rng.pick(&[0, 0, 0, 5000, 30_000])),
+        warm_up: millis(rng.pick(&[0, 15_000, 15_000])),
+        flushes_on_unmute: rng.happens(0.8),
+        group_wait: millis(rng.pick(&[0, 1000, 5000, 30_000])),
         group_interval,
-        repeat_interval: if chance.happens(0.1) { MINUTES } else { HOURS },
-        sends_resolved: chance.happens(0.85),
-        resolves_muted: chance.happens(0.3),
-        webhooks: 1 + usize::from(chance.happens(0.3)),
+        repeat_interval: if rng.happens(0.1) { MINUTES } else { HOURS },
+        sends_resolved: rng.happens(0.85),
+        resolves_muted: rng.happens(0.3),
+        webhooks: 1 + usize::from(rng.happens(0.3)),
         quiet: (quiet, quiet + 1),
     }
 }
 
 struct Draw {
-    chance: Chance,
+    rng: Chance,
     setup: Setup,
     steps: Vec<(Duration, Step)>,
     /// The critical moments: flushes, responses and the ends of peer waits.
@@ -75,38 +75,38 @@ struct Draw {
 impl Draw {
     fn alerts(&mut self, file: File) -> Vec<Alert> {
         let mut names = vec![("Down", "a")];
-        if self.chance.happens(0.5) {
+        if self.rng.happens(0.5) {
             names.push(("Down", "b"));
         }
-        if file == File::Inhibits || self.chance.happens(0.1) {
+        if file == File::Inhibits || self.rng.happens(0.1) {
             names.push((CAUSE, "a"));
         }
         let members = self.setup.members as usize;
         let all = (0..members).collect::<Vec<_>>();
         let alert = |(name, instance)| {
-            let is_known_to_one = self.chance.happens(0.15);
-            let one = self.chance.below(members as u64) as usize;
+            let is_known_to_one = self.rng.happens(0.15);
+            let one = self.rng.below(members as u64) as usize;
             let to = if is_known_to_one { vec![one] } else { all.clone() };
-            Alert { name, instance, to, repeats: self.chance.happens(0.6) }
+            Alert { name, instance, to, repeats: self.rng.happens(0.6) }
         };
         names.into_iter().map(alert).collect()
     }
 
     /// Chooses when the first alert fires. With a mute interval, a flush falls near its start.
     fn first(&mut self, file: File) -> Duration {
-        let early = self.chance.between(Duration::from_millis(100), Duration::from_secs(3));
+        let early = self.rng.between(Duration::from_millis(100), Duration::from_secs(3));
         if file != File::Quiet {
             return early;
         }
         let edge = Duration::from_secs(60) * self.setup.quiet.0;
-        let ticks = self.setup.group_interval * self.chance.below(3) as u32;
+        let ticks = self.setup.group_interval * self.rng.below(3) as u32;
         let at = edge.saturating_sub(self.setup.group_wait + ticks);
         self.near(at).max(early)
     }
 
     /// Computes the critical moments from the flushes of the first alert's group.
     fn set_moments(&mut self, fires_at: Duration) {
-        let slow = match self.chance.below(6) {
+        let slow = match self.rng.below(6) {
             0 => Duration::from_millis(50),
             1 => Duration::from_secs(3),
             _ => Duration::ZERO,
@@ -126,13 +126,13 @@ impl Draw {
     }
 
     fn near(&mut self, at: Duration) -> Duration {
-        let offset = *self.chance.pick(&OFFSETS);
+        let offset = *self.rng.pick(&OFFSETS);
         let span = Duration::from_millis(offset.unsigned_abs());
         if offset < 0 { at.saturating_sub(span) } else { at + span }
     }
 
     fn moment(&mut self) -> Duration {
-        let at = *self.chance.pick(&self.moments);
+        let at = *self.rng.pick(&self.moments);
         self.near(at)
     }
 
@@ -140,9 +140,9 @@ impl Draw {
     fn live(&mut self, alert: usize, from: Duration) {
         let mut at = from;
         let mut fires = true;
-        while self.chance.happens(0.6) {
+        while self.rng.happens(0.6) {
             // The next change comes at another moment, or right after this one.
-            let next = if self.chance.happens(0.7) { self.moment() } else { self.near(at) };
+            let next = if self.rng.happens(0.7) { self.moment() } else { self.near(at) };
             if next <= at {
                 return;
             }
@@ -155,17 +155,17 @@ impl Draw {
     /// Adds a random fault, reload or silence, and possibly its end.
     fn disturb(&mut self, file: File) {
         let at = self.moment();
-        let host = self.chance.below(u64::from(self.setup.members)) as usize;
+        let host = self.rng.below(u64::from(self.setup.members)) as usize;
         let later = at.max(self.moment()) + Duration::from_millis(1);
-        match self.chance.below(10) {
+        match self.rng.below(10) {
             0..=2 => {
-                let away = Duration::from_millis(*self.chance.pick(&AWAY));
-                let is_killed = self.chance.happens(0.6);
+                let downtime = Duration::from_millis(*self.rng.pick(&DOWNTIMES));
+                let is_killed = self.rng.happens(0.6);
                 self.steps.push((at, if is_killed { Step::Kill(host) } else { Step::Stop(host) }));
-                self.steps.push((at + away, Step::Start(host)));
+                self.steps.push((at + downtime, Step::Start(host)));
             }
             3 | 4 => {
-                let other = *self.chance.pick(&[
+                let other = *self.rng.pick(&[
                     file,
                     File::Plain,
                     File::Quiet,
@@ -177,7 +177,7 @@ impl Draw {
                     File::Wrong,
                 ]);
                 self.steps.push((at, Step::Load(other)));
-                if self.chance.happens(0.7) {
+                if self.rng.happens(0.7) {
                     self.steps.push((later, Step::Load(file)));
                 }
             }
@@ -186,25 +186,25 @@ impl Draw {
                 self.steps.push((at, Step::Silence(host, "a", seconds)));
             }
             6 | 7 => {
-                let webhook = WEBHOOKS[self.chance.below(self.setup.webhooks as u64) as usize];
-                let from = self.chance.happens(0.6).then_some(host);
-                let way = match self.chance.below(4) {
+                let webhook = WEBHOOKS[self.rng.below(self.setup.webhooks as u64) as usize];
+                let from = self.rng.happens(0.6).then_some(host);
+                let way = match self.rng.below(4) {
                     0 => Behaviour::Refuses,
                     1 => Behaviour::Hangs,
                     2 => Behaviour::answers(400),
                     _ => Behaviour::answers(503),
                 };
-                let at = if self.chance.happens(0.3) { Duration::ZERO } else { at };
+                let at = if self.rng.happens(0.3) { Duration::ZERO } else { at };
                 self.steps.push((at, Step::Behave(from, webhook, way)));
-                if self.chance.happens(0.7) {
+                if self.rng.happens(0.7) {
                     self.steps.push((later, Step::Behave(from, webhook, Behaviour::answers(200))));
                 }
             }
             8 => {
-                let seconds = self.chance.below(121) as i64 - 60;
+                let seconds = self.rng.below(121) as i64 - 60;
                 self.steps.push((at, Step::Clock(host, seconds)));
             }
-            _ if self.setup.members > 1 && self.chance.happens(0.5) => {
+            _ if self.setup.members > 1 && self.rng.happens(0.5) => {
                 self.steps.push((at, Step::Cut(host)));
                 self.steps.push((later, Step::Heal));
             }

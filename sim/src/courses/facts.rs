@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::time::Instant;
 
-use super::course::{Alert, CAUSE, Course, File};
+use super::scenario::{Alert, CAUSE, FaultScenario, File};
 use crate::{receivers::Behaviour, rules::EXPIRED_KEPT_MAX};
 
 /// Later than everything.
@@ -59,16 +59,16 @@ pub(super) struct Word {
 /// All state changes of a scenario, in order.
 #[derive(Debug)]
 pub(super) struct Facts {
-    pub(super) course: Course,
+    pub(super) scenario: FaultScenario,
     pub(super) began: Instant,
     pub(super) list: Vec<(Instant, Fact)>,
 }
 
 impl Facts {
-    pub(super) fn new(course: Course, began: Instant) -> Self {
-        let mut list = vec![(began, Fact::Load(course.file))];
-        list.extend((0..course.setup.members as usize).map(|host| (began, Fact::Up(host))));
-        Self { course, began, list }
+    pub(super) fn new(scenario: FaultScenario, began: Instant) -> Self {
+        let mut list = vec![(began, Fact::Load(scenario.file))];
+        list.extend((0..scenario.setup.members as usize).map(|host| (began, Fact::Up(host))));
+        Self { scenario, began, list }
     }
 
     pub(super) fn note(&mut self, at: Instant, fact: Fact) {
@@ -85,7 +85,7 @@ impl Facts {
         let mut moments: Vec<Instant> = self.list.iter().map(|(at, _)| *at).collect();
         for (_, fact) in &self.list {
             match fact {
-                Fact::Word { host, word, .. } => moments.push(self.lapses(*host, *word)),
+                Fact::Word { host, word, .. } => moments.push(self.expires_at(*host, *word)),
                 Fact::Silence(_, _, until) => moments.push(*until),
                 _ => {}
             }
@@ -134,20 +134,20 @@ impl Facts {
     }
 
     /// Returns whether an alert fires according to a member's posts, or `None` if that is unknown.
-    pub(super) fn believes(&self, host: usize, alert: usize, at: Instant) -> Option<bool> {
+    pub(super) fn sees_firing(&self, host: usize, alert: usize, at: Instant) -> Option<bool> {
         let word = self.word(host, alert, at)?;
         // A member whose clock is behind sees the resolution's `endsAt` in the future, and keeps
         // the later `endsAt` that it already has. Only a repeated resolution is certain to take
         // effect.
-        if !word.fires && !self.course.alerts[alert].repeats && !self.skew().is_zero() {
+        if !word.fires && !self.scenario.alerts[alert].repeats && !self.skew().is_zero() {
             return None;
         }
-        Some(word.fires && at < self.lapses(host, word))
+        Some(word.fires && at < self.expires_at(host, word))
     }
 
     /// Returns when a post expires at a member. If the member is down at that time, the post is
     /// valid for another validity period after the restart.
-    pub(super) fn lapses(&self, host: usize, word: Word) -> Instant {
+    pub(super) fn expires_at(&self, host: usize, word: Word) -> Instant {
         let span = word.until.since(word.at).min(EXPIRED_KEPT_MAX);
         let mut until = word.until;
         while self.up_since(host, until).is_none() {
@@ -196,7 +196,7 @@ impl Facts {
 
     /// Returns whether any member may consider an alert muted at a time.
     pub(super) fn may_be_muted(&self, alert: usize, at: Instant) -> bool {
-        let it = &self.course.alerts[alert];
+        let it = &self.scenario.alerts[alert];
         let skew = self.skew();
         let silences = |fact: &Fact| match fact {
             Fact::Silence(_, what, until) => *what == it.instance && at < *until + skew,
@@ -214,25 +214,25 @@ impl Facts {
 
     fn quiet(&self) -> (Instant, Instant) {
         let minute = |minute: u32| self.began + Duration::from_secs(60) * minute;
-        (minute(self.course.setup.quiet.0), minute(self.course.setup.quiet.1))
+        (minute(self.scenario.setup.quiet.0), minute(self.scenario.setup.quiet.1))
     }
 
     fn may_be_inhibited(&self, alert: usize, at: Instant) -> bool {
         let Some(cause) = self.cause(alert) else { return false };
-        let mut hosts = 0..self.course.setup.members as usize;
+        let mut hosts = 0..self.scenario.setup.members as usize;
         let skew = self.skew();
-        let may_believe = |host| {
+        let may_see_firing = |host| {
             let Some(word) = self.word(host, cause, at) else { return false };
             // A clock that is behind sees the resolution's `endsAt` in the future.
             let is_fresh = !skew.is_zero() && at < word.at + skew;
-            is_fresh || self.believes(host, cause, at) != Some(false)
+            is_fresh || self.sees_firing(host, cause, at) != Some(false)
         };
-        self.file(at).0 == File::Inhibits && (self.truth(cause, at).0 || hosts.any(may_believe))
+        self.file(at).0 == File::Inhibits && (self.truth(cause, at).0 || hosts.any(may_see_firing))
     }
 
     /// Returns the alert that can inhibit this one.
     pub(super) fn cause(&self, alert: usize) -> Option<usize> {
-        let alerts = &self.course.alerts;
+        let alerts = &self.scenario.alerts;
         let is_cause =
             |other: &Alert| other.name == CAUSE && other.instance == alerts[alert].instance;
         if alerts[alert].name == CAUSE { None } else { alerts.iter().position(is_cause) }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::course::{Alert, Course, File, Setup, Step, WEBHOOKS};
+use super::scenario::{Alert, FaultScenario, File, Setup, Step, WEBHOOKS};
 use crate::receivers::Behaviour;
 
 /// When the alert fires.
@@ -12,24 +12,24 @@ const FIRES_AT: Duration = Duration::from_secs(1);
 /// first member.
 const WHERE: [&str; 2] = ["webhook", "member"];
 /// The webhook faults.
-const WAYS: [&str; 4] = ["hangs", "refuses", "fails", "slow"];
+const FAULTS: [&str; 4] = ["hangs", "refuses", "fails", "slow"];
 /// The events that happen half a second after the first flush.
 const EVENTS: [&str; 6] = ["nothing", "kill", "stop", "reload", "back", "silence"];
 
 /// Returns every scenario of the grid, in order.
-pub fn grid() -> Vec<Course> {
-    let mut courses = Vec::new();
+pub fn grid() -> Vec<FaultScenario> {
+    let mut scenarios = Vec::new();
     for setup in setups() {
         for event in EVENTS {
-            courses.push(course(&setup, None, event));
+            scenarios.push(scenario(&setup, None, event));
             for place in WHERE {
-                for way in WAYS {
-                    courses.push(course(&setup, Some((place, way)), event));
+                for way in FAULTS {
+                    scenarios.push(scenario(&setup, Some((place, way)), event));
                 }
             }
         }
     }
-    courses
+    scenarios
 }
 
 fn setups() -> Vec<Setup> {
@@ -63,7 +63,11 @@ fn setups() -> Vec<Setup> {
     setups
 }
 
-fn course(setup: &Setup, fault: Option<(&str, &'static str)>, event: &'static str) -> Course {
+fn scenario(
+    setup: &Setup,
+    fault: Option<(&str, &'static str)>,
+    event: &'static str,
+) -> FaultScenario {
     let mut setup = setup.clone();
     let mut steps = Vec::new();
     if let Some((place, way)) = fault {
@@ -109,5 +113,5 @@ fn course(setup: &Setup, fault: Option<(&str, &'static str)>, event: &'static st
     let to = (0..setup.members as usize).collect();
     let alerts = vec![Alert { name: "Down", instance: "a", to, repeats: true }];
     let watch = Duration::from_secs(40);
-    Course { name, seed: 1, setup, file: File::Plain, alerts, steps, watch }
+    FaultScenario { name, seed: 1, setup, file: File::Plain, alerts, steps, watch }
 }

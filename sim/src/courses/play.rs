@@ -6,9 +6,9 @@ use std::time::Duration;
 use campana_core::time::Instant;
 
 use super::{
-    course::{Alert, Course, NOBODY, Step},
+    checker::{self, Problem},
     facts::{Fact, Facts, NEVER, Word},
-    judge::{self, Problem},
+    scenario::{Alert, FaultScenario, NOBODY, Step},
 };
 use crate::{
     fleet::Fleet,
@@ -22,7 +22,7 @@ use crate::{
 /// have settled unless a start delay holds them back.
 const BEGINNING: Duration = Duration::from_secs(20);
 /// How often the final phase checks for owed notifications.
-const LOOK: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The result of a scenario.
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ pub struct Played {
     /// The digest of the trace.
     pub digest: u64,
     /// The number of accepted notifications.
-    pub told: usize,
+    pub delivered: usize,
 }
 
 /// A scenario in progress.
@@ -51,9 +51,9 @@ struct Player {
 ///
 /// # Errors
 /// The cluster does not start, or rejects a request.
-pub fn play(course: &Course, traces: bool) -> Result<Played, String> {
-    let mut player = Player::new(course, traces)?;
-    let steps = course.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
+pub fn play(scenario: &FaultScenario, traces: bool) -> Result<Played, String> {
+    let mut player = Player::new(scenario, traces)?;
+    let steps = scenario.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
     for (at, step) in steps.collect::<Vec<_>>() {
         player.run_until(at)?;
         player.take(step)?;
@@ -64,13 +64,13 @@ pub fn play(course: &Course, traces: bool) -> Result<Played, String> {
 }
 
 impl Player {
-    fn new(course: &Course, traces: bool) -> Result<Self, String> {
-        let setup = &course.setup;
-        let text = setup.write(course.file);
-        let mut fleet = Fleet::unsettled(course.seed, setup.members, |_| {
+    fn new(scenario: &FaultScenario, traces: bool) -> Result<Self, String> {
+        let setup = &scenario.setup;
+        let text = setup.write(scenario.file);
+        let mut fleet = Fleet::unsettled(scenario.seed, setup.members, |_| {
             let mut spec = HostSpec::new(text.as_str());
             spec.flags = setup.flags();
-            spec.helping = [None, Some(1), Some(3)][course.seed as usize % 3];
+            spec.batch_size = [None, Some(1), Some(3)][scenario.seed as usize % 3];
             if traces {
                 spec.flags.push("--log.level=debug".into());
             }
@@ -81,7 +81,7 @@ impl Player {
         }
         fleet.world.receivers_mut().behave(NOBODY, Behaviour::Refuses);
         fleet.world.run_for(BEGINNING.saturating_sub(fleet.world.age()));
-        let facts = Facts::new(course.clone(), fleet.world.now());
+        let facts = Facts::new(scenario.clone(), fleet.world.now());
         let sender = |alert: &Alert| {
             if alert.repeats {
                 Sender::new(&fleet, &alert.to)
@@ -89,7 +89,7 @@ impl Player {
                 Sender::once(&fleet, &alert.to)
             }
         };
-        let senders = course.alerts.iter().map(sender).collect();
+        let senders = scenario.alerts.iter().map(sender).collect();
         Ok(Self { fleet, facts, senders, starting: Vec::new() })
     }
 
@@ -105,7 +105,7 @@ impl Player {
             } else if at <= until {
                 self.fleet.world.run_until(at);
                 let took = self.senders[alert].round(&mut self.fleet)?;
-                self.note_words(alert, &took);
+                self.record_posts(alert, &took);
             } else {
                 self.fleet.world.run_until(until);
                 return Ok(());
@@ -119,7 +119,7 @@ impl Player {
         match step {
             Step::Fire(alert) | Step::End(alert) => {
                 let fires = matches!(step, Step::Fire(_));
-                let Alert { name, instance, .. } = self.facts.course.alerts[*alert];
+                let Alert { name, instance, .. } = self.facts.scenario.alerts[*alert];
                 self.facts.note(now, Fact::Fires(*alert, fires));
                 let sender = &mut self.senders[*alert];
                 let took = if fires {
@@ -127,7 +127,7 @@ impl Player {
                 } else {
                     sender.end(&mut self.fleet, name, instance)?
                 };
-                self.note_words(*alert, &took);
+                self.record_posts(*alert, &took);
             }
             Step::Kill(host) => {
                 self.fleet.world.kill(hosts[*host]);
@@ -143,7 +143,7 @@ impl Player {
                 self.start_waiting()?;
             }
             Step::Load(file) => {
-                let text = self.facts.course.setup.write(*file);
+                let text = self.facts.scenario.setup.write(*file);
                 self.fleet.reload(&text)?;
                 self.facts.note(now, Fact::Load(*file));
             }
@@ -198,7 +198,7 @@ impl Player {
     }
 
     /// Records which members accepted a post of an alert.
-    fn note_words(&mut self, alert: usize, took: &[HostId]) {
+    fn record_posts(&mut self, alert: usize, took: &[HostId]) {
         let at = self.fleet.world.now();
         let (fires, since) = self.facts.truth(alert, at);
         let until = if fires { at + self.senders[alert].ahead() } else { since };
@@ -224,30 +224,30 @@ impl Player {
     /// Runs until no notification is owed or the latency bound has passed, and then for the
     /// scenario's `watch` time.
     fn watch(&mut self) -> Result<(), String> {
-        let last = self.fleet.world.now() + judge::patience(&self.facts);
+        let last = self.fleet.world.now() + checker::max_wait(&self.facts);
         while self.fleet.world.now() < last {
-            self.run_until(self.fleet.world.now() + LOOK)?;
-            if !judge::owes(&self.facts, &self.fleet) {
+            self.run_until(self.fleet.world.now() + POLL_INTERVAL)?;
+            if !checker::has_owed(&self.facts, &self.fleet) {
                 break;
             }
         }
-        self.run_until(self.fleet.world.now() + self.facts.course.watch)
+        self.run_until(self.fleet.world.now() + self.facts.scenario.watch)
     }
 
     fn result(self) -> Played {
         let began = self.facts.began;
         let seconds = |at: Instant| at.as_nanos() as f64 / 1e9 - began.as_nanos() as f64 / 1e9;
-        let problems = judge::judge(&self.facts, &self.fleet);
+        let problems = checker::check(&self.facts, &self.fleet);
         let mut timeline: Vec<(Instant, String)> = Vec::new();
         for (at, fact) in &self.facts.list {
             timeline.push((*at, format!("{fact:?}")));
         }
         let receivers = self.fleet.world.receivers();
-        let mut told = 0;
+        let mut delivered = 0;
         for name in receivers.names() {
             for received in receivers.received(name) {
                 let notice = Notice::read(received);
-                told += usize::from(notice.accepted);
+                delivered += usize::from(notice.accepted);
                 let taken = if notice.accepted { "tells" } else { "says in vain to" };
                 timeline.push((
                     notice.at,
@@ -275,7 +275,7 @@ impl Player {
                 .map(|(at, it)| format!("{:10.3} {it}", seconds(*at)))
                 .collect(),
             digest: self.fleet.world.trace().digest(),
-            told,
+            delivered,
         }
     }
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::{Ending, Sender, Trial};
 use crate::{
-    chance::Chance,
+    rng::Chance,
     rules,
     schedule::{
         Alert, Fault, Outage, OutageKind, RateLimit, Response, Schedule, Settings, Span, Webhook,

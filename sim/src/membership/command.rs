@@ -16,8 +16,8 @@ const USAGE: &str = "usage: campana-sim membership [--nodes N]... [--seeds N] [-
 ///
 /// # Errors
 /// The arguments are invalid, a measurement did not finish, or the output cannot be written.
-pub(crate) fn command(words: &[String]) -> Result<(), String> {
-    let mut args = words.iter();
+pub(crate) fn command(arguments: &[String]) -> Result<(), String> {
+    let mut args = arguments.iter();
     let mut plan = Plan { sizes: Vec::new(), ..Plan::default() };
     let mut writes = false;
     while let Some(arg) = args.next() {
@@ -25,7 +25,7 @@ pub(crate) fn command(words: &[String]) -> Result<(), String> {
         match arg.as_str() {
             "--nodes" => plan.sizes.push(number()?.clamp(2, 10_000) as usize),
             "--seeds" => plan.seeds = number()?,
-            "--jobs" => plan.side_by_side = number()? > 1,
+            "--jobs" => plan.is_parallel = number()? > 1,
             "--write" => writes = true,
             _ => return Err(USAGE.into()),
         }

@@ -50,14 +50,14 @@ pub(crate) enum Fault {
 
 /// A member's fault and the start of its cycle.
 #[derive(Clone, Copy, Debug)]
-struct Sickness {
+struct ActiveFault {
     fault: Fault,
     since: Instant,
 }
 
-impl Sickness {
+impl ActiveFault {
     /// Returns when the member resumes, if it is stalled.
-    fn stands_until(&self, now: Instant) -> Option<Instant> {
+    fn stalled_until(&self, now: Instant) -> Option<Instant> {
         let (Fault::Blocked { stopped, running } | Fault::Paused { stopped, running }) = self.fault
         else {
             return None;
@@ -130,14 +130,14 @@ struct Member {
     /// The instant of its timer in the heap.
     wakes: Option<Instant>,
     suspected: u64,
-    sickness: Option<Sickness>,
+    active_fault: Option<ActiveFault>,
     /// The number of packets that arrived during the current stall.
     waiting: u32,
     side: u8,
 }
 
 #[derive(Debug)]
-enum Coming {
+enum Pending {
     Packet { from: SocketAddr, bytes: Vec<u8>, waited: bool },
     Stream(StreamId, StreamEvent),
     Start(Vec<usize>),
@@ -146,7 +146,7 @@ enum Coming {
 
 /// A heap entry, ordered by time, then arrivals before timers, then insertion. The last field is
 /// the event's slot in `pending`.
-type Place = (Instant, bool, u64, usize);
+type HeapEntry = (Instant, bool, u64, usize);
 
 /// The other end of a stream, and how long bytes take to it.
 #[derive(Clone, Copy, Debug)]
@@ -162,9 +162,9 @@ pub(crate) struct Net {
     members: Vec<Option<Member>>,
     lifeguard: bool,
     now: Instant,
-    heap: BinaryHeap<Reverse<Place>>,
+    heap: BinaryHeap<Reverse<HeapEntry>>,
     /// The pending events, by the slots that the heap refers to.
-    coming: Vec<Option<(usize, Coming)>>,
+    pending: Vec<Option<(usize, Pending)>>,
     free: Vec<usize>,
     ends: BTreeMap<(usize, StreamId), End>,
     count: u64,
@@ -182,7 +182,7 @@ impl Net {
             lifeguard,
             now: Instant::from_nanos(1_000_000_000),
             heap: BinaryHeap::new(),
-            coming: Vec::new(),
+            pending: Vec::new(),
             free: Vec::new(),
             ends: BTreeMap::new(),
             count: 0,
@@ -218,7 +218,7 @@ impl Net {
     pub(crate) fn add(&mut self, delay: Duration, known: Vec<usize>) -> usize {
         let number = self.members.len();
         self.members.push(None);
-        self.put(self.now + delay, number, Coming::Start(known));
+        self.put(self.now + delay, number, Pending::Start(known));
         number
     }
 
@@ -247,7 +247,7 @@ impl Net {
         let phase = u64::try_from(phase.as_nanos()).unwrap_or(0).min(now);
         let since = Instant::from_nanos(now - phase);
         if let Some(member) = &mut self.members[member] {
-            member.sickness = fault.map(|fault| Sickness { fault, since });
+            member.active_fault = fault.map(|fault| ActiveFault { fault, since });
         }
     }
 
@@ -267,9 +267,9 @@ impl Net {
             self.heap.pop();
             debug_assert!(at >= self.now, "time does not go back");
             self.now = at;
-            let Some((to, coming)) = self.coming[slot].take() else { continue };
+            let Some((to, pending)) = self.pending[slot].take() else { continue };
             self.free.push(slot);
-            self.come(to, coming);
+            self.dispatch(to, pending);
             if !self.notices.is_empty() {
                 return true;
             }
@@ -278,38 +278,38 @@ impl Net {
         false
     }
 
-    fn put(&mut self, at: Instant, to: usize, coming: Coming) {
+    fn put(&mut self, at: Instant, to: usize, pending: Pending) {
         self.count += 1;
-        let is_timer = matches!(coming, Coming::Wake);
+        let is_timer = matches!(pending, Pending::Wake);
         let slot = self.free.pop().unwrap_or_else(|| {
-            self.coming.push(None);
-            self.coming.len() - 1
+            self.pending.push(None);
+            self.pending.len() - 1
         });
         self.heap.push(Reverse((at, is_timer, self.count, slot)));
-        self.coming[slot] = Some((to, coming));
+        self.pending[slot] = Some((to, pending));
     }
 
-    fn come(&mut self, to: usize, coming: Coming) {
+    fn dispatch(&mut self, to: usize, pending: Pending) {
         let now = self.now;
-        if let Coming::Start(known) = coming {
+        if let Pending::Start(known) = pending {
             return self.start(to, &known);
         }
         let Some(member) = self.members[to].as_mut().filter(|member| member.is_up) else { return };
-        let sickness = member.sickness;
-        if let Some(until) = sickness.and_then(|s| s.stands_until(now)) {
-            let is_paused = matches!(sickness.map(|s| s.fault), Some(Fault::Paused { .. }));
-            if !matches!(coming, Coming::Wake) || is_paused {
-                return self.put_off(until, to, coming);
+        let active_fault = member.active_fault;
+        if let Some(until) = active_fault.and_then(|s| s.stalled_until(now)) {
+            let is_paused = matches!(active_fault.map(|s| s.fault), Some(Fault::Paused { .. }));
+            if !matches!(pending, Pending::Wake) || is_paused {
+                return self.defer(until, to, pending);
             }
         }
-        match coming {
-            Coming::Packet { from, bytes, waited } => {
+        match pending {
+            Pending::Packet { from, bytes, waited } => {
                 member.waiting -= u32::from(waited);
                 member.cluster.on_datagram(now, from, &bytes);
             }
-            Coming::Stream(id, event) => member.cluster.on_stream(now, id, event),
-            Coming::Start(_) => return,
-            Coming::Wake => {
+            Pending::Stream(id, event) => member.cluster.on_stream(now, id, event),
+            Pending::Start(_) => return,
+            Pending::Wake => {
                 member.wakes = None;
                 // The deadline may have moved since this wake-up was scheduled.
                 if member.cluster.deadline().is_some_and(|next| next.at <= now) {
@@ -321,20 +321,20 @@ impl Net {
     }
 
     /// Defers an event for a stalled member until it resumes.
-    fn put_off(&mut self, until: Instant, to: usize, mut coming: Coming) {
+    fn defer(&mut self, until: Instant, to: usize, mut pending: Pending) {
         let Some(member) = &mut self.members[to] else { return };
-        match &mut coming {
-            Coming::Packet { waited, .. } if !*waited => {
+        match &mut pending {
+            Pending::Packet { waited, .. } if !*waited => {
                 if member.waiting >= WAITING_MAX {
                     return;
                 }
                 *waited = true;
                 member.waiting += 1;
             }
-            Coming::Wake => member.wakes = Some(until),
+            Pending::Wake => member.wakes = Some(until),
             _ => {}
         }
-        self.put(until, to, coming);
+        self.put(until, to, pending);
     }
 
     fn start(&mut self, number: usize, known: &[usize]) {
@@ -350,7 +350,7 @@ impl Net {
             is_up: true,
             wakes: None,
             suspected: 0,
-            sickness: None,
+            active_fault: None,
             waiting: 0,
             side: 0,
         });
@@ -404,7 +404,7 @@ impl Net {
             && member.wakes.is_none_or(|wakes| at < wakes)
         {
             member.wakes = Some(at);
-            self.put(at, by, Coming::Wake);
+            self.put(at, by, Pending::Wake);
         }
     }
 
@@ -416,19 +416,19 @@ impl Net {
             return;
         }
         let at = self.leaves(by) + self.delay();
-        self.put(at, to, Coming::Packet { from: address(by), bytes, waited: false });
+        self.put(at, to, Pending::Packet { from: address(by), bytes, waited: false });
     }
 
     fn is_lost(&mut self, member: usize) -> bool {
-        let fault = self.members[member].as_ref().and_then(|m| m.sickness).map(|s| s.fault);
+        let fault = self.members[member].as_ref().and_then(|m| m.active_fault).map(|s| s.fault);
         let Some(Fault::Lossy { permille }) = fault else { return false };
         self.rng.next_unit() * 1000.0 < f64::from(permille)
     }
 
     /// Returns when a member's outgoing data is sent: now, or at the end of its stall.
     fn leaves(&self, member: usize) -> Instant {
-        let sickness = self.members[member].as_ref().and_then(|member| member.sickness);
-        sickness.and_then(|s| s.stands_until(self.now)).unwrap_or(self.now)
+        let active_fault = self.members[member].as_ref().and_then(|member| member.active_fault);
+        active_fault.and_then(|s| s.stalled_until(self.now)).unwrap_or(self.now)
     }
 
     /// One way takes 0.2 to 2 ms, as within a data centre.
@@ -453,7 +453,7 @@ impl Net {
                 // The machine is up, but the process has not started yet.
                 let at = self.now + self.delay();
                 let refused = StreamEvent::Failed("refused".into());
-                return self.put(at, by, Coming::Stream(id, refused));
+                return self.put(at, by, Pending::Stream(id, refused));
             }
             // An unreachable peer does not respond, so the caller's TCP timeout ends the attempt.
             let Some(to) = self.reach(by, to) else { return };
@@ -464,8 +464,8 @@ impl Net {
             self.ends.insert((to, theirs), End { to: by, id, delay });
             let at = self.leaves(by) + delay;
             let accepted = StreamEvent::Accepted { from: address(by) };
-            self.put(at, to, Coming::Stream(theirs, accepted));
-            return self.put(at + delay, by, Coming::Stream(id, StreamEvent::Connected));
+            self.put(at, to, Pending::Stream(theirs, accepted));
+            return self.put(at + delay, by, Pending::Stream(id, StreamEvent::Connected));
         }
         let end = match command {
             StreamCommand::Close => self.ends.remove(&(by, id)),
@@ -483,7 +483,7 @@ impl Net {
             _ => StreamEvent::Closed,
         };
         let at = self.leaves(by) + end.delay;
-        self.put(at, end.to, Coming::Stream(end.id, event));
+        self.put(at, end.to, Pending::Stream(end.id, event));
     }
 }
 

@@ -2,7 +2,9 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use super::{Crash, Errors, Fault, Life, Unfinished, err, formula, live};
+use super::{
+    Crash, Errors, Fault, Lifecycle, Unfinished, count_false_positives, formula, measure_lifecycle,
+};
 
 /// What to measure.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,12 +15,12 @@ pub(crate) struct Plan {
     /// faults), and from 500 members on a fiftieth, but at least one.
     pub(crate) seeds: u64,
     /// Whether plain SWIM and Lifeguard are measured in parallel, on two cores.
-    pub(crate) side_by_side: bool,
+    pub(crate) is_parallel: bool,
 }
 
 impl Default for Plan {
     fn default() -> Self {
-        Self { sizes: vec![3, 10, 100, 1000], seeds: 50, side_by_side: true }
+        Self { sizes: vec![3, 10, 100, 1000], seeds: 50, is_parallel: true }
     }
 }
 
@@ -93,8 +95,9 @@ pub(crate) fn report(
         let crashes = if n < 100 { 3 } else { 5 };
         let run = |lifeguard| {
             let began = clock();
-            let lives = (0..plan.seeds(n)).map(|seed| live(n, seed, lifeguard, crashes));
-            let lives: Result<Vec<Life>, Unfinished> = lives.collect();
+            let lives =
+                (0..plan.seeds(n)).map(|seed| measure_lifecycle(n, seed, lifeguard, crashes));
+            let lives: Result<Vec<Lifecycle>, Unfinished> = lives.collect();
             (lives, clock().saturating_sub(began))
         };
         for ((lifeguard, arm), (all, real)) in ARMS.into_iter().zip(both(plan, run)) {
@@ -115,7 +118,7 @@ pub(crate) fn report(
             let run = |lifeguard| {
                 let mut sum = Errors::default();
                 for seed in 0..plan.seeds_with_faults(n) {
-                    sum.add(err(n, seed, lifeguard, faulty(n), fault, span)?);
+                    sum.add(count_false_positives(n, seed, lifeguard, faulty(n), fault, span)?);
                 }
                 Ok(sum)
             };
@@ -137,13 +140,13 @@ pub(crate) fn report(
 
 /// Runs plain SWIM and Lifeguard.
 fn both<T: Send>(plan: &Plan, run: impl Fn(bool) -> T + Sync) -> [T; 2] {
-    if !plan.side_by_side {
+    if !plan.is_parallel {
         return [run(false), run(true)];
     }
     std::thread::scope(|scope| {
         let swim = scope.spawn(|| run(false));
         let lifeguard = run(true);
-        [swim.join().expect("a panic there is one here"), lifeguard]
+        [swim.join().expect("the SWIM thread does not panic"), lifeguard]
     })
 }
 
@@ -151,7 +154,7 @@ fn faulty(n: usize) -> usize {
     (n / 10).max(1)
 }
 
-type Lives = [(usize, bool, Vec<Life>)];
+type Lives = [(usize, bool, Vec<Lifecycle>)];
 
 fn arm(lifeguard: bool) -> &'static str {
     if lifeguard { ARMS[1].1 } else { ARMS[0].1 }
@@ -233,7 +236,7 @@ fn convergence(out: &mut String, lives: &Lives) {
 fn at_rest(out: &mut String, lives: &Lives) {
     out.push_str(AT_REST);
     for (n, lifeguard, all) in lives {
-        let rate = |pick: fn(&Life) -> u64| {
+        let rate = |pick: fn(&Lifecycle) -> u64| {
             let sum: u64 = all.iter().map(pick).sum();
             let span: f64 = all.iter().map(|life| life.rest.as_secs_f64()).sum();
             format!("{:.1}", sum as f64 / span / *n as f64)
@@ -263,7 +266,7 @@ fn mistakes(out: &mut String, plan: &Plan, errors: &[(usize, &str, &str, Errors)
                 plan.seeds_with_faults(*n).to_string(),
                 sum.victims.to_string(),
                 sum.verdicts.to_string(),
-                sum.verdicts_of_sound.to_string(),
+                sum.verdicts_of_healthy.to_string(),
                 sum.verdicts_on_faulty.to_string(),
                 sum.suspicions.to_string(),
             ],
@@ -271,8 +274,8 @@ fn mistakes(out: &mut String, plan: &Plan, errors: &[(usize, &str, &str, Errors)
     }
     let fewer = errors.chunks(2).filter_map(|arms| {
         let [(n, name, _, swim), (.., lifeguard)] = arms else { return None };
-        let swim = swim.verdicts_of_sound;
-        let lifeguard = lifeguard.verdicts_of_sound;
+        let swim = swim.verdicts_of_healthy;
+        let lifeguard = lifeguard.verdicts_of_healthy;
         (lifeguard > 0).then(|| format!("{:.1} ({n}, {name})", swim as f64 / lifeguard as f64))
     });
     let fewer: Vec<String> = fewer.collect();
@@ -336,7 +339,7 @@ impl Errors {
     fn add(&mut self, other: Self) {
         self.victims += other.victims;
         self.verdicts += other.verdicts;
-        self.verdicts_of_sound += other.verdicts_of_sound;
+        self.verdicts_of_healthy += other.verdicts_of_healthy;
         self.verdicts_on_faulty += other.verdicts_on_faulty;
         self.suspicions += other.suspicions;
         self.took += other.took;

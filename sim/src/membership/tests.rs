@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use super::{Fault, err, live};
+use super::{Fault, count_false_positives, measure_lifecycle};
 
 const fn s(n: u64) -> Duration {
     Duration::from_secs(n)
 }
 
 #[test]
-fn ten_members_live_as_expected() {
+fn ten_members_match_the_predictions() {
     for lifeguard in [false, true] {
-        let life = live(10, 1, lifeguard, 3).expect("it ends");
+        let life = measure_lifecycle(10, 1, lifeguard, 3).expect("it ends");
         assert!(life.joined < s(11), "{:?}", life.joined);
         assert_eq!(life.settled.len(), 10);
         assert!(life.settled.iter().all(|&span| span >= s(10) && span < s(13)));
@@ -28,16 +28,22 @@ fn ten_members_live_as_expected() {
 }
 
 #[test]
-fn one_seed_gives_one_life() {
-    assert_eq!(live(5, 3, true, 1), live(5, 3, true, 1));
-    assert_ne!(live(5, 3, true, 1), live(5, 4, true, 1));
+fn a_seed_gives_the_same_measurements() {
+    assert_eq!(measure_lifecycle(5, 3, true, 1), measure_lifecycle(5, 3, true, 1));
+    assert_ne!(measure_lifecycle(5, 3, true, 1), measure_lifecycle(5, 4, true, 1));
 }
 
 #[test]
 fn a_blocked_member_harms_others_less_with_lifeguard() {
     let fault = Fault::Blocked { stopped: s(16), running: s(2) };
     let verdicts = |lifeguard| -> u64 {
-        (0..3).map(|i| err(10, i, lifeguard, 1, fault, s(120)).expect("it starts").verdicts).sum()
+        (0..3)
+            .map(|i| {
+                count_false_positives(10, i, lifeguard, 1, fault, s(120))
+                    .expect("it starts")
+                    .verdicts
+            })
+            .sum()
     };
     let swim = verdicts(false);
     let with = verdicts(true);
@@ -45,10 +51,10 @@ fn a_blocked_member_harms_others_less_with_lifeguard() {
 }
 
 #[test]
-fn a_paused_process_or_loss_alone_harm_no_sound_member() {
+fn pauses_or_packet_loss_alone_harm_no_healthy_member() {
     let paused = Fault::Paused { stopped: s(8), running: s(2) };
     for fault in [paused, Fault::Lossy { permille: 300 }] {
-        let errors = err(10, 1, true, 1, fault, s(120)).expect("it starts");
+        let errors = count_false_positives(10, 1, true, 1, fault, s(120)).expect("it starts");
         assert_eq!(errors.victims, 0, "{fault:?}");
     }
 }

@@ -181,9 +181,9 @@ impl Told {
 
     /// Describes how a webhook body differs from the expectation; `None` if it matches.
     pub fn difference(&self, body: &Value) -> Option<String> {
-        let is_told = are_all(&self.firing, &with_status(body, "firing"))
+        let has_alerts = are_all(&self.firing, &with_status(body, "firing"))
             && are_all(&self.resolved, &with_status(body, "resolved"));
-        if !is_told {
+        if !has_alerts {
             return Some("different alerts".into());
         }
         if let Some(labels) = &self.group_labels
@@ -252,7 +252,7 @@ fn with_status<'a>(body: &'a Value, status: &str) -> Vec<&'a Value> {
 /// Returns whether the names and the alerts can be matched one to one.
 fn are_all(named: &[Named], alerts: &[&Value]) -> bool {
     /// Assigns an alert to a name, reassigning other names if necessary (an augmenting path).
-    fn place(
+    fn assign(
         at: usize,
         named: &[Named],
         alerts: &[&Value],
@@ -264,7 +264,7 @@ fn are_all(named: &[Named], alerts: &[&Value]) -> bool {
                 continue;
             }
             seen[i] = true;
-            let is_free = taken[i].is_none_or(|other| place(other, named, alerts, taken, seen));
+            let is_free = taken[i].is_none_or(|other| assign(other, named, alerts, taken, seen));
             if is_free {
                 taken[i] = Some(at);
                 return true;
@@ -275,7 +275,7 @@ fn are_all(named: &[Named], alerts: &[&Value]) -> bool {
     let mut taken = vec![None; alerts.len()];
     named.len() == alerts.len()
         && (0..named.len())
-            .all(|at| place(at, named, alerts, &mut taken, &mut vec![false; alerts.len()]))
+            .all(|at| assign(at, named, alerts, &mut taken, &mut vec![false; alerts.len()]))
 }
 
 fn sorted(alerts: &[&str]) -> Vec<Named> {

@@ -136,7 +136,8 @@ pub fn show(lines: &[Line]) -> String {
     let mut out = String::new();
     for Line { at, text, mark, .. } in lines {
         let mark = mark.as_ref().map(|mark| format!("   <-- {mark}")).unwrap_or_default();
-        writeln!(out, "{:>12}  {text}{mark}", span_text(*at)).expect("strings take everything");
+        writeln!(out, "{:>12}  {text}{mark}", span_text(*at))
+            .expect("writing to a string cannot fail");
     }
     out
 }

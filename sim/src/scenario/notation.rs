@@ -154,7 +154,7 @@ fn fields<'a>(value: &At<'a>, keys: &[&str]) -> BTreeMap<String, At<'a>> {
         }
         Ok(())
     });
-    visited.expect("nothing ends the reading");
+    visited.expect("the visitor never fails");
     found
 }
 
@@ -168,7 +168,7 @@ fn elements<'a>(value: &At<'a>) -> Vec<At<'a>> {
         found.extend(Some(at).filter(has_value));
         Ok(())
     });
-    visited.expect("nothing ends the reading");
+    visited.expect("the visitor never fails");
     found
 }
 
@@ -188,7 +188,7 @@ fn pairs(value: &At<'_>) -> BTreeMap<String, String> {
         );
         Ok(())
     });
-    visited.expect("nothing ends the reading");
+    visited.expect("the visitor never fails");
     found
 }
 
@@ -324,7 +324,7 @@ impl Reader<'_, '_> {
                 scenarios.extend(self.route(labels, &receivers, &flags));
                 Ok(())
             });
-            visited.expect("nothing ends the reading");
+            visited.expect("the visitor never fails");
         }
         for value in fields.get("tests").map(elements).unwrap_or_default() {
             scenarios.extend(self.test(&value, &flags));
@@ -726,15 +726,15 @@ fn expectation(
             })
             .collect()
     };
-    let mut told = Told::of(alerts("firing"), alerts("resolved"));
-    if told.named().next().is_none() && value.complaints() == complaints {
+    let mut content = Told::of(alerts("firing"), alerts("resolved"));
+    if content.named().next().is_none() && value.complaints() == complaints {
         value.note("missing alerts; add `firing:` or `resolved:`");
     }
     if let Some(value) = fields.get("group") {
-        told = told.group(pairs(value));
+        content = content.group(pairs(value));
     }
     if let Some(reason) = fields.get("reason").and_then(At::text) {
-        told = told.reason(reason);
+        content = content.reason(reason);
     }
     let Some(receiver) = fields.get("receiver") else {
         if value.complaints() == complaints {
@@ -763,7 +763,7 @@ fn expectation(
             return None;
         }
     };
-    let mut expected = Expected::new(&name, window, told);
+    let mut expected = Expected::new(&name, window, content);
     if let Some(value) = fields.get("times") {
         expected.is_capped = true;
         let counts: Vec<usize> = elements(value)

@@ -113,7 +113,7 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
         Step::Behave(sink, behaviour) => target.behave(sink, behaviour.clone()),
         Step::ExpireSilence(name) => {
             let id = silences.get(name).ok_or("no silence has this name")?;
-            ask(target, "DELETE", &format!("/api/v2/silence/{id}"), "", 200)?;
+            request_text(target, "DELETE", &format!("/api/v2/silence/{id}"), "", 200)?;
         }
         Step::Lose(member) => target.member(*member, false)?,
         Step::Return(member) => target.member(*member, true)?,
@@ -121,7 +121,7 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
             check_routes(target, labels, receivers.as_deref(), *is_inhibited)?;
         }
         Step::Metric { sample, value } => {
-            let text = ask(target, "GET", "/metrics", "", 200)?;
+            let text = request_text(target, "GET", "/metrics", "", 200)?;
             let prefix = format!("{sample} ");
             let found = text.lines().find_map(|line| line.strip_prefix(&prefix));
             let found = found.ok_or("there is no such sample")?;
@@ -132,14 +132,14 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
         Step::Post(alerts) => {
             let wall = target.wall();
             let body: Value = alerts.iter().map(|alert| alert.json(wall)).collect();
-            ask(target, "POST", "/api/v2/alerts", &body.to_string(), 200)?;
+            request_text(target, "POST", "/api/v2/alerts", &body.to_string(), 200)?;
         }
         Step::Reload { text, succeeds } => {
             target.write_config(text);
-            ask(target, "POST", "/-/reload", "", if *succeeds { 200 } else { 500 })?;
+            request_text(target, "POST", "/-/reload", "", if *succeeds { 200 } else { 500 })?;
         }
         Step::Request { method, path, body, status, json } => {
-            let text = ask(target, method, &filled(path, silences), body, *status)?;
+            let text = request_text(target, method, &filled(path, silences), body, *status)?;
             if !json.is_null() {
                 let wanted: Value = serde_json::from_str(&filled(&json.to_string(), silences))
                     .expect("ids need no escapes");
@@ -162,9 +162,9 @@ fn put_silence(
 ) -> Result<(), String> {
     let id = silences.get(&silence.name).map(String::as_str);
     let body = silence.json(target.wall(), id).to_string();
-    let text = ask(target, "POST", "/api/v2/silences", &body, 200)?;
-    let answer: Value = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
-    let id = answer["silenceID"].as_str().ok_or("no silenceID in the answer")?;
+    let text = request_text(target, "POST", "/api/v2/silences", &body, 200)?;
+    let response: Value = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
+    let id = response["silenceID"].as_str().ok_or("no silenceID in the answer")?;
     silences.insert(silence.name.clone(), id.to_owned());
     Ok(())
 }
@@ -176,7 +176,7 @@ fn check_routes(
     receivers: Option<&[String]>,
     is_inhibited: bool,
 ) -> Result<(), String> {
-    let text = ask(target, "GET", "/api/v2/alerts", "", 200)?;
+    let text = request_text(target, "GET", "/api/v2/alerts", "", 200)?;
     let alerts: Vec<Value> = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
     let wanted: BTreeMap<&str, &str> = labels.iter().map(|(n, v)| (&**n, &**v)).collect();
     let found = alerts.iter().find(|alert| alert["labels"] == serde_json::json!(wanted));
@@ -210,15 +210,15 @@ fn check_routes(
     }
 }
 
-fn ask(
+fn request_text(
     target: &mut impl Target,
     method: &str,
     path: &str,
     body: &str,
     status: u16,
 ) -> Result<String, String> {
-    let (found, answer) = target.request(method, path, body.as_bytes())?;
-    let text = String::from_utf8_lossy(&answer).into_owned();
+    let (found, response) = target.request(method, path, body.as_bytes())?;
+    let text = String::from_utf8_lossy(&response).into_owned();
     if found == status { Ok(text) } else { Err(format!("status {found}, not {status}: {text}")) }
 }
 

@@ -24,9 +24,9 @@ use super::{
 use crate::{Clock, HostId, HostSpec, Received, World};
 
 /// The downtime of a restart.
-const DOWN: Duration = Duration::from_millis(200);
+const DOWNTIME: Duration = Duration::from_millis(200);
 /// The time that a cluster gets to settle before the scenario begins.
-const MEETING: Duration = Duration::from_secs(60);
+const SETTLE_TIME: Duration = Duration::from_secs(60);
 /// The maximum number of missing notifications that are diagnosed.
 const REASONS_MAX: usize = 5;
 /// How often a test waits for pending notifications. One can lead to the next.
@@ -79,7 +79,7 @@ pub fn test_covering(
     let played = play(scenario, &mut target, false, Tolerance::NONE);
     if let Some(coverage) = coverage {
         *coverage = target.coverage.take().unwrap_or_default();
-        target.heard().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
+        target.accepted().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
     }
     target.check_templates(scenario)?;
     let Err(mut timeline) = played else { return target.check_integrations() };
@@ -181,7 +181,7 @@ fn to_servers(config: Config) -> Config {
 /// contain any character.
 fn server(receiver: &str) -> String {
     receiver.bytes().fold("receiver-".to_owned(), |mut name, byte| {
-        write!(name, "{byte:02x}").expect("strings take everything");
+        write!(name, "{byte:02x}").expect("writing to a string cannot fail");
         name
     })
 }
@@ -206,7 +206,7 @@ struct Simulated {
 impl Simulated {
     fn begin(scenario: &Scenario) -> Result<Self, String> {
         let mut world = World::new(1);
-        let begun = if scenario.members > 1 { MEETING } else { Duration::ZERO };
+        let begun = if scenario.members > 1 { SETTLE_TIME } else { Duration::ZERO };
         let mut hosts = Vec::new();
         let config = Scenario::render(&scenario.config, url);
         for member in 0..scenario.members {
@@ -262,7 +262,7 @@ impl Simulated {
     /// Fails if a receiver counts as notified although one of its integrations could not render or
     /// address that group's notification.
     fn check_integrations(&mut self) -> Result<(), String> {
-        let heard = self.heard();
+        let accepted = self.accepted();
         for (_, event) in self.hosts.iter().flat_map(|host| self.world.log(*host)) {
             let Event::NotifyFailed { group_key, err, .. } = event else { continue };
             let is_own = |it: &&str| it.contains("unrecoverable") && !it.contains("status code");
@@ -271,7 +271,7 @@ impl Simulated {
                     it.body["groupKey"] == **group_key
                         && error.starts_with(&format!("{}/", it.sink))
                 };
-                if heard.iter().any(is_notified) {
+                if accepted.iter().any(is_notified) {
                     return Err(format!("{error}  <-- ONE INTEGRATION WAS NOT NOTIFIED"));
                 }
             }
@@ -297,7 +297,7 @@ impl Simulated {
 
     /// Returns the notifications that the configuration's receivers accepted. A notification that
     /// several integrations of one receiver accepted counts once, at the earliest time.
-    fn heard(&self) -> Vec<Notice> {
+    fn accepted(&self) -> Vec<Notice> {
         let mut received: Vec<(&str, &Received)> = Vec::new();
         for name in self.world.receivers().names() {
             let taken = self.world.receivers().received(name).iter();
@@ -305,11 +305,11 @@ impl Simulated {
             received.extend(taken.map(|it| (&*it.path, it)));
         }
         received.sort_by_key(|(_, it)| it.at);
-        let mut heard: Vec<(Notice, Vec<&str>)> = Vec::new();
+        let mut accepted: Vec<(Notice, Vec<&str>)> = Vec::new();
         for (integration, received) in received {
             let notice = self.notice(received, "");
             let sink = notice.body["receiver"].as_str().unwrap_or_default().to_owned();
-            let same = heard.iter_mut().rev().find(|(known, by)| {
+            let same = accepted.iter_mut().rev().find(|(known, by)| {
                 known.sink == sink
                     && known.body["groupKey"] == notice.body["groupKey"]
                     && !by.contains(&integration)
@@ -323,10 +323,10 @@ impl Simulated {
                         known.body = notice.body;
                     }
                 }
-                None => heard.push((Notice { sink, ..notice }, vec![integration])),
+                None => accepted.push((Notice { sink, ..notice }, vec![integration])),
             }
         }
-        heard.into_iter().map(|(notice, _)| notice).collect()
+        accepted.into_iter().map(|(notice, _)| notice).collect()
     }
 
     fn notices(&self, sink: &str) -> Vec<Notice> {
@@ -351,13 +351,13 @@ fn count(body: &Value) -> usize {
 /// Returns whether two bodies have the same alerts. Resolved alerts are ignored if one body has
 /// none.
 fn is_same(a: &Value, b: &Value) -> bool {
-    let prints = |body: &Value, status: &str| -> Vec<String> {
+    let fingerprints = |body: &Value, status: &str| -> Vec<String> {
         let alerts = body["alerts"].as_array().into_iter().flatten();
         let alerts = alerts.filter(|alert| alert["status"] == status);
         alerts.map(|alert| alert["fingerprint"].to_string()).collect()
     };
-    let (ended_a, ended_b) = (prints(a, "resolved"), prints(b, "resolved"));
-    prints(a, "firing") == prints(b, "firing")
+    let (ended_a, ended_b) = (fingerprints(a, "resolved"), fingerprints(b, "resolved"));
+    fingerprints(a, "firing") == fingerprints(b, "firing")
         && (ended_a == ended_b || ended_a.is_empty() || ended_b.is_empty())
 }
 
@@ -428,7 +428,7 @@ impl Target for Simulated {
         } else {
             self.world.kill(host);
         }
-        self.world.run_for(DOWN);
+        self.world.run_for(DOWNTIME);
         self.world.start(host)
     }
 
@@ -458,10 +458,10 @@ impl Target for Simulated {
                 waits.extend(run_on::next_wait(&view)?);
             }
             let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
-            let delivered = self.heard().len();
+            let delivered = self.accepted().len();
             self.advance(self.now() + longest.as_secs_f64());
             // Whatever is still pending is for receivers that stay down.
-            if waits.iter().all(|wait| wait.is_unmuted) && self.heard().len() == delivered {
+            if waits.iter().all(|wait| wait.is_unmuted) && self.accepted().len() == delivered {
                 break;
             }
         }
@@ -470,7 +470,7 @@ impl Target for Simulated {
 
     fn outcome(&mut self) -> Outcome {
         let mut notices = if self.hears_receivers {
-            self.heard()
+            self.accepted()
         } else {
             self.sinks.iter().flat_map(|sink| self.notices(sink)).collect()
         };

@@ -46,9 +46,9 @@ mod tests {
         let actual = json!({"a": 1, "b": [{"c": "x", "d": null}]});
         assert_eq!(difference(&json!({"b": [{"c": "*"}]}), &actual), None);
         assert_eq!(difference(&Value::Null, &actual), None);
-        let told = |wanted: Value| difference(&wanted, &actual).expect("they differ");
-        assert_eq!(told(json!({"e": 1})), "$.e is missing");
-        assert!(told(json!({"b": []})).starts_with("$.b has 1 elements instead of 0"));
-        assert_eq!(told(json!({"b": [{"c": "y"}]})), "$.b[0].c is \"x\" instead of \"y\"");
+        let describe = |wanted: Value| difference(&wanted, &actual).expect("they differ");
+        assert_eq!(describe(json!({"e": 1})), "$.e is missing");
+        assert!(describe(json!({"b": []})).starts_with("$.b has 1 elements instead of 0"));
+        assert_eq!(describe(json!({"b": [{"c": "y"}]})), "$.b[0].c is \"x\" instead of \"y\"");
     }
 }

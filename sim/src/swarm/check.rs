@@ -1,8 +1,8 @@
 //! The checkers, which test the notifications against the ground truth.
 
-mod ends;
 mod muted;
 mod repeats;
+mod resolutions;
 mod story;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -17,7 +17,7 @@ use super::{
     causes::Cause,
     run::Runner,
     settings::Integration,
-    truth::{Alert, Span, Trouble},
+    truth::{Alert, Disruption, Span},
 };
 use crate::{
     compare::{Comparison, Report},
@@ -30,7 +30,7 @@ use crate::{
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
     /// The number of notifications that the receivers accepted.
-    pub told: usize,
+    pub delivered: usize,
     /// The counts of the comparison with the reference model.
     pub comparison: Report,
     /// Duplicate notifications, by cause.
@@ -38,37 +38,37 @@ pub struct Findings {
     /// Alerts notified as firing after their resolution without a new episode, by cause.
     pub flaps: BTreeMap<Cause, usize>,
     /// Firing alerts that were notified as resolved, although the sender must have known better.
-    pub false_ends: usize,
+    pub false_resolutions: usize,
     /// Firing alerts that were notified as resolved by a sender that could not know better.
-    pub unheard: usize,
+    pub uninformed_resolutions: usize,
     /// A description of each violation.
     pub problems: Vec<String>,
 }
 
 /// The notifications that one integration received.
-pub(super) struct Told<'a> {
+pub(super) struct Deliveries<'a> {
     pub(super) integration: &'a Integration,
     /// The index of the integration.
     pub(super) index: usize,
     /// The accepted notifications.
     pub(super) notices: Vec<Notice>,
     /// The requests that got an error or no response, so that their delivery is unconfirmed.
-    pub(super) unsure: Vec<Notice>,
+    pub(super) unconfirmed: Vec<Notice>,
     /// The notified statuses of each alert, by its label, in order.
-    words: BTreeMap<String, Vec<Said>>,
+    statuses: BTreeMap<String, Vec<SentStatus>>,
 }
 
 /// The status of one alert in a notification.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Said {
+pub(super) struct SentStatus {
     pub(super) at: Instant,
     pub(super) from: HostId,
     pub(super) fires: bool,
 }
 
-impl Told<'_> {
-    pub(super) fn words(&self, label: &str) -> &[Said] {
-        self.words.get(label).map_or(&[], Vec::as_slice)
+impl Deliveries<'_> {
+    pub(super) fn statuses(&self, label: &str) -> &[SentStatus] {
+        self.statuses.get(label).map_or(&[], Vec::as_slice)
     }
 }
 
@@ -81,23 +81,23 @@ pub(super) fn check(runner: &Runner) -> Findings {
     findings.problems.append(&mut findings.comparison.problems);
     for (index, integration) in runner.mix.settings.integrations.iter().enumerate() {
         let received = runner.fleet.world.receivers().received(&integration.server);
-        let (notices, unsure): (Vec<Notice>, Vec<Notice>) =
+        let (notices, unconfirmed): (Vec<Notice>, Vec<Notice>) =
             received.iter().map(Notice::read).partition(|notice| notice.accepted);
-        let mut words: BTreeMap<String, Vec<Said>> = BTreeMap::new();
+        let mut statuses: BTreeMap<String, Vec<SentStatus>> = BTreeMap::new();
         for notice in &notices {
             let at = notice.at;
             let from = notice.from;
             for (labels, fires) in [(&notice.firing, true), (&notice.resolved, false)] {
                 for label in labels {
-                    words.entry(label.clone()).or_default().push(Said { at, from, fires });
+                    statuses.entry(label.clone()).or_default().push(SentStatus { at, from, fires });
                 }
             }
         }
-        let told = Told { integration, index, notices, unsure, words };
-        findings.told += told.notices.len();
-        ends::check(runner, &told, &mut findings);
-        repeats::check(runner, &told, &mut findings);
-        muted::check(runner, &told, &mut findings);
+        let deliveries = Deliveries { integration, index, notices, unconfirmed, statuses };
+        findings.delivered += deliveries.notices.len();
+        resolutions::check(runner, &deliveries, &mut findings);
+        repeats::check(runner, &deliveries, &mut findings);
+        muted::check(runner, &deliveries, &mut findings);
     }
     check_log(runner, &mut findings);
     findings
@@ -109,7 +109,12 @@ fn seconds(runner: &Runner, at: Instant) -> f64 {
 
 impl Runner {
     /// Returns a host's placement among the members that may count as alive during a period.
-    pub(super) fn stand(&self, host: usize, told: &Told<'_>, span: Span) -> timing::Stand {
+    pub(super) fn placement(
+        &self,
+        host: usize,
+        deliveries: &Deliveries<'_>,
+        span: Span,
+    ) -> timing::Placement {
         let notices = self.mix.settings.notices;
         let around = span.widened(notices, Duration::ZERO);
         let is_there =
@@ -117,55 +122,60 @@ impl Runner {
         let others = (0..self.members.len()).filter(|other| *other != host).filter(is_there);
         let others: Vec<usize> = others.collect();
         let before = others.iter().filter(|other| **other < host).count();
-        timing::Stand {
+        timing::Placement {
             position: (!others.is_empty()).then_some(before as u32),
             groups: self.mix.groups,
-            answer: told.integration.answer + self.mix.to_receiver * 2,
+            response_time: deliveries.integration.answer + self.mix.to_receiver * 2,
         }
     }
 
     /// Returns the maximum age of a notification's content on arrival. It waits for a slot and for
     /// the network, and after a failure it is retried until its flush ends.
-    pub(super) fn age_max(&self, told: &Told<'_>, host: usize, at: Instant) -> Duration {
+    pub(super) fn age_max(
+        &self,
+        deliveries: &Deliveries<'_>,
+        host: usize,
+        at: Instant,
+    ) -> Duration {
         let now = Span { from: at, until: at };
-        let stand = self.stand(host, told, now);
-        let flush = self.mix.settings.timing.flush_max(&stand);
-        let is_repeated = told.index == 0
-            && self.truth.troubles.iter().any(|(when, trouble)| {
-                matches!(trouble, Trouble::Receiver)
+        let placement = self.placement(host, deliveries, now);
+        let flush = self.mix.settings.timing.flush_max(&placement);
+        let is_repeated = deliveries.index == 0
+            && self.truth.disruptions.iter().any(|(when, disruption)| {
+                matches!(disruption, Disruption::Receiver)
                     && when.widened(Duration::ZERO, flush).meets(now)
             });
         if is_repeated {
             flush + timing::SLACK
         } else {
-            timing::queue(&stand) + self.mix.to_receiver + Duration::from_secs(1)
+            timing::queue(&placement) + self.mix.to_receiver + Duration::from_secs(1)
         }
     }
 
     /// Returns whether no member knows of a notification at `at`. Every member that knew is down,
     /// or restarted from a disk without the entry while no informed peer was running.
-    pub(super) fn is_forgotten(&self, said: &Said, at: Instant) -> bool {
-        let changes = self.starts_and_ends(said.at, at);
-        let has_heard = |host: usize, peer: usize, since: Instant| {
+    pub(super) fn is_forgotten(&self, sent: &SentStatus, at: Instant) -> bool {
+        let changes = self.starts_and_ends(sent.at, at);
+        let has_learned = |host: usize, peer: usize, since: Instant| {
             let is_end = |(when, host, begins): &&(Instant, usize, bool)| {
                 *when > since && *host == peer && !begins
             };
             let speaks_until = changes.iter().find(is_end).map_or(at, |(when, _, _)| *when);
-            let told = Said { at: since, from: self.fleet.host(peer), ..*said };
-            self.can_know_from(host, &told) <= speaks_until
+            let relayed = SentStatus { at: since, from: self.fleet.host(peer), ..*sent };
+            self.can_know_from(host, &relayed) <= speaks_until
         };
         let mut knows: Vec<bool> = Vec::new();
         let mut is_saved = vec![false; self.members.len()];
         for (host, member) in self.members.iter().enumerate() {
-            let is_up = member.runs.iter().any(|run| run.span.has(said.at));
-            knows.push(is_up && has_heard(host, said.from.0 as usize, said.at));
+            let is_up = member.runs.iter().any(|run| run.span.has(sent.at));
+            knows.push(is_up && has_learned(host, sent.from.0 as usize, sent.at));
         }
-        let mut learned = vec![said.at; self.members.len()];
+        let mut learned = vec![sent.at; self.members.len()];
         for &(when, host, begins) in &changes {
             if begins {
                 let mut peers = knows.iter().enumerate().filter(|(_, knows)| **knows);
-                let is_told = peers.any(|(peer, _)| has_heard(host, peer, when));
-                knows[host] = is_saved[host] || is_told;
+                let is_informed = peers.any(|(peer, _)| has_learned(host, peer, when));
+                knows[host] = is_saved[host] || is_informed;
                 learned[host] = when;
             } else {
                 is_saved[host] |= knows[host] && !self.members[host].may_forget(learned[host]);
@@ -188,26 +198,27 @@ impl Runner {
 
     /// Returns the time from which a host can know of a peer's notification: not during a partition
     /// between them, and not while the sender is down.
-    pub(super) fn can_know_from(&self, host: usize, said: &Said) -> Instant {
-        let by = said.from.0 as usize;
+    pub(super) fn can_know_from(&self, host: usize, sent: &SentStatus) -> Instant {
+        let by = sent.from.0 as usize;
         if by == host {
-            return said.at;
+            return sent.at;
         }
         let one = self.fleet.host(host);
-        let other = said.from;
-        let is_between = |trouble: &Trouble| match trouble {
-            Trouble::Cut(inside) => inside.contains(&one) != inside.contains(&other),
-            Trouble::Down(id) => *id == other,
+        let other = sent.from;
+        let is_between = |disruption: &Disruption| match disruption {
+            Disruption::Cut(inside) => inside.contains(&one) != inside.contains(&other),
+            Disruption::Down(id) => *id == other,
             _ => false,
         };
         let passes = self.mix.settings.gossip_interval * 5 + Duration::from_secs(3);
-        let mut from = said.at;
+        let mut from = sent.at;
         // Disruptions can overlap.
         loop {
             let now = Span { from, until: from + passes };
-            let troubles = self.truth.troubles.iter();
-            let troubles = troubles.filter(|(when, what)| is_between(what) && when.meets(now));
-            let ends = troubles.map(|(when, _)| when.until + self.mix.settings.notices);
+            let disruptions = self.truth.disruptions.iter();
+            let disruptions =
+                disruptions.filter(|(when, what)| is_between(what) && when.meets(now));
+            let ends = disruptions.map(|(when, _)| when.until + self.mix.settings.notices);
             match ends.max().filter(|ends| *ends > from) {
                 Some(ends) => from = ends,
                 None => return from,
@@ -244,15 +255,15 @@ fn check_log(runner: &Runner, findings: &mut Findings) {
     for id in runner.fleet.world.host_ids() {
         let log = runner.fleet.world.log(id);
         for (_, event) in log.iter().filter(|(_, event)| event.level() == Level::Error) {
-            let is_explained = runner.truth.troubles.iter().any(|(_, trouble)| match event {
-                Event::NotifyFailed { .. } => match trouble {
-                    Trouble::Receiver => true,
+            let is_explained = runner.truth.disruptions.iter().any(|(_, disruption)| match event {
+                Event::NotifyFailed { .. } => match disruption {
+                    Disruption::Receiver => true,
                     // A member without peers cancels its pending notifications when it is stopped.
-                    Trouble::Down(host) => *host == id,
+                    Disruption::Down(host) => *host == id,
                     _ => false,
                 },
                 Event::MaintenanceFailed { .. } | Event::AppendFailed { .. } => {
-                    matches!(trouble, Trouble::Disk)
+                    matches!(disruption, Disruption::Disk)
                 }
                 _ => false,
             });

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::settings::Settings;
-use crate::{chance::Chance, network::Link};
+use crate::{network::Link, rng::Chance};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -140,55 +140,55 @@ const NODES_MAX_DRAWN: u64 = 6;
 impl Mix {
     /// Generates a mix, with `nodes` hosts if that is given. Each allowed kind of fault is present
     /// in half of the runs.
-    pub fn draw(chance: &mut Chance, allowed: Kinds, nodes: Option<u32>) -> Self {
+    pub fn draw(rng: &mut Chance, allowed: Kinds, nodes: Option<u32>) -> Self {
         let mut kinds = Kinds::NONE;
         for kind in Kind::ALL {
-            let is_drawn = chance.happens(0.5);
+            let is_drawn = rng.happens(0.5);
             if is_drawn && allowed.has(kind) {
                 kinds = kinds.with(kind);
             }
         }
         let is_bad = kinds.has(Kind::Network);
         let link = Link {
-            delay: chance.between(Duration::from_micros(100), Duration::from_millis(40)),
+            delay: rng.between(Duration::from_micros(100), Duration::from_millis(40)),
             jitter: if is_bad {
-                chance.between(Duration::from_millis(1), Duration::from_millis(400))
+                rng.between(Duration::from_millis(1), Duration::from_millis(400))
             } else {
                 Duration::from_millis(1)
             },
-            loss: if is_bad { *chance.pick(&[0.0, 0.01, 0.05, 0.15]) } else { 0.0 },
-            repeat: if is_bad { *chance.pick(&[0.0, 0.01, 0.2]) } else { 0.0 },
-            breaks: if is_bad { *chance.pick(&[0.0, 0.01, 0.1]) } else { 0.0 },
+            loss: if is_bad { *rng.pick(&[0.0, 0.01, 0.05, 0.15]) } else { 0.0 },
+            repeat: if is_bad { *rng.pick(&[0.0, 0.01, 0.2]) } else { 0.0 },
+            breaks: if is_bad { *rng.pick(&[0.0, 0.01, 0.1]) } else { 0.0 },
         };
         Self {
             kinds,
             link,
-            to_receiver: chance.between(Duration::from_millis(1), Duration::from_millis(200)),
+            to_receiver: rng.between(Duration::from_millis(1), Duration::from_millis(200)),
             settings: Settings::plain([
-                *chance.pick(&[seconds(5), seconds(10), seconds(30)]),
-                *chance.pick(&[seconds(30), seconds(60), seconds(120), seconds(300)]),
-                *chance.pick(&[seconds(600), seconds(3600), seconds(4 * 3600)]),
+                *rng.pick(&[seconds(5), seconds(10), seconds(30)]),
+                *rng.pick(&[seconds(30), seconds(60), seconds(120), seconds(300)]),
+                *rng.pick(&[seconds(600), seconds(3600), seconds(4 * 3600)]),
             ]),
-            groups: 1 + chance.below(6),
-            instances: 1 + chance.below(4),
-            resend: *chance.pick(&[seconds(30), seconds(60)]),
-            post_loss: if is_bad { *chance.pick(&[0.0, 0.05]) } else { 0.0 },
-            nodes: nodes.unwrap_or(1 + chance.below(NODES_MAX) as u32),
-            inhibits: chance.happens(0.3),
+            groups: 1 + rng.below(6),
+            instances: 1 + rng.below(4),
+            resend: *rng.pick(&[seconds(30), seconds(60)]),
+            post_loss: if is_bad { *rng.pick(&[0.0, 0.05]) } else { 0.0 },
+            nodes: nodes.unwrap_or(1 + rng.below(NODES_MAX) as u32),
+            inhibits: rng.happens(0.3),
             disk_delay: if kinds.has(Kind::Disks) {
-                *chance.pick(&[seconds(0), Duration::from_millis(50), seconds(5)])
+                *rng.pick(&[seconds(0), Duration::from_millis(50), seconds(5)])
             } else {
                 Duration::ZERO
             },
         }
     }
     /// Randomizes the settings and the numbers of hosts and groups; the rest is unchanged.
-    pub fn draw_settings(&mut self, chance: &mut Chance, nodes: Option<u32>) {
-        self.nodes = nodes.unwrap_or(1 + chance.below(NODES_MAX_DRAWN) as u32);
-        if chance.happens(0.03) {
-            self.groups = 150 + chance.below(150);
+    pub fn draw_settings(&mut self, rng: &mut Chance, nodes: Option<u32>) {
+        self.nodes = nodes.unwrap_or(1 + rng.below(NODES_MAX_DRAWN) as u32);
+        if rng.happens(0.03) {
+            self.groups = 150 + rng.below(150);
             self.instances = 1;
         }
-        self.settings = Settings::draw(chance, self.nodes, self.groups);
+        self.settings = Settings::draw(rng, self.nodes, self.groups);
     }
 }

@@ -8,7 +8,7 @@ use campana_core::time::Instant;
 use super::truth::{Span, Truth};
 
 /// How long a resolved alert is resent.
-const TELLS_RESOLVED: Duration = Duration::from_secs(15 * 60);
+const RESOLVED_RETENTION: Duration = Duration::from_secs(15 * 60);
 
 /// The server's state for one alert.
 #[derive(Clone, Copy, Debug)]
@@ -61,7 +61,7 @@ impl Prometheus {
                     let mut known = *entry.get();
                     match known.over {
                         None => (known.over, known.sent_at) = (Some(now), None),
-                        Some(over) if now.since(over) > TELLS_RESOLVED => {
+                        Some(over) if now.since(over) > RESOLVED_RETENTION => {
                             entry.remove();
                             continue;
                         }

@@ -5,7 +5,7 @@ use campana_core::time::{Instant, Timestamp};
 use super::{
     prometheus,
     run::Runner,
-    truth::{self, NEVER, Trouble},
+    truth::{self, Disruption, NEVER},
 };
 use crate::{
     clock::Clock,
@@ -85,8 +85,8 @@ impl Runner {
             source: self.source(alert),
             episodes: alert.fires.iter().copied().map(span).collect(),
         });
-        let partitions = self.truth.troubles.iter().filter_map(|(when, trouble)| {
-            let Trouble::Cut(inside) = trouble else { return None };
+        let partitions = self.truth.disruptions.iter().filter_map(|(when, disruption)| {
+            let Disruption::Cut(inside) = disruption else { return None };
             let until = seconds(when.until).min(self.recording.healed_at);
             Some((inside.iter().map(|id| id.0 as usize).collect(), Span { until, ..span(*when) }))
         });

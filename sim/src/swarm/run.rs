@@ -6,24 +6,24 @@ use campana_core::time::Instant;
 
 use super::{
     check::{self, Findings},
-    heard::{Member, Word},
+    member::{Member, Update},
     mix::{Kind, Kinds, Mix},
     prometheus::{Post, Prometheus},
     record::Recording,
-    truth::{EVALUATION, Silence, Span, Trouble, Truth},
+    truth::{Disruption, EVALUATION, Silence, Span, Truth},
 };
 use crate::{
-    chance::Chance,
     fleet::{self, Fleet, PAGER},
     heap::Heap,
     host::{HostId, HostSpec},
     network::{Fault, FaultId, Link},
     receivers::Behaviour,
+    rng::Chance,
     rules, timing,
 };
 
 /// How long healed hosts may take to agree.
-const PATIENCE: Duration = Duration::from_secs(600);
+const HEAL_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a post takes at most.
 const POST_DELAY_MAX: Duration = Duration::from_millis(500);
 
@@ -111,12 +111,12 @@ pub(super) struct Runner {
     pub(super) fleet: Fleet,
     pub(super) truth: Truth,
     pub(super) agenda: Heap<Action>,
-    pub(super) chance: Chance,
+    pub(super) rng: Chance,
     pub(super) problems: Vec<String>,
     timeline: Vec<(Instant, String)>,
     servers: [Prometheus; 2],
     put: Vec<(usize, Vec<FaultId>)>,
-    deaf: Vec<bool>,
+    drops_posts: Vec<bool>,
     /// The maximum clock error of each host.
     pub(super) wrong: Vec<Duration>,
     /// The posts and uptime of each host.
@@ -137,7 +137,7 @@ pub fn run(plan: Plan) -> Result<Outcome, String> {
     runner.draw(safe_until);
     runner.run_until(safe_until);
     let agreed_after = runner.heal();
-    let live_until = runner.fleet.world.now() + runner.all_told_after();
+    let live_until = runner.fleet.world.now() + runner.drain_time();
     runner.run_until(live_until);
     runner.compare_at_last();
     let findings = check::check(&runner);
@@ -153,8 +153,8 @@ pub fn run(plan: Plan) -> Result<Outcome, String> {
 
 impl Runner {
     fn new(plan: Plan) -> Result<Self, String> {
-        let mut chance = Chance::new(plan.seed, 2);
-        let mut mix = Mix::draw(&mut chance, plan.faults, plan.nodes);
+        let mut rng = Chance::new(plan.seed, 2);
+        let mut mix = Mix::draw(&mut rng, plan.faults, plan.nodes);
         if plan.draws_settings {
             mix.draw_settings(&mut Chance::new(plan.seed, 3), plan.nodes);
         }
@@ -166,9 +166,9 @@ impl Runner {
         let mut clock = || {
             let mut clock = crate::Clock::default();
             if has_clocks {
-                clock.offset_ns = chance.below(40_000_000_000) as i64 - 20_000_000_000;
-                clock.drift_ppm = chance.below(400) as i64 - 200;
-                clock.monotonic_ppm = chance.below(4000) as i64 - 2000;
+                clock.offset_ns = rng.below(40_000_000_000) as i64 - 20_000_000_000;
+                clock.drift_ppm = rng.below(400) as i64 - 200;
+                clock.monotonic_ppm = rng.below(4000) as i64 - 2000;
             }
             clock
         };
@@ -176,7 +176,7 @@ impl Runner {
         let mut fleet = Fleet::unsettled(plan.seed, mix.nodes, |number| {
             let mut spec = HostSpec::new(config.as_str());
             spec.clock = clocks[number as usize];
-            spec.helping = [None, Some(1), Some(3)][plan.seed as usize % 3];
+            spec.batch_size = [None, Some(1), Some(3)][plan.seed as usize % 3];
             spec.flags.clone_from(&mix.settings.flags);
             if plan.traces {
                 spec.flags.push("--log.level=debug".into());
@@ -217,12 +217,12 @@ impl Runner {
             fleet,
             truth: Truth::default(),
             agenda: Heap::default(),
-            chance,
+            rng,
             problems: Vec::new(),
             timeline: Vec::new(),
             servers: Default::default(),
             put: Vec::new(),
-            deaf: vec![false; count],
+            drops_posts: vec![false; count],
             members: vec![Member::new(now); count],
             wrong: clocks.iter().map(|it| ns(it.offset_ns)).collect(),
             healed_at: now,
@@ -231,27 +231,32 @@ impl Runner {
     }
 
     /// Returns the maximum time from healing until all notifications are delivered.
-    fn all_told_after(&self) -> Duration {
+    fn drain_time(&self) -> Duration {
         let Mix { settings, resend, groups, nodes, .. } = &self.mix;
-        let answers = settings.integrations.iter().map(|integration| integration.answer);
-        let stand = timing::Stand {
+        let response_times = settings.integrations.iter().map(|integration| integration.answer);
+        let placement = timing::Placement {
             position: nodes.checked_sub(2).map(|before| before + 1),
             groups: *groups,
-            answer: answers.max().unwrap_or_default() + self.mix.to_receiver * 2,
+            response_time: response_times.max().unwrap_or_default() + self.mix.to_receiver * 2,
         };
         // An alert that is no longer posted expires after its validity period.
         let ends = *resend * 4 + EVALUATION;
         let start = settings.timing.start_max();
         let retry = rules::RETRY_INTERVAL_MAX;
-        start + ends + settings.timing.bound(&stand) + retry + timing::SLACK * 2 + self.truth.skew
+        start
+            + ends
+            + settings.timing.bound(&placement)
+            + retry
+            + timing::SLACK * 2
+            + self.truth.skew
     }
 
     /// Generates all events up to `until`.
     fn draw(&mut self, until: Instant) {
         let from = self.fleet.world.now();
-        self.truth = Truth::draw(&mut self.chance, &self.mix, from, until);
+        self.truth = Truth::draw(&mut self.rng, &self.mix, from, until);
         for server in 0..2 {
-            let phase = self.chance.between(Duration::from_secs(2), Duration::from_secs(13));
+            let phase = self.rng.between(Duration::from_secs(2), Duration::from_secs(13));
             self.agenda.push(from + phase, Action::Evaluate(server));
         }
         self.draw_faults(from, until);
@@ -260,11 +265,11 @@ impl Runner {
             member.ahead = *wrong + drift;
             self.truth.skew = self.truth.skew.max(member.ahead);
         }
-        for _ in 0..self.chance.below(4) {
-            let at = from + self.chance.between(Duration::ZERO, until.since(from));
-            let host = self.chance.below(u64::from(self.mix.nodes)) as usize;
-            let group = self.chance.below(self.mix.groups);
-            let seconds = 60 + self.chance.below(1200);
+        for _ in 0..self.rng.below(4) {
+            let at = from + self.rng.between(Duration::ZERO, until.since(from));
+            let host = self.rng.below(u64::from(self.mix.nodes)) as usize;
+            let group = self.rng.below(self.mix.groups);
+            let seconds = 60 + self.rng.below(1200);
             self.agenda.push(at, Action::Silence { host, group, seconds });
         }
     }
@@ -320,7 +325,7 @@ impl Runner {
             }
             Action::PrometheusDown(server) => self.servers[server].is_down = true,
             Action::PrometheusUp(server) => self.servers[server].restart(),
-            Action::Deafen(host, is_deaf) => self.deaf[host] = is_deaf,
+            Action::Deafen(host, is_dropped) => self.drops_posts[host] = is_dropped,
             Action::Silence { host, group, seconds } => self.silence(host, group, seconds),
         }
     }
@@ -349,17 +354,17 @@ impl Runner {
             return;
         }
         for host in 0..self.mix.nodes as usize {
-            if self.chance.happens(self.mix.post_loss) {
+            if self.rng.happens(self.mix.post_loss) {
                 continue;
             }
-            let at = now + self.chance.between(Duration::from_millis(1), POST_DELAY_MAX);
+            let at = now + self.rng.between(Duration::from_millis(1), POST_DELAY_MAX);
             self.agenda.push(at, Action::Post { host, posts: posts.clone() });
         }
     }
 
     fn post(&mut self, host: usize, posts: &[Post]) {
         let id = self.fleet.host(host);
-        if self.deaf[host] || self.fleet.world.node(id).is_none() {
+        if self.drops_posts[host] || self.fleet.world.node(id).is_none() {
             return;
         }
         let times = posts
@@ -378,8 +383,8 @@ impl Runner {
             Ok(response) if fleet::has_taken_alerts(&response) => {
                 self.recording.post(now, host, wall, posts);
                 for post in posts {
-                    let word = Word { at: now, end: post.end, fires: post.fires };
-                    self.members[host].hears(post.alert, word);
+                    let update = Update { at: now, end: post.end, fires: post.fires };
+                    self.members[host].receive(post.alert, update);
                 }
             }
             // Only a member that is shutting down may turn alerts away (rule 8).
@@ -410,16 +415,16 @@ impl Runner {
         let name = format!("Group{group}");
         let by = self.fleet.host(host);
         let asked = self.fleet.world.now();
-        let answer = self.fleet.silence(host, &name, seconds as f64);
-        let promised = match &answer {
+        let result = self.fleet.silence(host, &name, seconds as f64);
+        let acknowledged_at = match &result {
             Err(error) if error == "connection refused" => return,
             // The silence may be active, but it was not acknowledged.
             Err(_) => None,
             Ok(_) => Some(self.fleet.world.now()),
         };
         let span = Span { from: asked, until: asked + Duration::from_secs(seconds) };
-        self.truth.silences.push(Silence { name, by, promised, span });
-        self.note(match answer {
+        self.truth.silences.push(Silence { name, by, acknowledged_at, span });
+        self.note(match result {
             Ok(id) => format!("{by:?} has made {id}"),
             Err(error) => format!("{by:?} did not promise a silence: {error}"),
         });
@@ -436,7 +441,7 @@ impl Runner {
         world.receivers_mut().behave(PAGER, usual);
         self.recording.heal(world.now());
         self.mix.post_loss = 0.0;
-        self.deaf.fill(false);
+        self.drops_posts.fill(false);
         for host in 0..self.mix.nodes as usize {
             self.act(Action::Disk(host, false));
             self.start(host);
@@ -444,7 +449,7 @@ impl Runner {
         self.servers.iter_mut().for_each(|server| server.is_down = false);
         let began = self.fleet.world.now();
         let count = self.mix.nodes as usize;
-        while self.fleet.world.now().since(began) < PATIENCE {
+        while self.fleet.world.now().since(began) < HEAL_TIMEOUT {
             let sees_all = |(_, members, ready): (_, usize, bool)| members == count && ready;
             let are_there = self.fleet.views().count() == count;
             if are_there && self.fleet.views().all(sees_all) && self.fleet.compare().is_ok() {
@@ -457,7 +462,7 @@ impl Runner {
         let pending = self.fleet.hosts().iter().map(|&id| self.fleet.world.pending(id));
         let pending: Vec<String> = pending.collect();
         self.problems.push(format!(
-            "not healed after {PATIENCE:?}: {views:?}; {:?}; {pending:?}",
+            "not healed after {HEAL_TIMEOUT:?}: {views:?}; {:?}; {pending:?}",
             self.fleet.compare()
         ));
         None
@@ -482,8 +487,8 @@ impl Runner {
         self.timeline.push((self.fleet.world.now(), text));
     }
 
-    pub(super) fn trouble(&mut self, from: Instant, until: Instant, trouble: Trouble) {
-        self.truth.troubles.push((Span { from, until }, trouble));
+    pub(super) fn disruption(&mut self, from: Instant, until: Instant, disruption: Disruption) {
+        self.truth.disruptions.push((Span { from, until }, disruption));
     }
 
     fn outcome(self, findings: Findings, agreed_after: Option<Duration>) -> Outcome {

@@ -3,7 +3,7 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use crate::{chance::Chance, fleet::PAGER, receivers::Behaviour, timing};
+use crate::{fleet::PAGER, receivers::Behaviour, rng::Chance, timing};
 
 /// The settings of a run. All members have the same.
 #[derive(Clone, Debug)]
@@ -100,14 +100,14 @@ impl Settings {
     }
 
     /// Generates random settings for the given numbers of members and groups.
-    pub fn draw(chance: &mut Chance, nodes: u32, groups: u64) -> Self {
+    pub fn draw(rng: &mut Chance, nodes: u32, groups: u64) -> Self {
         let mut flags = Vec::new();
         // Half of the runs leave each flag as it is.
-        let mut flag = |chance: &mut Chance, name: &str, usual: Duration, others: &[Duration]| {
-            if chance.happens(0.5) {
+        let mut flag = |rng: &mut Chance, name: &str, usual: Duration, others: &[Duration]| {
+            if rng.happens(0.5) {
                 return usual;
             }
-            let value = *chance.pick(others);
+            let value = *rng.pick(others);
             flags.push(format!("--{name}={}", span(value)));
             value
         };
@@ -116,51 +116,49 @@ impl Settings {
         let is_large = groups > 50;
         let timeouts = [millis(200), millis(500), seconds(1), seconds(5), seconds(30)];
         let timeouts = &timeouts[if is_large { 3 } else { 0 }..];
-        let peer_timeout = flag(chance, "cluster.peer-timeout", USUAL.peer_timeout, timeouts);
+        let peer_timeout = flag(rng, "cluster.peer-timeout", USUAL.peer_timeout, timeouts);
         let gossip_interval = flag(
-            chance,
+            rng,
             "cluster.gossip-interval",
             millis(200),
             &[millis(20), millis(100), seconds(1)],
         );
         let exchange =
-            flag(chance, "cluster.pushpull-interval", seconds(60), &[seconds(5), seconds(300)]);
+            flag(rng, "cluster.pushpull-interval", seconds(60), &[seconds(5), seconds(300)]);
         let probe_interval =
-            flag(chance, "cluster.probe-interval", seconds(1), &[millis(200), seconds(3)]);
-        flag(chance, "cluster.probe-timeout", millis(500), &[millis(150), seconds(1)]);
-        let tcp_timeout =
-            flag(chance, "cluster.tcp-timeout", seconds(10), &[seconds(2), seconds(30)]);
+            flag(rng, "cluster.probe-interval", seconds(1), &[millis(200), seconds(3)]);
+        flag(rng, "cluster.probe-timeout", millis(500), &[millis(150), seconds(1)]);
+        let tcp_timeout = flag(rng, "cluster.tcp-timeout", seconds(10), &[seconds(2), seconds(30)]);
         let reconnect =
-            flag(chance, "cluster.reconnect-interval", seconds(10), &[seconds(1), seconds(60)]);
+            flag(rng, "cluster.reconnect-interval", seconds(10), &[seconds(1), seconds(60)]);
         let settle_timeout = flag(
-            chance,
+            rng,
             "cluster.settle-timeout",
             USUAL.settle_timeout,
             &[Duration::ZERO, seconds(5), seconds(120)],
         );
         let start_delay =
-            flag(chance, "dispatch.start-delay", Duration::ZERO, &[seconds(10), seconds(60)]);
-        let warm_up =
-            flag(chance, "dispatch.warm-up", USUAL.warm_up, &[Duration::ZERO, seconds(60)]);
+            flag(rng, "dispatch.start-delay", Duration::ZERO, &[seconds(10), seconds(60)]);
+        let warm_up = flag(rng, "dispatch.warm-up", USUAL.warm_up, &[Duration::ZERO, seconds(60)]);
         flag(
-            chance,
+            rng,
             "data.maintenance-interval",
             seconds(900),
             &[seconds(5), seconds(60), seconds(3600)],
         );
-        if chance.happens(0.3) {
+        if rng.happens(0.3) {
             flags.push("--no-dispatch.flush-on-unmute".to_owned());
         }
         let group_wait =
-            *chance.pick(&[Duration::ZERO, seconds(1), seconds(5), seconds(10), seconds(30)]);
+            *rng.pick(&[Duration::ZERO, seconds(1), seconds(5), seconds(10), seconds(30)]);
         let shortest = if is_large { 3 } else { 0 };
         let intervals =
             [seconds(1), seconds(5), seconds(10), seconds(30), seconds(60), seconds(300)];
-        let group_interval = *chance.pick(&intervals[shortest..]);
+        let group_interval = *rng.pick(&intervals[shortest..]);
         let repeat_interval =
-            *chance.pick(&[seconds(60), seconds(600), seconds(3600), seconds(14400)]);
-        let count = *chance.pick(&[1, 1, 2, 3]);
-        let integrations = (0..count).map(|number| Integration::draw(chance, number, nodes));
+            *rng.pick(&[seconds(60), seconds(600), seconds(3600), seconds(14400)]);
+        let count = *rng.pick(&[1, 1, 2, 3]);
+        let integrations = (0..count).map(|number| Integration::draw(rng, number, nodes));
         let integrations = integrations.collect();
         Self {
             flags,
@@ -173,7 +171,7 @@ impl Settings {
                 settle_timeout,
             },
             repeat_interval,
-            resolve_muted: chance.happens(0.3),
+            resolve_muted: rng.happens(0.3),
             gossip_interval,
             tcp_timeout,
             notices: notices(probe_interval, reconnect, exchange),
@@ -204,33 +202,30 @@ receivers:
         for integration in &self.integrations {
             let (url, send_resolved) = (integration.url(), integration.send_resolved);
             writeln!(text, "  - {{url: '{url}', send_resolved: {send_resolved}}}")
-                .expect("a string takes everything");
+                .expect("writing to a string cannot fail");
         }
         text
     }
 }
 
 impl Integration {
-    fn draw(chance: &mut Chance, number: u32, nodes: u32) -> Self {
+    fn draw(rng: &mut Chance, number: u32, nodes: u32) -> Self {
         let server = if number == 0 { PAGER.to_owned() } else { format!("{PAGER}{number}") };
-        let answer = if chance.happens(0.3) {
-            chance.between(millis(100), seconds(5))
-        } else {
-            Duration::ZERO
-        };
-        let fault = chance.happens(0.4).then(|| {
-            let behaviour = match chance.below(4) {
+        let answer =
+            if rng.happens(0.3) { rng.between(millis(100), seconds(5)) } else { Duration::ZERO };
+        let fault = rng.happens(0.4).then(|| {
+            let behaviour = match rng.below(4) {
                 0 | 1 => Behaviour::Hangs,
                 2 => Behaviour::Refuses,
                 _ => Behaviour::answers(503),
             };
             // The first integration always works for at least one member.
-            let is_partial = nodes > 1 && (number == 0 || chance.happens(0.5));
-            let only = is_partial.then(|| chance.below(u64::from(nodes)) as u32);
+            let is_partial = nodes > 1 && (number == 0 || rng.happens(0.5));
+            let only = is_partial.then(|| rng.below(u64::from(nodes)) as u32);
             (behaviour, only)
         });
         let fault = fault.filter(|(_, only)| number > 0 || only.is_some());
-        Self { server, send_resolved: chance.happens(0.8), answer, fault }
+        Self { server, send_resolved: rng.happens(0.8), answer, fault }
     }
 }
 

@@ -14,11 +14,11 @@ pub struct Table {
     pub failed: BTreeMap<(u64, &'static str), String>,
     /// The number of runs that were repeated with an identical trace.
     pub same_twice: usize,
-    told: usize,
+    delivered: usize,
     /// The comparisons of the swarm runs and of the delivery schedules.
     comparisons: [Report; 2],
-    false_ends: usize,
-    unheard: usize,
+    false_resolutions: usize,
+    uninformed_resolutions: usize,
     duplicates: BTreeMap<Cause, usize>,
     flaps: BTreeMap<Cause, usize>,
     virtual_time: Duration,
@@ -30,10 +30,10 @@ impl Table {
     /// Adds the swarm run of a seed.
     pub fn add(&mut self, outcome: &Outcome) {
         let findings = &outcome.findings;
-        self.told += findings.told;
+        self.delivered += findings.delivered;
         self.comparisons[0].add(&findings.comparison);
-        self.false_ends += findings.false_ends;
-        self.unheard += findings.unheard;
+        self.false_resolutions += findings.false_resolutions;
+        self.uninformed_resolutions += findings.uninformed_resolutions;
         for (sum, counts) in
             [(&mut self.duplicates, &findings.duplicates), (&mut self.flaps, &findings.flaps)]
         {
@@ -62,7 +62,7 @@ impl Table {
     pub fn write(&self, real: Duration) -> String {
         let mut text = String::new();
         let mut row = |name: &str, value: String| {
-            writeln!(text, "| {name} | {value} |").expect("a string takes everything");
+            writeln!(text, "| {name} | {value} |").expect("writing to a string cannot fail");
         };
         row("measure", "value".to_owned());
         row("---", "---:".to_owned());
@@ -73,8 +73,8 @@ impl Table {
         row("times faster than real time", {
             format!("{:.0}", self.virtual_time.as_secs_f64() / real.as_secs_f64().max(1e-9))
         });
-        row("notifications in swarm runs", self.told.to_string());
-        row("false resolutions", self.false_ends.to_string());
+        row("notifications in swarm runs", self.delivered.to_string());
+        row("false resolutions", self.false_resolutions.to_string());
         let kinds = [("duplicates", &self.duplicates), ("flaps", &self.flaps)];
         for (name, counts) in kinds {
             row(name, counts.values().sum::<usize>().to_string());
@@ -83,7 +83,7 @@ impl Table {
                 row(&format!("{name}: {}", cause.as_str()), count.to_string());
             }
         }
-        row("resolved by a member that got no posts", self.unheard.to_string());
+        row("resolved by a member that got no posts", self.uninformed_resolutions.to_string());
         let mut agreed = self.agreed_after.clone();
         agreed.sort();
         for (name, part) in [("p50", 50), ("p99", 99), ("maximum", 100)] {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use campana_core::time::Instant;
 
 use super::mix::Mix;
-use crate::{chance::Chance, host::HostId};
+use crate::{host::HostId, rng::Chance};
 
 /// Alerts begin and end at multiples of this, and servers evaluate their rules in between.
 pub(super) const EVALUATION: Duration = Duration::from_secs(15);
@@ -67,7 +67,7 @@ impl Alert {
 
 /// A fault that occurred.
 #[derive(Clone, Debug)]
-pub(super) enum Trouble {
+pub(super) enum Disruption {
     /// These hosts were partitioned from the others, in one direction or both.
     Cut(Vec<HostId>),
     /// A host was down.
@@ -81,7 +81,7 @@ pub(super) enum Trouble {
     /// A Prometheus was down.
     Prometheus,
     /// A host got no posts from the servers.
-    Deaf,
+    NoPosts,
 }
 
 /// A silence that a host was asked for.
@@ -90,7 +90,7 @@ pub(super) struct Silence {
     pub(super) name: String,
     pub(super) by: HostId,
     /// When the host acknowledged it. An unacknowledged silence may still be active.
-    pub(super) promised: Option<Instant>,
+    pub(super) acknowledged_at: Option<Instant>,
     /// From the request until the silence's end.
     pub(super) span: Span,
 }
@@ -99,7 +99,7 @@ pub(super) struct Silence {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Truth {
     pub(super) alerts: Vec<Alert>,
-    pub(super) troubles: Vec<(Span, Trouble)>,
+    pub(super) disruptions: Vec<(Span, Disruption)>,
     pub(super) silences: Vec<Silence>,
     /// The maximum clock error.
     pub(super) skew: Duration,
@@ -110,17 +110,17 @@ pub(super) const NEVER: Instant = Instant::from_nanos(u64::MAX / 2);
 
 impl Truth {
     /// Generates random firing episodes between `from` and `until`.
-    pub(super) fn draw(chance: &mut Chance, mix: &Mix, from: Instant, until: Instant) -> Self {
+    pub(super) fn draw(rng: &mut Chance, mix: &Mix, from: Instant, until: Instant) -> Self {
         let mut alerts = Vec::new();
         for group in 0..mix.groups {
             for instance in 0..mix.instances {
                 let mut fires = Vec::new();
-                let mut at = from + EVALUATION * (1 + chance.below(20) as u32);
+                let mut at = from + EVALUATION * (1 + rng.below(20) as u32);
                 while at < until {
-                    let end = at + EVALUATION * (4 + chance.below(60) as u32);
+                    let end = at + EVALUATION * (4 + rng.below(60) as u32);
                     let end = if end < until { end } else { NEVER };
                     fires.push(Span { from: at, until: end });
-                    at = end + EVALUATION * (2 + chance.below(30) as u32);
+                    at = end + EVALUATION * (2 + rng.below(30) as u32);
                 }
                 let name = format!("Group{group}");
                 let instance = format!("i{instance}");

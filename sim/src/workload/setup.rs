@@ -19,51 +19,48 @@ pub struct Setup {
     paths: [String; 2],
 }
 
-fn timers(chance: &mut Chance) -> String {
+fn timers(rng: &mut Chance) -> String {
     format!(
         "group_by: [{}], group_wait: {}, group_interval: {}, repeat_interval: {}",
-        chance.pick(&["alertname", "team", "alertname, instance"]),
-        chance.pick(&["1s", "10s", "30s"]),
-        chance.pick(&["20s", "1m", "5m"]),
-        chance.pick(&["330s", "1250s", "4h"]),
+        rng.pick(&["alertname", "team", "alertname, instance"]),
+        rng.pick(&["1s", "10s", "30s"]),
+        rng.pick(&["20s", "1m", "5m"]),
+        rng.pick(&["330s", "1250s", "4h"]),
     )
 }
 
 impl Setup {
-    pub(super) fn new(chance: &mut Chance) -> Self {
+    pub(super) fn new(rng: &mut Chance) -> Self {
         Self {
-            timers: [timers(chance), timers(chance)],
+            timers: [timers(rng), timers(rng)],
             has_child: true,
             matcher: "team=db",
             child_receiver: "b",
-            continues: chance.happens(0.5),
-            window: (
-                *chance.pick(&["mute_time_intervals", "active_time_intervals"]),
-                chance.below(45),
-            ),
+            continues: rng.happens(0.5),
+            window: (*rng.pick(&["mute_time_intervals", "active_time_intervals"]), rng.below(45)),
             inhibit_equal: "team",
-            sends_resolved: chance.happens(0.5),
+            sends_resolved: rng.happens(0.5),
             paths: Default::default(),
         }
     }
 
     /// Changes the configuration as an operator might, and returns the new one.
-    pub(super) fn change(&mut self, chance: &mut Chance) -> Self {
-        let index = chance.below(2) as usize;
-        match chance.below(5) {
-            0 => self.timers[index] = timers(chance),
+    pub(super) fn change(&mut self, rng: &mut Chance) -> Self {
+        let index = rng.below(2) as usize;
+        match rng.below(5) {
+            0 => self.timers[index] = timers(rng),
             1 => self.paths[index].push('x'),
-            2 => self.matcher = chance.pick::<&str>(&["team=db", "team=~db", "team=web"]),
-            3 => self.inhibit_equal = chance.pick::<&str>(&["team", "alertname", ""]),
+            2 => self.matcher = rng.pick::<&str>(&["team=db", "team=~db", "team=web"]),
+            3 => self.inhibit_equal = rng.pick::<&str>(&["team", "alertname", ""]),
             _ => self.sends_resolved ^= true,
         }
         self.clone()
     }
 
     /// Returns the configuration with one mistake, and its name.
-    pub fn mutated(&self, chance: &mut Chance) -> (&'static str, Self) {
+    pub fn mutated(&self, rng: &mut Chance) -> (&'static str, Self) {
         let mut new = self.clone();
-        let name = match chance.below(5) {
+        let name = match rng.below(5) {
             0 => {
                 new.has_child = false;
                 "a dropped route"
@@ -77,7 +74,7 @@ impl Setup {
                 "a broken matcher"
             }
             3 => {
-                new.paths[chance.below(2) as usize] = "{{ template \"gone\" . }}".into();
+                new.paths[rng.below(2) as usize] = "{{ template \"gone\" . }}".into();
                 "a broken template"
             }
             _ => {
@@ -89,8 +86,8 @@ impl Setup {
     }
 
     /// Returns a mutated configuration or, half of the time, an unrelated one.
-    pub fn other(&self, chance: &mut Chance) -> Self {
-        if chance.happens(0.5) { self.mutated(chance).1 } else { Self::new(chance) }
+    pub fn other(&self, rng: &mut Chance) -> Self {
+        if rng.happens(0.5) { self.mutated(rng).1 } else { Self::new(rng) }
     }
 
     /// Returns the configuration file.

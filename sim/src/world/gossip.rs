@@ -9,11 +9,11 @@ use campana_core::{
     time::Instant,
 };
 
-use super::{Thing, World};
+use super::{Scheduled, World};
 use crate::{
     host::HostId,
     network::Verdict,
-    streams::{Piece, Side, address, host_at},
+    streams::{Segment, Side, address, host_at},
 };
 
 /// The retry interval for traffic that a fault holds back.
@@ -35,14 +35,14 @@ impl World {
         match self.network.packet(from, to) {
             Verdict::Drop => {}
             Verdict::Hold => {
-                self.heap.push(self.now + TRY_AGAIN, Thing::Held { from, to, bytes });
+                self.heap.push(self.now + TRY_AGAIN, Scheduled::Held { from, to, bytes });
             }
             Verdict::Pass(span) => {
                 if let Some(again) = self.network.again() {
                     let bytes = bytes.clone();
-                    self.heap.push(self.now + again, Thing::Packet { from, to, bytes });
+                    self.heap.push(self.now + again, Scheduled::Packet { from, to, bytes });
                 }
-                self.heap.push(self.now + span, Thing::Packet { from, to, bytes });
+                self.heap.push(self.now + span, Scheduled::Packet { from, to, bytes });
             }
         }
     }
@@ -71,7 +71,7 @@ impl World {
         };
         let input = Box::new(Input::Resolved(id, result));
         let at = self.now + Duration::from_millis(1);
-        self.heap.push(at, Thing::Input { host, run, input });
+        self.heap.push(at, Scheduled::Input { host, run, input });
     }
 
     pub(super) fn command(&mut self, host: HostId, run: u32, id: StreamId, command: StreamCommand) {
@@ -80,14 +80,14 @@ impl World {
             StreamCommand::Write(bytes) => {
                 self.host_mut(host).gossip_bytes += bytes.len() as u64;
                 if let Some((number, side)) = self.streams.find(host, run, id) {
-                    self.put_piece(number, side.other(), Piece::Data(bytes));
+                    self.put_segment(number, side.other(), Segment::Data(bytes));
                 }
             }
             StreamCommand::Close => {
                 let Some((number, side)) = self.streams.find(host, run, id) else { return };
                 let Some(connection) = self.streams.get(number) else { return };
                 connection.end(side).has_closed = true;
-                self.put_piece(number, side.other(), Piece::Close);
+                self.put_segment(number, side.other(), Segment::Close);
             }
         }
     }
@@ -97,21 +97,21 @@ impl World {
             let event = StreamEvent::Failed("no route to host".into());
             let input = Box::new(Input::Stream(from.2, event));
             let at = self.now + Duration::from_millis(1);
-            self.heap.push(at, Thing::Input { host: from.0, run: from.1, input });
+            self.heap.push(at, Scheduled::Input { host: from.0, run: from.1, input });
             return;
         };
         let run = self.host(to).run;
         let number = self.streams.dial(from, (to, run), self.now);
-        self.put_piece(number, Side::Listener, Piece::Open);
+        self.put_segment(number, Side::Listener, Segment::Open);
     }
 
-    fn put_piece(&mut self, number: u64, to: Side, piece: Piece) {
+    fn put_segment(&mut self, number: u64, to: Side, segment: Segment) {
         let now = self.now;
-        match self.network.piece() {
+        match self.network.segment() {
             Some(span) => {
                 let Some(connection) = self.streams.get(number) else { return };
-                let at = connection.put(to, piece, now + span);
-                self.heap.push(at, Thing::Piece { number, to });
+                let at = connection.put(to, segment, now + span);
+                self.heap.push(at, Scheduled::Segment { number, to });
             }
             None => self.break_stream(number, "connection reset by peer"),
         }
@@ -127,7 +127,7 @@ impl World {
                 let run = end.run;
                 let event = StreamEvent::Failed(why.into());
                 let input = Box::new(Input::Stream(id, event));
-                self.heap.push(self.now, Thing::Input { host, run, input });
+                self.heap.push(self.now, Scheduled::Input { host, run, input });
             }
         }
         self.streams.remove(number);
@@ -139,12 +139,12 @@ impl World {
         for (number, side) in self.streams.of(host, run) {
             let Some(connection) = self.streams.get(number) else { continue };
             connection.end(side).has_closed = true;
-            self.put_piece(number, side.other(), Piece::Fail("connection reset by peer"));
+            self.put_segment(number, side.other(), Segment::Fail("connection reset by peer"));
         }
     }
 
     /// Delivers the next segment of a stream.
-    pub(super) fn piece_arrives(&mut self, number: u64, to: Side) -> Option<HostId> {
+    pub(super) fn segment_arrives(&mut self, number: u64, to: Side) -> Option<HostId> {
         let now = self.now;
         let connection = self.streams.get(number)?;
         let sender = connection.end(to.other()).host;
@@ -154,18 +154,18 @@ impl World {
             if now.since(since) > STUCK_MAX {
                 self.break_stream(number, "connection timed out");
             } else {
-                self.heap.push(now + TRY_AGAIN * 2, Thing::Piece { number, to });
+                self.heap.push(now + TRY_AGAIN * 2, Scheduled::Segment { number, to });
             }
             return None;
         }
         connection.end(to).stuck_since = None;
-        let piece = connection.take(to)?;
+        let segment = connection.take(to)?;
         self.trace.note(now, format_args!("{sender:?} to {host:?} by stream {number}"));
-        self.deliver_piece(number, to, piece)
+        self.deliver_segment(number, to, segment)
     }
 
-    fn deliver_piece(&mut self, number: u64, to: Side, piece: Piece) -> Option<HostId> {
-        if matches!(piece, Piece::Open) {
+    fn deliver_segment(&mut self, number: u64, to: Side, segment: Segment) -> Option<HostId> {
+        if matches!(segment, Segment::Open) {
             return self.accept(number);
         }
         let connection = self.streams.get(number)?;
@@ -176,24 +176,24 @@ impl World {
         let id = end.id?;
         let has_closed = end.has_closed;
         let is_gone = self.host(host).run != run || self.host(host).node.is_none();
-        let is_last = matches!(piece, Piece::Close | Piece::Fail(_));
+        let is_last = matches!(segment, Segment::Close | Segment::Fail(_));
         if has_closed || is_gone {
             if is_last || sender_closed {
                 self.streams.remove(number);
             } else if is_gone {
-                self.put_piece(number, to.other(), Piece::Fail("connection reset by peer"));
+                self.put_segment(number, to.other(), Segment::Fail("connection reset by peer"));
             }
             return None;
         }
-        let event = match piece {
-            Piece::Open => return None,
-            Piece::Opened => StreamEvent::Connected,
-            Piece::Data(bytes) => {
+        let event = match segment {
+            Segment::Open => return None,
+            Segment::Opened => StreamEvent::Connected,
+            Segment::Data(bytes) => {
                 self.trace.note_bytes(&bytes);
                 StreamEvent::Data(bytes)
             }
-            Piece::Close => StreamEvent::Closed,
-            Piece::Fail(why) => {
+            Segment::Close => StreamEvent::Closed,
+            Segment::Fail(why) => {
                 self.streams.remove(number);
                 StreamEvent::Failed(why.into())
             }
@@ -207,12 +207,12 @@ impl World {
         let from = connection.end(Side::Dialer).host;
         let host = connection.end(Side::Listener).host;
         if self.host(host).node.is_none() {
-            self.put_piece(number, Side::Dialer, Piece::Fail("connect: connection refused"));
+            self.put_segment(number, Side::Dialer, Segment::Fail("connect: connection refused"));
             return None;
         }
         let run = self.host(host).run;
         let id = self.streams.accept(number, run)?;
-        self.put_piece(number, Side::Dialer, Piece::Opened);
+        self.put_segment(number, Side::Dialer, Segment::Opened);
         let event = StreamEvent::Accepted { from: address(from) };
         self.host_mut(host).inbox.push_back(Input::Stream(id, event));
         Some(host)

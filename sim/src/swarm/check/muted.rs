@@ -4,20 +4,21 @@ use std::time::Duration;
 
 use super::{
     super::{run::Runner, truth::Span},
-    Findings, Said, Told, seconds,
+    Deliveries, Findings, SentStatus, seconds,
 };
 use crate::timing;
 
-pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
+pub(super) fn check(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     for alert in &runner.truth.alerts {
         let source = runner.source(alert);
-        let wants_ends = runner.mix.settings.resolve_muted;
-        let words = told.words(&alert.label()).iter().filter(|said| said.fires || !wants_ends);
-        for said in words {
-            let host = said.from.0 as usize;
-            let age = runner.age_max(told, host, said.at);
-            let decided = Span { from: said.at, until: said.at }.widened(age, Duration::ZERO);
-            let by = match (is_silenced(runner, &alert.name, said, decided), source) {
+        let resolves_muted = runner.mix.settings.resolve_muted;
+        let statuses =
+            deliveries.statuses(&alert.label()).iter().filter(|sent| sent.fires || !resolves_muted);
+        for sent in statuses {
+            let host = sent.from.0 as usize;
+            let age = runner.age_max(deliveries, host, sent.at);
+            let decided = Span { from: sent.at, until: sent.at }.widened(age, Duration::ZERO);
+            let by = match (is_silenced(runner, &alert.name, sent, decided), source) {
                 (true, _) => "NOT SILENCED",
                 (false, Some(source)) if is_inhibited(runner, source, host, decided) => {
                     "NOT INHIBITED"
@@ -27,9 +28,9 @@ pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
             findings.problems.push(format!(
                 "{by}: {} told to {} by {:?} at {:.1}",
                 alert.label(),
-                told.integration.server,
-                said.from,
-                seconds(runner, said.at)
+                deliveries.integration.server,
+                sent.from,
+                seconds(runner, sent.at)
             ));
         }
     }
@@ -37,15 +38,15 @@ pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
 
 /// Returns whether a host had to honour a silence throughout a period. The host that acknowledged
 /// it must do so from then on, the others once all faults have healed.
-fn is_silenced(runner: &Runner, name: &str, said: &Said, decided: Span) -> bool {
+fn is_silenced(runner: &Runner, name: &str, sent: &SentStatus, decided: Span) -> bool {
     runner.truth.silences.iter().filter(|silence| silence.name == name).any(|silence| {
-        let Some(promised) = silence.promised else { return false };
+        let Some(acknowledged_at) = silence.acknowledged_at else { return false };
         // A clock that is behind begins it late.
         let begins_late = timing::SLACK + runner.truth.skew * 2;
-        let known = if silence.by == said.from {
-            promised
+        let known = if silence.by == sent.from {
+            acknowledged_at
         } else {
-            promised.max(runner.healed_at) + begins_late
+            acknowledged_at.max(runner.healed_at) + begins_late
         };
         // A clock that is ahead ends it early.
         let obeyed = Span { from: known, until: silence.span.until };

@@ -6,37 +6,37 @@ use campana_core::time::Instant;
 
 use super::{
     super::{causes::Cause, run::Runner, truth::Alert},
-    Findings, Told, seconds,
+    Deliveries, Findings, seconds,
 };
 use crate::notice::Notice;
 
-pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
-    check_repeats(runner, told, findings);
-    check_flaps(runner, told, findings);
+pub(super) fn check(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
+    check_repeats(runner, deliveries, findings);
+    check_flaps(runner, deliveries, findings);
 }
 
-fn check_repeats(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
+fn check_repeats(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     let repeat = runner.mix.settings.repeat_interval;
     let tolerance = runner.truth.skew * 2 + Duration::from_secs(5);
     let mut last: BTreeMap<&str, &Notice> = BTreeMap::new();
-    for notice in &told.notices {
+    for notice in &deliveries.notices {
         let Some(before) = last.insert(&notice.group, notice) else { continue };
         let is_subset = |part: &[String], whole: &[String]| part.iter().all(|a| whole.contains(a));
-        let is_news = !is_subset(&notice.firing, &before.firing)
+        let is_new = !is_subset(&notice.firing, &before.firing)
             || !is_subset(&notice.resolved, &before.resolved)
             || notice.firing.is_empty() && !before.firing.is_empty()
             || notice.at.since(before.at) + tolerance > repeat
             || has_fired_again(runner, before, notice);
-        if is_news {
+        if is_new {
             continue;
         }
-        let cause = runner.explain(told, before, notice);
+        let cause = runner.explain(deliveries, before, notice);
         *findings.duplicates.entry(cause).or_default() += 1;
         if cause == Cause::Unexplained {
             findings.problems.push(format!(
                 "DUPLICATE: {} to {} by {:?} at {:.3}, told by {:?} at {:.3}",
                 notice.group,
-                told.integration.server,
+                deliveries.integration.server,
                 notice.from,
                 seconds(runner, notice.at),
                 before.from,
@@ -53,28 +53,30 @@ fn has_fired_again(runner: &Runner, before: &Notice, notice: &Notice) -> bool {
     runner.truth.alerts.iter().enumerate().any(|(index, alert)| {
         let fire = alert.fires.iter().rfind(|fire| fire.from <= notice.at);
         let fire = fire.filter(|_| notice.firing.contains(&alert.label()));
-        fire.is_some_and(|fire| sender.heard_from(index, fire.from).is_none_or(|at| at > before.at))
+        fire.is_some_and(|fire| {
+            sender.first_post_since(index, fire.from).is_none_or(|at| at > before.at)
+        })
     })
 }
 
 /// Checks that a resolved alert is notified as firing again only after a new episode.
-fn check_flaps(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
+fn check_flaps(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     for alert in &runner.truth.alerts {
         let label = alert.label();
         let mut over: Option<&Notice> = None;
-        for notice in &told.notices {
+        for notice in &deliveries.notices {
             if notice.resolved.contains(&label) {
                 over = Some(notice);
             } else if notice.firing.contains(&label)
                 && let Some(before) = over.take()
                 && !fired_between(alert, before.at, notice.at)
             {
-                let cause = runner.explain(told, before, notice);
+                let cause = runner.explain(deliveries, before, notice);
                 *findings.flaps.entry(cause).or_default() += 1;
                 if cause == Cause::Unexplained {
                     findings.problems.push(format!(
                         "FLAP: {label} to {} by {:?} at {:.3}, over by {:?} at {:.3}",
-                        told.integration.server,
+                        deliveries.integration.server,
                         notice.from,
                         seconds(runner, notice.at),
                         before.from,

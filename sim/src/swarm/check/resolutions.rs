@@ -6,62 +6,62 @@ use campana_core::time::Instant;
 
 use super::{
     super::{
-        heard::Member,
+        member::Member,
         run::Runner,
-        truth::{EVALUATION, Span, Trouble},
+        truth::{Disruption, EVALUATION, Span},
     },
-    Findings, Said, Told, seconds,
+    Deliveries, Findings, SentStatus, seconds,
 };
 use crate::{notice::Notice, receivers::Behaviour};
 
 /// How long a Prometheus server with the default resend delay takes to post an alert again.
 const REPOST_MAX: Duration = Duration::from_secs(75);
 
-pub(super) fn check(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
-    check_false(runner, told, findings);
-    check_last(runner, told, findings);
-    check_begun(runner, told, findings);
+pub(super) fn check(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
+    check_false(runner, deliveries, findings);
+    check_last(runner, deliveries, findings);
+    check_begun(runner, deliveries, findings);
 }
 
 /// Checks that no firing alert is notified as resolved, unless the sender could not know better.
-fn check_false(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
-    for (place, alert) in runner.truth.alerts.iter().enumerate() {
-        let words = told.words(&alert.label());
-        for said in words.iter().filter(|said| !said.fires) {
-            let Some(fire) = alert.firing_at(said.at) else { continue };
-            let host = said.from.0 as usize;
-            let age = runner.age_max(told, host, said.at);
-            let decided = Span { from: said.at, until: said.at }.widened(age, Duration::ZERO);
-            let known = runner.members[host].firing(place);
+fn check_false(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
+    for (alert_index, alert) in runner.truth.alerts.iter().enumerate() {
+        let updates = deliveries.statuses(&alert.label());
+        for sent in updates.iter().filter(|sent| !sent.fires) {
+            let Some(fire) = alert.firing_at(sent.at) else { continue };
+            let host = sent.from.0 as usize;
+            let age = runner.age_max(deliveries, host, sent.at);
+            let decided = Span { from: sent.at, until: sent.at }.widened(age, Duration::ZERO);
+            let known = runner.members[host].firing(alert_index);
             // Rule 6: a restored alert yields to a peer that sent it as firing after the shutdown.
             // Without such a peer, one that expired before the shutdown stays resolved (rule 5).
-            let stopped = restored_from(&runner.members[host], place, said.at);
+            let stopped = restored_from(&runner.members[host], alert_index, sent.at);
             let newer = stopped.map(|at| Span { from: fire.from.max(at), until: decided.from });
             // A notification that was sent behind a partition is unknown until that has healed.
-            let is_cut_off = |word: &Said| {
-                runner.truth.troubles.iter().any(|(when, trouble)| {
-                    matches!(trouble, Trouble::Cut(inside)
-                        if inside.contains(&word.from) != inside.contains(&said.from))
-                        && when.holds(Span { from: word.at, until: decided.until })
+            let is_cut_off = |update: &SentStatus| {
+                runner.truth.disruptions.iter().any(|(when, disruption)| {
+                    matches!(disruption, Disruption::Cut(inside)
+                        if inside.contains(&update.from) != inside.contains(&sent.from))
+                        && when.holds(Span { from: update.at, until: decided.until })
                 })
             };
-            let is_remembered = |word: &&Said| {
-                word.fires && !is_cut_off(word) && !runner.is_forgotten(word, decided.until)
+            let is_remembered = |update: &&SentStatus| {
+                update.fires && !is_cut_off(update) && !runner.is_forgotten(update, decided.until)
             };
-            let mut remembered = words.iter().filter(is_remembered);
-            let yields = newer.is_some_and(|newer| remembered.any(|word| newer.has(word.at)));
+            let mut remembered = updates.iter().filter(is_remembered);
+            let yields = newer.is_some_and(|newer| remembered.any(|update| newer.has(update.at)));
             let is_known = known.iter().any(|span| span.holds(decided));
             if is_known || yields {
-                findings.false_ends += 1;
+                findings.false_resolutions += 1;
                 findings.problems.push(format!(
                     "FALSE END: {} told to {} by {:?} at {:.1}, who had to know that it fires",
                     alert.label(),
-                    told.integration.server,
-                    said.from,
-                    seconds(runner, said.at)
+                    deliveries.integration.server,
+                    sent.from,
+                    seconds(runner, sent.at)
                 ));
             } else {
-                findings.unheard += 1;
+                findings.uninformed_resolutions += 1;
             }
         }
     }
@@ -72,23 +72,24 @@ fn check_false(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
 fn restored_from(member: &Member, alert: usize, at: Instant) -> Option<Instant> {
     let mut runs = member.runs.iter().rev().skip_while(|run| run.span.from > at);
     let (run, previous) = (runs.next()?, runs.next()?);
-    let is_posted = member.heard_from(alert, run.span.from).is_some_and(|heard| heard <= at);
+    let is_posted =
+        member.first_post_since(alert, run.span.from).is_some_and(|received_at| received_at <= at);
     (!is_posted && at.since(run.span.from) < REPOST_MAX).then_some(previous.span.until)
 }
 
 /// Checks that every resolved alert that was notified as firing was also notified as resolved by
 /// the end of the run. The [comparison](crate::compare) checks the final state of firing alerts.
-fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
+fn check_last(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     let settings = &runner.mix.settings;
     let hosts = 0..runner.members.len() as u32;
-    let is_reached = hosts.into_iter().any(|host| told.integration.is_reached_by(host));
-    if !told.integration.send_resolved || !is_reached {
+    let is_reached = hosts.into_iter().any(|host| deliveries.integration.is_reached_by(host));
+    if !deliveries.integration.send_resolved || !is_reached {
         return;
     }
     let end = runner.fleet.world.now();
-    for (place, alert) in runner.truth.alerts.iter().enumerate() {
+    for (alert_index, alert) in runner.truth.alerts.iter().enumerate() {
         let over = alert.over_at(end).filter(|_| alert.firing_at(end).is_none());
-        let last = told.words(&alert.label()).last().filter(|last| last.fires);
+        let last = deliveries.statuses(&alert.label()).last().filter(|last| last.fires);
         let (Some(over), Some(last)) = (over, last) else { continue };
         if runner.is_forgotten(last, end) {
             continue;
@@ -111,11 +112,11 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
         }
         findings.comparison.wrong_final += 1;
         let posts = runner.members.iter().enumerate().map(|(host, member)| {
-            let words = member.words.get(place).into_iter().flatten();
-            let words = words.map(|word| {
-                format!("{:.1}..{:.1}", seconds(runner, word.at), seconds(runner, word.end))
+            let updates = member.updates.get(alert_index).into_iter().flatten();
+            let updates = updates.map(|update| {
+                format!("{:.1}..{:.1}", seconds(runner, update.at), seconds(runner, update.end))
             });
-            format!("\n    posts to member {host}: {}", words.collect::<Vec<_>>().join(" "))
+            format!("\n    posts to member {host}: {}", updates.collect::<Vec<_>>().join(" "))
         });
         let posts: String = posts.collect();
         findings.problems.push(format!(
@@ -123,7 +124,7 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
              {posts}",
             alert.label(),
             seconds(runner, over.until),
-            told.integration.server,
+            deliveries.integration.server,
             last.from,
             seconds(runner, last.at)
         ));
@@ -132,25 +133,25 @@ fn check_last(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
 
 /// Checks that no group starts with a resolved notification, unless its firing notification may
 /// have been interrupted.
-fn check_begun(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
+fn check_begun(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     let mut begun = BTreeMap::new();
-    for notice in &told.notices {
+    for notice in &deliveries.notices {
         let is_first = begun.insert(&notice.group, ()).is_none();
         if !is_first || !notice.firing.is_empty() {
             continue;
         }
         // A sender that dies mid-request, or gets an error or no response, cannot know whether the
         // notification was delivered. The end of a flush can also interrupt a rejection.
-        let earlier = told.unsure.iter().take_while(|earlier| earlier.at < notice.at);
+        let earlier = deliveries.unconfirmed.iter().take_while(|earlier| earlier.at < notice.at);
         let mut earlier = earlier.filter(|earlier| earlier.group == notice.group);
-        let is_unsure = earlier.any(|earlier| !earlier.firing.is_empty());
+        let is_unconfirmed = earlier.any(|earlier| !earlier.firing.is_empty());
         // A refused connection leaves no record at the receiver.
-        let refuses = matches!(told.integration.fault, Some((Behaviour::Refuses, _)));
-        if !is_unsure && !refuses && !may_be_cut_off(runner, told, notice) {
+        let refuses = matches!(deliveries.integration.fault, Some((Behaviour::Refuses, _)));
+        if !is_unconfirmed && !refuses && !may_be_cut_off(runner, deliveries, notice) {
             findings.problems.push(format!(
                 "END BEFORE BEGINNING: {} told to {} at {:.1}",
                 notice.group,
-                told.integration.server,
+                deliveries.integration.server,
                 seconds(runner, notice.at)
             ));
         }
@@ -159,15 +160,15 @@ fn check_begun(runner: &Runner, told: &Told<'_>, findings: &mut Findings) {
 
 /// Returns whether a member went down or the receiver failed between the start of a notification's
 /// resolved alerts and that notification.
-fn may_be_cut_off(runner: &Runner, told: &Told<'_>, notice: &Notice) -> bool {
+fn may_be_cut_off(runner: &Runner, deliveries: &Deliveries<'_>, notice: &Notice) -> bool {
     let over = runner.truth.alerts.iter().filter(|it| notice.resolved.contains(&it.label()));
     let fires = over.filter_map(|alert| alert.over_at(notice.at));
     let Some(begun) = fires.map(|fire| fire.from).min() else { return false };
     let since = Span { from: begun, until: notice.at };
-    let mut troubles = runner.truth.troubles.iter();
-    troubles.any(|(when, what)| match what {
-        Trouble::Down(_) => since.has(when.from),
-        Trouble::Receiver => told.index == 0 && when.meets(since),
+    let mut disruptions = runner.truth.disruptions.iter();
+    disruptions.any(|(when, what)| match what {
+        Disruption::Down(_) => since.has(when.from),
+        Disruption::Receiver => deliveries.index == 0 && when.meets(since),
         _ => false,
     })
 }

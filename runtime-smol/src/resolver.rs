@@ -14,9 +14,9 @@ use smol::channel;
 const STACK: usize = 256 << 10;
 
 /// A thread pool for DNS lookups.
-pub(crate) struct Names(Pool);
+pub(crate) struct Resolver(Pool);
 
-impl Names {
+impl Resolver {
     /// Starts the first thread.
     pub(crate) fn new() -> io::Result<Self> {
         Pool::new("names", SENDERS_MAX, STACK).map(Self)

@@ -8,10 +8,10 @@ use std::{
 
 /// Calls `work` for each number in `0..count` on `jobs` threads, until `should_continue` returns
 /// `false`.
-pub fn side_by_side(
+pub fn for_each(
     count: u64,
     jobs: u64,
-    goes_on: impl Fn() -> bool + Sync,
+    should_continue: impl Fn() -> bool + Sync,
     work: impl Fn(u64) + Sync,
 ) {
     let next = AtomicU64::new(0);
@@ -20,7 +20,7 @@ pub fn side_by_side(
             scope.spawn(|| {
                 loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
-                    if number >= count || !goes_on() {
+                    if number >= count || !should_continue() {
                         return;
                     }
                     work(number);
@@ -49,9 +49,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_number_has_its_turn_once() {
+    fn every_number_is_processed_once() {
         let seen = Mutex::new(Vec::new());
-        side_by_side(50, 3, || true, |number| seen.lock().expect("no panic").push(number));
+        for_each(50, 3, || true, |number| seen.lock().expect("no panic").push(number));
         let mut seen = seen.into_inner().expect("no panic");
         seen.sort_unstable();
         assert_eq!(seen, (0..50).collect::<Vec<_>>());

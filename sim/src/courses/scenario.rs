@@ -112,7 +112,7 @@ pub enum Step {
 
 /// A short scenario with faults.
 #[derive(Clone, Debug)]
-pub struct Course {
+pub struct FaultScenario {
     /// The command-line arguments that reproduce the scenario.
     pub name: String,
     /// The seed of the simulation.
@@ -195,7 +195,7 @@ receivers:
         for hook in hooks {
             let resolved = self.sends_resolved;
             writeln!(text, "  - {{url: 'http://{hook}/', send_resolved: {resolved}}}")
-                .expect("texts take everything");
+                .expect("writing to a string cannot fail");
         }
         if file == File::Inhibits {
             text += "inhibit_rules:\n- {source_matchers: [alertname=Cause], \

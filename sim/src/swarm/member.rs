@@ -19,7 +19,7 @@ pub(super) struct Run {
 
 /// An accepted post of one alert.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Word {
+pub(super) struct Update {
     pub(super) at: Instant,
     pub(super) end: Instant,
     pub(super) fires: bool,
@@ -30,27 +30,27 @@ pub(super) struct Word {
 pub(super) struct Member {
     pub(super) runs: Vec<Run>,
     /// The accepted posts, by alert index.
-    pub(super) words: Vec<Vec<Word>>,
+    pub(super) updates: Vec<Vec<Update>>,
     /// How far its clock can be ahead, which makes alerts expire earlier.
     pub(super) ahead: Duration,
     /// Since when its disk has been failing.
     broken_since: Option<Instant>,
     /// Until when the state on a repaired disk may be stale.
-    mended_at: Instant,
+    repaired_at: Instant,
 }
 
 /// How long a repaired disk takes to hold the full state again.
-const MENDS: Duration = Duration::from_secs(30);
+const REPAIR_TIME: Duration = Duration::from_secs(30);
 
 impl Member {
     /// Makes a member that starts now.
     pub(super) fn new(now: Instant) -> Self {
         let mut member = Self {
             runs: Vec::new(),
-            words: Vec::new(),
+            updates: Vec::new(),
             ahead: Duration::ZERO,
             broken_since: None,
-            mended_at: Instant::from_nanos(0),
+            repaired_at: Instant::from_nanos(0),
         };
         member.starts(now);
         member
@@ -68,7 +68,7 @@ impl Member {
         run.was_stopped = unsynced.is_zero();
         let synced = Span { from: now, until: now }.widened(unsynced, Duration::ZERO).from;
         run.safe_until = match self.broken_since {
-            Some(since) if now < self.mended_at => since.min(synced),
+            Some(since) if now < self.repaired_at => since.min(synced),
             _ => synced,
         };
     }
@@ -82,28 +82,28 @@ impl Member {
     pub(super) fn disk(&mut self, now: Instant, fails: bool) {
         if fails {
             self.broken_since.get_or_insert(now);
-            self.mended_at = NEVER;
+            self.repaired_at = NEVER;
         } else if self.broken_since.is_some() {
-            self.mended_at = now + MENDS;
+            self.repaired_at = now + REPAIR_TIME;
         }
     }
 
-    pub(super) fn hears(&mut self, alert: usize, word: Word) {
-        if self.words.len() <= alert {
-            self.words.resize(alert + 1, Vec::new());
+    pub(super) fn receive(&mut self, alert: usize, update: Update) {
+        if self.updates.len() <= alert {
+            self.updates.resize(alert + 1, Vec::new());
         }
-        self.words[alert].push(word);
+        self.updates[alert].push(update);
     }
 
     /// Returns the periods in which an alert fires at this member: from a firing post until a
     /// resolved one, or until the last post expires.
     pub(super) fn firing(&self, alert: usize) -> Vec<Span> {
-        let words = self.words.get(alert).map_or(&[][..], Vec::as_slice);
+        let updates = self.updates.get(alert).map_or(&[][..], Vec::as_slice);
         let mut spans: Vec<Span> = Vec::new();
-        for (place, word) in words.iter().enumerate().filter(|(_, word)| word.fires) {
-            let next = words.get(place + 1).map_or(NEVER, |next| next.at);
-            let lapses = self.lapses(word).max(word.at);
-            let span = Span { from: word.at, until: lapses.min(next) };
+        for (index, update) in updates.iter().enumerate().filter(|(_, update)| update.fires) {
+            let next = updates.get(index + 1).map_or(NEVER, |next| next.at);
+            let expires_at = self.expires_at(update).max(update.at);
+            let span = Span { from: update.at, until: expires_at.min(next) };
             match spans.last_mut() {
                 Some(last) if last.until == span.from => last.until = span.until,
                 _ => spans.push(span),
@@ -115,33 +115,36 @@ impl Member {
     /// Returns whether the last post of an alert has expired by a time. An alert that is kept
     /// beyond that because of an outage need not inhibit (rule 5).
     pub(super) fn has_expired(&self, alert: usize, at: Instant) -> bool {
-        let last = self.words.get(alert).and_then(|words| words.iter().rfind(|word| word.at <= at));
-        last.is_none_or(|word| word.end.before(self.ahead) <= at)
+        let last = self
+            .updates
+            .get(alert)
+            .and_then(|updates| updates.iter().rfind(|update| update.at <= at));
+        last.is_none_or(|update| update.end.before(self.ahead) <= at)
     }
 
     /// Returns when an alert expires if no further post follows. Downtime does not count against
     /// its validity period.
-    fn lapses(&self, word: &Word) -> Instant {
-        let own = word.end.since(word.at);
+    fn expires_at(&self, update: &Update) -> Instant {
+        let own = update.end.since(update.at);
         // A clock that is ahead expires it early, perhaps before the process stopped.
-        let mut end = word.end.before(self.ahead);
+        let mut end = update.end.before(self.ahead);
         let mut is_renewed = false;
         for pair in self.runs.windows(2) {
             let before = pair[0];
             let after = pair[1];
-            if after.span.from <= word.at || before.span.until >= end {
+            if after.span.from <= update.at || before.span.until >= end {
                 continue;
             }
-            if word.at > before.safe_until {
-                return before.span.until.max(word.at);
+            if update.at > before.safe_until {
+                return before.span.until.max(update.at);
             }
             // Rule 5 grants the validity period once. Further outages only do not count.
-            let anew = if !std::mem::replace(&mut is_renewed, true) && end < after.span.from {
+            let extended = if !std::mem::replace(&mut is_renewed, true) && end < after.span.from {
                 after.span.from + own.min(EXPIRED_KEPT_MAX)
             } else {
                 end + after.span.from.since(before.span.until)
             };
-            end = anew.before(self.ahead);
+            end = extended.before(self.ahead);
         }
         end
     }
@@ -152,9 +155,9 @@ impl Member {
     }
 
     /// Returns the time of the first post of an alert at or after `from`.
-    pub(super) fn heard_from(&self, alert: usize, from: Instant) -> Option<Instant> {
-        let words = self.words.get(alert)?;
-        words.iter().map(|word| word.at).find(|at| *at >= from)
+    pub(super) fn first_post_since(&self, alert: usize, from: Instant) -> Option<Instant> {
+        let updates = self.updates.get(alert)?;
+        updates.iter().map(|update| update.at).find(|at| *at >= from)
     }
 }
 
@@ -170,24 +173,24 @@ mod tests {
         Span { from: at(from), until: at(until) }
     }
 
-    fn member(words: &[(u64, u64, bool)]) -> Member {
+    fn member(updates: &[(u64, u64, bool)]) -> Member {
         let mut member = Member::new(at(0));
-        for (when, end, fires) in words {
-            member.hears(0, Word { at: at(*when), end: at(*end), fires: *fires });
+        for (when, end, fires) in updates {
+            member.receive(0, Update { at: at(*when), end: at(*end), fires: *fires });
         }
         member
     }
 
     #[test]
-    fn an_alert_fires_until_its_sender_says_otherwise_or_nothing() {
-        let said = member(&[(10, 250, true), (70, 310, true), (100, 100, false)]);
-        assert_eq!(said.firing(0), [span(10, 100)]);
+    fn an_alert_fires_until_it_resolves_or_expires() {
+        let sent = member(&[(10, 250, true), (70, 310, true), (100, 100, false)]);
+        assert_eq!(sent.firing(0), [span(10, 100)]);
         let silent = member(&[(10, 250, true), (300, 540, true)]);
         assert_eq!(silent.firing(0), [span(10, 250), span(300, 540)]);
     }
 
     #[test]
-    fn time_without_the_program_is_no_silence() {
+    fn downtime_does_not_count_against_the_validity_period() {
         let mut away = member(&[(10, 250, true)]);
         away.ends(at(100), Duration::ZERO);
         away.starts(at(150));
@@ -199,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_disk_did_not_take_is_forgotten() {
+    fn unsynced_posts_are_lost() {
         let mut torn = member(&[(10, 250, true)]);
         torn.ends(at(11), Duration::from_secs(2));
         torn.starts(at(20));

@@ -33,7 +33,7 @@ use tiny_http::StatusCode;
 
 use crate::{
     inner::{Budget, Inner, Share},
-    line::Line,
+    line::ClientStream,
     serve::{STACK, Server},
 };
 
@@ -44,7 +44,7 @@ const FILL: usize = 4096;
 const ROOM_WAIT: Duration = Duration::from_secs(1);
 
 /// The HTTP front end, shared by the listener and connection threads.
-pub(crate) struct Gate {
+pub(crate) struct FrontEnd {
     inner: Inner,
     server: Arc<Server>,
     budget: Arc<Budget>,
@@ -62,7 +62,7 @@ struct Open {
     connections: BTreeMap<u64, Connection>,
     places: Places<u64>,
     is_closing: bool,
-    complained: Option<Instant>,
+    limit_logged_at: Option<Instant>,
 }
 
 struct Connection {
@@ -81,7 +81,7 @@ impl Connection {
 }
 
 /// Why a connection ends.
-enum End {
+enum CloseReason {
     /// The client has disconnected or is too slow to get a response.
     Gone,
     /// The client is sent this error first.
@@ -90,19 +90,19 @@ enum End {
     TooLarge,
 }
 
-impl From<io::Error> for End {
+impl From<io::Error> for CloseReason {
     fn from(_: io::Error) -> Self {
         Self::Gone
     }
 }
 
-impl From<Refusal> for End {
+impl From<Refusal> for CloseReason {
     fn from(refusal: Refusal) -> Self {
         Self::Refused(refusal)
     }
 }
 
-impl Gate {
+impl FrontEnd {
     /// Creates a front end that allows `connections_max` concurrent connections.
     pub(crate) fn new(
         inner: Inner,
@@ -118,8 +118,8 @@ impl Gate {
 
     /// Starts to accept connections.
     pub(crate) fn open(self: &Arc<Self>, listener: TcpListener) -> io::Result<()> {
-        let gate = self.clone();
-        let accept = move || gate.accept(&listener);
+        let front_end = self.clone();
+        let accept = move || front_end.accept(&listener);
         thread::Builder::new().name("accept".into()).stack_size(STACK).spawn(accept).map(drop)
     }
 
@@ -159,8 +159,8 @@ impl Gate {
                 Err(e) if e.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(_) => {
                     // Out of file descriptors or memory: evicting an idle connection may free some.
-                    self.complain();
-                    self.dismiss_one(&mut self.connections());
+                    self.log_limit();
+                    self.evict_one(&mut self.connections());
                     thread::sleep(ACCEPT_PAUSE);
                 }
             }
@@ -172,13 +172,13 @@ impl Gate {
     fn admit(self: &Arc<Self>, stream: Arc<TcpStream>) {
         let mut open = self.connections();
         let is_full = |open: &mut Open| open.connections.len() >= self.connections_max;
-        if is_full(&mut open) && self.dismiss_one(&mut open) {
+        if is_full(&mut open) && self.evict_one(&mut open) {
             let waited = self.room.wait_timeout_while(open, ROOM_WAIT, is_full);
             open = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         if open.connections.len() >= self.connections_max {
             drop(open);
-            return self.complain();
+            return self.log_limit();
         }
         open.last += 1;
         let id = open.last;
@@ -186,20 +186,20 @@ impl Gate {
         let connection = Connection { stream: stream.clone(), place };
         open.connections.insert(id, connection);
         drop(open);
-        let gate = self.clone();
+        let front_end = self.clone();
         let serve = move || {
-            let _leave = Leave { gate: &gate, id };
-            gate.serve(id, &stream);
+            let _leave = ConnectionGuard { front_end: &front_end, id };
+            front_end.serve(id, &stream);
         };
         let thread = thread::Builder::new().name("connection".into()).stack_size(STACK);
         if thread.spawn(serve).is_err() {
             self.leave(id);
-            self.complain();
+            self.log_limit();
         }
     }
 
     /// Evicts one connection, and returns whether there was a candidate.
-    fn dismiss_one(&self, open: &mut Open) -> bool {
+    fn evict_one(&self, open: &mut Open) -> bool {
         let Open { connections, places, .. } = open;
         let look = |id| connections.get(&id).map(Connection::place);
         let chosen = places.choose(self.clock.now().instant, connections.keys().copied(), look);
@@ -215,10 +215,10 @@ impl Gate {
     }
 
     /// Logs a refused connection, at most once every ten seconds.
-    fn complain(&self) {
+    fn log_limit(&self) {
         let mut open = self.connections();
-        if open.complained.is_none_or(|at| at.elapsed() > Duration::from_secs(10)) {
-            open.complained = Some(Instant::now());
+        if open.limit_logged_at.is_none_or(|at| at.elapsed() > Duration::from_secs(10)) {
+            open.limit_logged_at = Some(Instant::now());
             drop(open);
             self.log.write(&Event::ConnectionsLimited { limit: self.connections_max as u64 });
         }
@@ -237,7 +237,7 @@ impl Gate {
     fn serve(&self, id: u64, stream: &TcpStream) {
         // `TCP_NODELAY` is only an optimization, so errors are ignored.
         stream.set_nodelay(true).ok();
-        let Some(line) = self.greet(id, stream) else { return };
+        let Some(line) = self.accept_tls(id, stream) else { return };
         let mut client = Client { line, read: Vec::new(), deadline: Instant::now() };
         let mut wait = HEADER_WAIT;
         loop {
@@ -253,12 +253,12 @@ impl Gate {
             match self.exchange(id, &mut client) {
                 Ok(true) => wait = IDLE_WAIT,
                 Ok(false) => return client.hang_up(),
-                Err(End::Gone) => return,
-                Err(End::Refused(refusal)) => {
+                Err(CloseReason::Gone) => return,
+                Err(CloseReason::Refused(refusal)) => {
                     client.refuse(refusal).ok();
                     return client.hang_up();
                 }
-                Err(End::TooLarge) => {
+                Err(CloseReason::TooLarge) => {
                     client.respond(&self.server.too_large(), false, true).ok();
                     return client.hang_up();
                 }
@@ -267,8 +267,8 @@ impl Gate {
     }
 
     /// Performs the TLS handshake, if TLS is configured.
-    fn greet<'a>(&self, id: u64, stream: &'a TcpStream) -> Option<Line<'a>> {
-        let mut line = Line::new(stream, Instant::now() + HEADER_WAIT);
+    fn accept_tls<'a>(&self, id: u64, stream: &'a TcpStream) -> Option<ClientStream<'a>> {
+        let mut line = ClientStream::new(stream, Instant::now() + HEADER_WAIT);
         let Some(web) = self.server.web() else { return Some(line) };
         if web.tls().is_none() {
             return Some(line);
@@ -290,7 +290,7 @@ impl Gate {
     }
 
     /// Serves one request. Returns whether the connection stays open.
-    fn exchange(&self, id: u64, client: &mut Client<'_>) -> Result<bool, End> {
+    fn exchange(&self, id: u64, client: &mut Client<'_>) -> Result<bool, CloseReason> {
         client.deadline = Instant::now() + HEADER_WAIT;
         let head = client.head()?;
         self.enter(id, |_| Place::Busy);
@@ -308,26 +308,26 @@ impl Gate {
         client.deadline = Instant::now() + BODY_WAIT;
         let mut held = Share::new(self.budget.clone());
         let body = client.body(&frame, body_max, &mut held).inspect_err(|end| {
-            if matches!(end, End::TooLarge) {
+            if matches!(end, CloseReason::TooLarge) {
                 frame.with_head(|head| self.server.observe_too_large(head));
             }
         })?;
         let mut inner = self.inner.take().ok_or((503, "too many requests"))?;
-        let long = if frame.body == Body::Length(0) {
+        let streaming = if frame.body == Body::Length(0) {
             inner.send(&frame, id)?;
             frame.close |= self.connections().is_closing;
-            let long = || self.server.take_long(id);
+            let streaming = || self.server.take_streaming(id);
             let share = Share::new(self.budget.clone());
-            inner.relay(&mut client.line, &mut frame, share, long)?
+            inner.relay(&mut client.line, &mut frame, share, streaming)?
         } else {
             frame.close |= self.connections().is_closing;
-            let answer = |frame: &Frame| self.server.serve_here(frame, &body);
-            inner.hold(&mut client.line, &mut frame, answer)?
+            let respond = |frame: &Frame| self.server.serve_here(frame, &body);
+            inner.hold(&mut client.line, &mut frame, respond)?
         };
         drop((body, held));
-        if let Some(mut long) = long {
-            let result = self.go_on(&mut client.line, &mut long.rest, frame.is_old);
-            self.server.finish(&long);
+        if let Some(mut streaming) = streaming {
+            let result = self.stream_rest(&mut client.line, &mut streaming.rest, frame.is_old);
+            self.server.finish(&streaming);
             result?;
         }
         Ok(!frame.close)
@@ -335,17 +335,22 @@ impl Gate {
 
     /// Streams the rest of a response in chunks. An HTTP/1.0 client gets no chunked encoding, and
     /// detects the end by the closing of the connection.
-    fn go_on(&self, line: &mut Line<'_>, rest: &mut Rest, is_old: bool) -> io::Result<()> {
+    fn stream_rest(
+        &self,
+        line: &mut ClientStream<'_>,
+        rest: &mut Rest,
+        is_old: bool,
+    ) -> io::Result<()> {
         let mut held = Share::new(self.budget.clone());
-        let piece = if held.grow(ANSWER_PIECE_BYTES) { ANSWER_PIECE_BYTES } else { 4096 };
+        let chunk = if held.grow(ANSWER_PIECE_BYTES) { ANSWER_PIECE_BYTES } else { 4096 };
         // Space for the chunk-size line, which is filled in once the size is known.
         const ROOM: usize = 16;
-        let mut out = Vec::with_capacity(piece + (8 << 10));
+        let mut out = Vec::with_capacity(chunk + (8 << 10));
         loop {
             out.clear();
             out.extend_from_slice(&[0; ROOM]);
-            let written = caught(|| rest.write(&mut out, ROOM + piece));
-            let goes_on = written.map_err(|err| {
+            let written = caught(|| rest.write(&mut out, ROOM + chunk));
+            let has_more = written.map_err(|err| {
                 self.log.write(&Event::WorkPanicked { err: err.clone() });
                 io::Error::other(err)
             })?;
@@ -354,12 +359,12 @@ impl Gate {
                 let before = format!("\r\n{:x}\r\n", out.len() - ROOM);
                 begin = ROOM - before.len();
                 out[begin..ROOM].copy_from_slice(before.as_bytes());
-                out.extend_from_slice(if goes_on { b"" } else { b"\r\n0\r\n\r\n" });
+                out.extend_from_slice(if has_more { b"" } else { b"\r\n0\r\n\r\n" });
             }
             line.write_all(&out[begin..])?;
             // Otherwise, threads that were woken on this core would wait for milliseconds.
             thread::yield_now();
-            if !goes_on {
+            if !has_more {
                 return line.flush();
             }
         }
@@ -367,16 +372,16 @@ impl Gate {
 }
 
 /// Unregisters a connection when its thread ends, even after a panic.
-struct Leave<'a> {
-    gate: &'a Gate,
+struct ConnectionGuard<'a> {
+    front_end: &'a FrontEnd,
     id: u64,
 }
 
-impl Drop for Leave<'_> {
+impl Drop for ConnectionGuard<'_> {
     fn drop(&mut self) {
         // Discard a streamed response that was never picked up because the request failed.
-        drop(self.gate.server.take_long(self.id));
-        self.gate.leave(self.id);
+        drop(self.front_end.server.take_streaming(self.id));
+        self.front_end.leave(self.id);
     }
 }
 
@@ -387,20 +392,20 @@ fn has_arrived(stream: &TcpStream) -> bool {
 }
 
 /// Checks a read in the middle of a request, where EOF and timeouts end the connection.
-fn some(read: io::Result<usize>) -> Result<usize, End> {
+fn require_data(read: io::Result<usize>) -> Result<usize, CloseReason> {
     match read {
-        Ok(0) => Err(End::Gone),
+        Ok(0) => Err(CloseReason::Gone),
         Ok(n) => Ok(n),
         Err(e) if matches!(e.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock) => {
-            Err(End::Refused((408, "the request took too long")))
+            Err(CloseReason::Refused((408, "the request took too long")))
         }
-        Err(_) => Err(End::Gone),
+        Err(_) => Err(CloseReason::Gone),
     }
 }
 
 /// The client's side of a connection.
 struct Client<'a> {
-    line: Line<'a>,
+    line: ClientStream<'a>,
     /// Bytes that were read and not yet used.
     read: Vec<u8>,
     deadline: Instant,
@@ -424,12 +429,12 @@ impl Client<'_> {
     }
 
     /// Reads more of an incomplete request; EOF is an error.
-    fn need(&mut self) -> Result<(), End> {
+    fn need(&mut self) -> Result<(), CloseReason> {
         let read = self.fill();
-        some(read).map(drop)
+        require_data(read).map(drop)
     }
 
-    fn head(&mut self) -> Result<Vec<u8>, End> {
+    fn head(&mut self) -> Result<Vec<u8>, CloseReason> {
         let mut seen = 0;
         loop {
             if let Some(end) = frame::head_end(&self.read, seen)? {
@@ -438,24 +443,29 @@ impl Client<'_> {
             }
             seen = self.read.len();
             if seen > HEADER_BYTES_MAX {
-                return Err(End::Refused((431, "the request headers are too large")));
+                return Err(CloseReason::Refused((431, "the request headers are too large")));
             }
             self.need()?;
         }
     }
 
-    fn body(&mut self, frame: &Frame, max: usize, held: &mut Share) -> Result<Vec<u8>, End> {
+    fn body(
+        &mut self,
+        frame: &Frame,
+        max: usize,
+        held: &mut Share,
+    ) -> Result<Vec<u8>, CloseReason> {
         let mut body = Vec::new();
         match frame.body {
             Body::Length(length) => {
                 let length = bounded(max, length)?;
                 if length > 0 {
-                    self.invite(frame)?;
+                    self.send_continue(frame)?;
                     self.take_into(&mut body, length, held)?;
                 }
             }
             Body::Chunked => {
-                self.invite(frame)?;
+                self.send_continue(frame)?;
                 loop {
                     let length = frame::chunk_length(&self.line()?)?;
                     if length == 0 {
@@ -464,7 +474,7 @@ impl Client<'_> {
                     let length = bounded(max - body.len(), length)?;
                     self.take_into(&mut body, length, held)?;
                     if !self.line()?.is_empty() {
-                        return Err(End::Refused((400, "malformed chunk")));
+                        return Err(CloseReason::Refused((400, "malformed chunk")));
                     }
                 }
                 // Trailers are ignored.
@@ -476,7 +486,7 @@ impl Client<'_> {
                         break;
                     }
                     if bytes > HEADER_BYTES_MAX {
-                        return Err(End::Refused((431, "the trailers are too large")));
+                        return Err(CloseReason::Refused((431, "the trailers are too large")));
                     }
                 }
             }
@@ -485,7 +495,7 @@ impl Client<'_> {
     }
 
     /// Sends `100 Continue` if the client waits for it.
-    fn invite(&mut self, frame: &Frame) -> io::Result<()> {
+    fn send_continue(&mut self, frame: &Frame) -> io::Result<()> {
         if frame.expects && self.read.is_empty() {
             self.line.set_due(Instant::now() + HEADER_WAIT);
             self.line.write_all(b"HTTP/1.1 100 Continue\r\n\r\n")?;
@@ -494,7 +504,12 @@ impl Client<'_> {
         Ok(())
     }
 
-    fn take_into(&mut self, out: &mut Vec<u8>, n: usize, held: &mut Share) -> Result<(), End> {
+    fn take_into(
+        &mut self,
+        out: &mut Vec<u8>,
+        n: usize,
+        held: &mut Share,
+    ) -> Result<(), CloseReason> {
         let end = out.len() + n;
         let mut arrived = self.read.len().min(n);
         out.extend_from_slice(&self.read[..arrived]);
@@ -502,7 +517,7 @@ impl Client<'_> {
         loop {
             // Charge the budget for received bytes, not for announced ones.
             if !held.grow(arrived) {
-                return Err(End::Refused((503, "too many large requests")));
+                return Err(CloseReason::Refused((503, "too many large requests")));
             }
             let used = out.len();
             if used == end {
@@ -514,23 +529,23 @@ impl Client<'_> {
             self.line.set_due(self.deadline);
             let read = self.line.read(&mut out[used..]);
             out.truncate(used + read.as_ref().map_or(0, |n| *n));
-            arrived = some(read)?;
+            arrived = require_data(read)?;
         }
     }
 
     /// Reads a line of a chunked body, without its CRLF.
-    fn line(&mut self) -> Result<Vec<u8>, End> {
+    fn line(&mut self) -> Result<Vec<u8>, CloseReason> {
         loop {
             if let Some(end) = self.read.iter().position(|&b| b == b'\n') {
                 let mut line: Vec<u8> = self.read.drain(..=end).collect();
                 if !line.ends_with(b"\r\n") {
-                    return Err(End::Refused((400, "malformed chunk")));
+                    return Err(CloseReason::Refused((400, "malformed chunk")));
                 }
                 line.truncate(end - 1);
                 return Ok(line);
             }
             if self.read.len() > HEADER_BYTES_MAX {
-                return Err(End::Refused((400, "malformed chunk")));
+                return Err(CloseReason::Refused((400, "malformed chunk")));
             }
             self.need()?;
         }
@@ -574,8 +589,8 @@ impl Client<'_> {
 }
 
 /// Checks that `more` bytes fit into the remaining body limit.
-fn bounded(room: usize, more: u64) -> Result<usize, End> {
-    usize::try_from(more).ok().filter(|more| *more <= room).ok_or(End::TooLarge)
+fn bounded(room: usize, more: u64) -> Result<usize, CloseReason> {
+    usize::try_from(more).ok().filter(|more| *more <= room).ok_or(CloseReason::TooLarge)
 }
 
 #[cfg(test)]
@@ -590,18 +605,19 @@ mod tests {
     use crate::{inner::INNER_MAX, node::Mailbox};
 
     /// Starts a front end without a node, and returns it with its address.
-    fn start(connections_max: usize) -> (Arc<Gate>, std::net::SocketAddr) {
+    fn start(connections_max: usize) -> (Arc<FrontEnd>, std::net::SocketAddr) {
         let log = Log { level: Level::Error, format: Format::Logfmt };
         let external = ExternalUrl { text: "http://x".into(), route_prefix: "/".into() };
         let site = Site::new(&Options::default(), &external, 1);
         let server = Arc::new(Server::new(site, Mailbox::new().0, log, None));
         let (inner, requests) = Inner::start(&[]).expect("a server");
         server.start(requests).expect("threads");
-        let gate = Arc::new(Gate::new(inner, server, connections_max, Clock::start(), log));
+        let front_end =
+            Arc::new(FrontEnd::new(inner, server, connections_max, Clock::start(), log));
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = listener.local_addr().expect("bound");
-        gate.open(listener).expect("a thread");
-        (gate, address)
+        front_end.open(listener).expect("a thread");
+        (front_end, address)
     }
 
     /// Sends bytes, shuts down the write side, and returns everything received.
@@ -610,29 +626,29 @@ mod tests {
         stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a time");
         stream.write_all(bytes).ok();
         stream.shutdown(Shutdown::Write).ok();
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).ok();
-        String::from_utf8_lossy(&answer).into_owned()
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response).ok();
+        String::from_utf8_lossy(&response).into_owned()
     }
 
     #[test]
     fn requests_follow_each_other_on_one_connection() {
-        let (gate, address) = start(8);
+        let (front_end, address) = start(8);
         let get = "GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n";
         let body = "GET /-/healthy HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n\
                     3\r\nabc\r\n0\r\nTrailer: x\r\n\r\n";
-        let answer = send(address, [get, body, get].concat().as_bytes());
-        assert_eq!(answer.matches("HTTP/1.1 200 OK").count(), 3, "{answer}");
+        let response = send(address, [get, body, get].concat().as_bytes());
+        assert_eq!(response.matches("HTTP/1.1 200 OK").count(), 3, "{response}");
         let both = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\
                     Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n";
-        let answer = send(address, [both, get].concat().as_bytes());
-        assert!(answer.starts_with("HTTP/1.1 400") && answer.matches("HTTP/").count() == 1);
-        assert_eq!(gate.inner.free_len(), INNER_MAX);
+        let response = send(address, [both, get].concat().as_bytes());
+        assert!(response.starts_with("HTTP/1.1 400") && response.matches("HTTP/").count() == 1);
+        assert_eq!(front_end.inner.free_len(), INNER_MAX);
     }
 
     #[test]
-    fn nothing_that_passes_breaks_an_inner_connection() {
-        let (gate, address) = start(8);
+    fn no_forwarded_request_breaks_an_inner_connection() {
+        let (front_end, address) = start(8);
         let odd = [
             "A!#$ * HTTP/1.1\r\nHost:\r\nX:\r\nY: :\t:\r\n\r\n",
             "CONNECT h:1 HTTP/1.1\r\nHost: h\r\n\r\n",
@@ -651,30 +667,30 @@ mod tests {
                 bytes[at] = (draw >> 25) as u8;
             }
             bytes.extend_from_slice(&[b'b'; 2000][..round % 2 * 2000]);
-            let answer = send(address, &bytes);
-            assert!(answer.is_empty() || answer.starts_with("HTTP/1.1 "), "{answer}");
+            let response = send(address, &bytes);
+            assert!(response.is_empty() || response.starts_with("HTTP/1.1 "), "{response}");
         }
-        assert_eq!(gate.inner.free_len(), INNER_MAX);
+        assert_eq!(front_end.inner.free_len(), INNER_MAX);
     }
 
     #[test]
-    fn the_longest_idle_connection_gives_way() {
-        let (gate, address) = start(2);
+    fn the_longest_idle_connection_is_evicted() {
+        let (front_end, address) = start(2);
         let idle: Vec<_> = (0..2)
             .map(|n| {
                 let stream = TcpStream::connect(address).expect("accepted");
-                let arrived = |gate: &Gate| gate.len() == n + 1;
-                while !arrived(&gate) {
+                let arrived = |front_end: &FrontEnd| front_end.len() == n + 1;
+                while !arrived(&front_end) {
                     thread::sleep(Duration::from_millis(1));
                 }
                 thread::sleep(Duration::from_millis(20));
                 stream
             })
             .collect();
-        let answer = send(address, b"GET /-/healthy HTTP/1.0\r\n\r\n");
-        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+        let response = send(address, b"GET /-/healthy HTTP/1.0\r\n\r\n");
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
         assert_eq!((&idle[0]).read(&mut [0]).ok(), Some(0), "the first was closed");
-        gate.close();
-        assert_eq!((&idle[1]).read(&mut [0]).ok(), Some(0), "the end closes all");
+        front_end.close();
+        assert_eq!((&idle[1]).read(&mut [0]).ok(), Some(0), "shutdown closes all connections");
     }
 }

@@ -5,15 +5,15 @@ use std::{collections::BTreeMap, time::Duration};
 use campana_core::time::Instant;
 
 use super::{
-    course::{File, WEBHOOKS},
     facts::{Fact, Facts, NEVER},
+    scenario::{File, WEBHOOKS},
 };
 use crate::{
     fleet::Fleet,
     host::HostId,
     notice::Notice,
     receivers::Behaviour,
-    timing::{SLACK, Settings, Stand},
+    timing::{Placement, SLACK, Settings},
 };
 
 /// The maximum time between the decision to send a request and its arrival.
@@ -21,11 +21,11 @@ const IN_FLIGHT: Duration = Duration::from_millis(500);
 /// How long peers may still count a member that is down.
 const MISSED_AFTER: Duration = Duration::from_secs(60);
 /// The maximum time for a silence to reach the other members.
-const SPREADS: Duration = Duration::from_secs(5);
+const SILENCE_PROPAGATION: Duration = Duration::from_secs(5);
 /// The maximum time for a log entry to reach another member.
-const GOSSIPS: Duration = Duration::from_millis(400);
+const GOSSIP_DELAY: Duration = Duration::from_millis(400);
 /// How often senders post their alerts again.
-const ROUND: Duration = Duration::from_secs(60);
+const RESEND_INTERVAL: Duration = Duration::from_secs(60);
 /// The default of `--cluster.settle-timeout`.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -44,7 +44,7 @@ enum Need {
 }
 
 /// The notifications that one webhook accepted.
-struct Told<'a> {
+struct Deliveries<'a> {
     webhook: &'static str,
     notices: Vec<Notice>,
     facts: &'a Facts,
@@ -52,51 +52,54 @@ struct Told<'a> {
 }
 
 /// Returns all violations, in order of time.
-pub(super) fn judge(facts: &Facts, fleet: &Fleet) -> Vec<Problem> {
+pub(super) fn check(facts: &Facts, fleet: &Fleet) -> Vec<Problem> {
     let mut problems = Vec::new();
     let end = fleet.world.now();
-    for told in all_told(facts, fleet) {
-        for alert in 0..facts.course.alerts.len() {
-            told.check_bound(alert, end, &mut problems);
-            told.check_words(alert, &mut problems);
+    for deliveries in all_deliveries(facts, fleet) {
+        for alert in 0..facts.scenario.alerts.len() {
+            deliveries.check_bound(alert, end, &mut problems);
+            deliveries.check_content(alert, &mut problems);
         }
-        told.check_once(&mut problems);
+        deliveries.check_once(&mut problems);
     }
     problems.sort_by_key(|problem| problem.at);
     problems
 }
 
 /// Returns whether any notification is still owed.
-pub(super) fn owes(facts: &Facts, fleet: &Fleet) -> bool {
+pub(super) fn has_owed(facts: &Facts, fleet: &Fleet) -> bool {
     let now = fleet.world.now();
-    let hosts = 0..facts.course.setup.members as usize;
-    all_told(facts, fleet).iter().any(|told| {
-        (0..facts.course.alerts.len()).any(|alert| {
-            let mut needs = hosts.clone().filter_map(|host| told.need(host, alert, now));
-            needs.any(|(need, since)| !told.is_met(alert, need, since, now))
+    let hosts = 0..facts.scenario.setup.members as usize;
+    all_deliveries(facts, fleet).iter().any(|deliveries| {
+        (0..facts.scenario.alerts.len()).any(|alert| {
+            let mut needs = hosts.clone().filter_map(|host| deliveries.need(host, alert, now));
+            needs.any(|(need, since)| !deliveries.is_met(alert, need, since, now))
         })
     })
 }
 
 /// Returns the longest latency bound of any member after the last step.
-pub(super) fn patience(facts: &Facts) -> Duration {
-    let last = facts.course.setup.members as usize - 1;
+pub(super) fn max_wait(facts: &Facts) -> Duration {
+    let last = facts.scenario.setup.members as usize - 1;
     let slowest = WEBHOOKS.iter().map(|webhook| facts.slowest(webhook)).max().unwrap_or_default();
     let settings = settings(facts);
-    settings.start_max() + settings.bound(&stand(facts, last, slowest)) + SLACK + late(facts)
+    settings.start_max()
+        + settings.bound(&placement(facts, last, slowest))
+        + SLACK
+        + skew_delay(facts)
 }
 
-fn all_told<'a>(facts: &'a Facts, fleet: &Fleet) -> Vec<Told<'a>> {
-    let told = |webhook: &&'static str| Told {
+fn all_deliveries<'a>(facts: &'a Facts, fleet: &Fleet) -> Vec<Deliveries<'a>> {
+    let deliveries = |webhook: &&'static str| Deliveries {
         webhook,
         notices: fleet.notices(webhook),
         facts,
-        labels: facts.course.alerts.iter().map(|alert| alert.label()).collect(),
+        labels: facts.scenario.alerts.iter().map(|alert| alert.label()).collect(),
     };
-    WEBHOOKS.iter().map(told).collect()
+    WEBHOOKS.iter().map(deliveries).collect()
 }
 
-impl Told<'_> {
+impl Deliveries<'_> {
     /// Returns whether an alert was firing in its last notification up to a time, and when that
     /// arrived.
     fn last(&self, alert: usize, at: Instant) -> Option<(bool, Instant)> {
@@ -111,7 +114,7 @@ impl Told<'_> {
     /// Returns the notification that a member must send for an alert, and since when.
     fn need(&self, host: usize, alert: usize, at: Instant) -> Option<(Need, Instant)> {
         let facts = self.facts;
-        let setup = &facts.course.setup;
+        let setup = &facts.scenario.setup;
         let up = facts.up_since(host, at)?;
         let (file, loaded) = facts.file(at);
         let (fires, since) = facts.truth(alert, at);
@@ -120,49 +123,51 @@ impl Told<'_> {
             Behaviour::Answers { status: 200..=299, .. }
         );
         let is_wanted = file.webhooks(setup).contains(&self.webhook);
-        if !is_wanted || !reaches || facts.believes(host, alert, at) != Some(fires) {
+        if !is_wanted || !reaches || facts.sees_firing(host, alert, at) != Some(fires) {
             return None;
         }
         let since = since.max(loaded).max(up);
         if fires {
             // A member that only got an earlier episode, whose resolution was delivered since, does
             // not know this one. An alert that is posted once may yield to a peer's resolution.
-            let heard = facts.word(host, alert, at)?.at;
-            let is_old = heard < facts.truth(alert, at).1 || !facts.course.alerts[alert].repeats;
+            let received_at = facts.word(host, alert, at)?.at;
+            let is_old =
+                received_at < facts.truth(alert, at).1 || !facts.scenario.alerts[alert].repeats;
             let is_outdated = is_old
-                && self.last(alert, at).is_some_and(|(fires, told_at)| {
+                && self.last(alert, at).is_some_and(|(fires, notified_at)| {
                     // The log entry of a member whose clock is ahead looks newer.
-                    !fires && heard < told_at + facts.skew()
+                    !fires && received_at < notified_at + facts.skew()
                 });
             // If the sender of the resolution died before the response, no other member knows of
             // it.
-            let is_hidden = self.last(alert, at).is_some_and(|(fires, told_at)| {
-                let has_died = self.teller_died(told_at).is_some_and(|teller| teller != host);
-                !fires && (has_died || self.is_unheard(host, told_at, at))
+            let is_hidden = self.last(alert, at).is_some_and(|(fires, notified_at)| {
+                let has_died =
+                    self.notifier_died(notified_at).is_some_and(|notifier| notifier != host);
+                !fires && (has_died || self.is_unknown_to(host, notified_at, at))
             });
             // A receiver does not know the notifications of another receiver.
             let is_hidden = is_hidden
-                || self
-                    .last(alert, at)
-                    .is_some_and(|(fires, told_at)| !fires && self.is_anothers(told_at, file));
+                || self.last(alert, at).is_some_and(|(fires, notified_at)| {
+                    !fires && self.is_other_receiver(notified_at, file)
+                });
             let is_due = !is_outdated && !is_hidden && !facts.may_be_muted(alert, at);
             return is_due.then_some((Need::Firing, since));
         }
-        let (_, told_at) = self.last(alert, at).filter(|(fires, _)| *fires)?;
+        let (_, notified_at) = self.last(alert, at).filter(|(fires, _)| *fires)?;
         // A removed receiver gets no resolution, even if another one has the same webhook.
-        if !setup.sends_resolved || self.is_anothers(told_at, file) {
+        if !setup.sends_resolved || self.is_other_receiver(notified_at, file) {
             return None;
         }
         // No other member knows of the notification if its sender died before the response, or went
         // down before this member started.
-        if self.teller_died(told_at).is_some_and(|teller| teller != host)
-            || self.is_unheard(host, told_at, at)
+        if self.notifier_died(notified_at).is_some_and(|notifier| notifier != host)
+            || self.is_unknown_to(host, notified_at, at)
         {
             return None;
         }
         // If the resolution did not reach every member, one of them may still notify it as firing.
         let mut hosts = 0..setup.members as usize;
-        if hosts.any(|other| facts.believes(other, alert, at) == Some(true)) {
+        if hosts.any(|other| facts.sees_firing(other, alert, at) == Some(true)) {
             return None;
         }
         // Without `resolve_muted`, the resolution of a muted alert may never be sent.
@@ -172,12 +177,12 @@ impl Told<'_> {
     }
 
     /// Returns whether a notification may belong to a different receiver than that of `file`.
-    fn is_anothers(&self, told_at: Instant, file: File) -> bool {
+    fn is_other_receiver(&self, notified_at: Instant, file: File) -> bool {
         let receiver = |file| matches!(file, File::Renamed | File::Elsewhere);
-        let decided = Instant::from_nanos(told_at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
+        let decided = Instant::from_nanos(notified_at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
         let decided = decided.max(self.facts.began);
         let loads = self.facts.list.iter().filter_map(|(at, fact)| match fact {
-            Fact::Load(file) if decided < *at && *at <= told_at => Some(*file),
+            Fact::Load(file) if decided < *at && *at <= notified_at => Some(*file),
             _ => None,
         });
         let mut files = loads.chain([self.facts.file(decided).0]);
@@ -185,22 +190,22 @@ impl Told<'_> {
     }
 
     /// Returns the sender of a notification if it was killed before its peers could learn of it.
-    fn teller_died(&self, told_at: Instant) -> Option<usize> {
-        let teller = self.notices.iter().find(|notice| notice.at == told_at)?.from;
-        let teller = self.host(teller);
-        let known_at = told_at + self.facts.slowest(self.webhook) + IN_FLIGHT;
+    fn notifier_died(&self, notified_at: Instant) -> Option<usize> {
+        let notifier = self.notices.iter().find(|notice| notice.at == notified_at)?.from;
+        let notifier = self.host(notifier);
+        let known_at = notified_at + self.facts.slowest(self.webhook) + IN_FLIGHT;
         let died = self.facts.list.iter().any(|(at, fact)| {
-            let is_it = matches!(fact, Fact::Down { host, is_killed: true } if *host == teller);
-            is_it && *at + IN_FLIGHT >= told_at && *at <= known_at
+            let is_it = matches!(fact, Fact::Down { host, is_killed: true } if *host == notifier);
+            is_it && *at + IN_FLIGHT >= notified_at && *at <= known_at
         });
-        died.then_some(teller)
+        died.then_some(notifier)
     }
 
     /// Returns whether the webhook has received the notification that it is due.
     fn is_met(&self, alert: usize, need: Need, _since: Instant, at: Instant) -> bool {
         match (need, self.last(alert, at)) {
-            (Need::Firing, Some((fires, told_at))) => {
-                fires && !self.is_outdated(alert, told_at, at)
+            (Need::Firing, Some((fires, notified_at))) => {
+                fires && !self.is_outdated(alert, notified_at, at)
             }
             (Need::Resolved, Some((fires, _))) => !fires,
             (_, None) => false,
@@ -209,19 +214,19 @@ impl Told<'_> {
 
     /// Returns whether an alert stayed resolved for so long after its firing notification that the
     /// new episode must be notified.
-    fn is_outdated(&self, alert: usize, told_at: Instant, at: Instant) -> bool {
+    fn is_outdated(&self, alert: usize, notified_at: Instant, at: Instant) -> bool {
         let facts = self.facts;
         let (_, began) = facts.truth(alert, at);
-        if told_at >= began || began == facts.began {
+        if notified_at >= began || began == facts.began {
             return false;
         }
-        let ended = facts.truth(alert, before(began)).1.max(told_at);
-        (0..facts.course.setup.members as usize).any(|host| {
-            let stand = stand(facts, host, facts.slowest(self.webhook));
+        let ended = facts.truth(alert, before(began)).1.max(notified_at);
+        (0..facts.scenario.setup.members as usize).any(|host| {
+            let placement = placement(facts, host, facts.slowest(self.webhook));
             let up = facts.up_since(host, began).unwrap_or(NEVER).max(ended);
             let word = facts.word(host, alert, before(began));
-            let heard = word.filter(|word| !word.fires).map_or(NEVER, |word| word.at).max(up);
-            settings(facts).deadline(&stand, up, heard) < began
+            let received_at = word.filter(|word| !word.fires).map_or(NEVER, |word| word.at).max(up);
+            settings(facts).deadline(&placement, up, received_at) < began
         })
     }
 
@@ -233,7 +238,7 @@ impl Told<'_> {
         moments.retain(|&moment| moment <= end);
         moments.sort_unstable();
         moments.dedup();
-        for host in 0..facts.course.setup.members as usize {
+        for host in 0..facts.scenario.setup.members as usize {
             // The due notification, since when it is due, and whether it was checked.
             let mut open: Option<(Need, Instant, bool)> = None;
             for (index, &moment) in moments.iter().enumerate() {
@@ -250,8 +255,8 @@ impl Told<'_> {
                     continue;
                 }
                 let up = facts.up_since(host, moment).unwrap_or(from);
-                let stand = self.stand(host, from);
-                let deadline = settings(facts).deadline(&stand, up, from) + late(facts);
+                let placement = self.placement(host, from);
+                let deadline = settings(facts).deadline(&placement, up, from) + skew_delay(facts);
                 if deadline >= next {
                     continue;
                 }
@@ -271,7 +276,7 @@ impl Told<'_> {
     }
 
     /// Returns a member's placement among the peers that may count as alive since a time.
-    fn stand(&self, host: usize, since: Instant) -> Stand {
+    fn placement(&self, host: usize, since: Instant) -> Placement {
         let facts = self.facts;
         let is_counted = |other: &usize| {
             facts.up_since(*other, since).is_some()
@@ -282,12 +287,12 @@ impl Told<'_> {
                 })
         };
         let position = (0..host).filter(is_counted).count();
-        stand(facts, position, facts.slowest(self.webhook))
+        placement(facts, position, facts.slowest(self.webhook))
     }
 
     /// No notification has a firing alert as resolved, an alert that was muted all the time, or an
     /// alert as firing whose episode is complete.
-    fn check_words(&self, alert: usize, problems: &mut Vec<Problem>) {
+    fn check_content(&self, alert: usize, problems: &mut Vec<Problem>) {
         let facts = self.facts;
         let label = &self.labels[alert];
         for notice in &self.notices {
@@ -296,8 +301,8 @@ impl Told<'_> {
             let is_old = notice.at > since + IN_FLIGHT;
             let knows = |fires| {
                 let then = Instant::from_nanos(notice.at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
-                facts.believes(host, alert, notice.at) == Some(fires)
-                    && facts.believes(host, alert, then) == Some(fires)
+                facts.sees_firing(host, alert, notice.at) == Some(fires)
+                    && facts.sees_firing(host, alert, then) == Some(fires)
             };
             let text = if notice.resolved.contains(label) && fires && is_old && knows(true) {
                 "FALSE END"
@@ -321,22 +326,22 @@ impl Told<'_> {
             (false, ended) => facts.truth(alert, before(ended)).1,
         };
         // A flush from the previous episode may still be in progress.
-        let stand = stand(facts, facts.course.setup.members as usize - 1, Duration::ZERO);
+        let placement = placement(facts, facts.scenario.setup.members as usize - 1, Duration::ZERO);
         let (_, ended) = facts.truth(alert, before(began));
-        if ended > facts.began && ended + settings(facts).flush_max(&stand) > at {
+        if ended > facts.began && ended + settings(facts).flush_max(&placement) > at {
             return false;
         }
         let all = &facts.list;
         if all.iter().any(|(_, fact)| matches!(fact, Fact::Clock(_) | Fact::Cut)) {
             return false;
         }
-        let instance = facts.course.alerts[alert].instance;
+        let instance = facts.scenario.alerts[alert].instance;
         let is_silenced = all.iter().any(|(from, fact)| {
             let Fact::Silence(by, what, until) = fact else { return false };
-            let heard = if *by == host { *from } else { *from + SPREADS };
-            let is_up = |host| facts.up_since(host, heard).is_some_and(|up| up <= *from);
+            let received_at = if *by == host { *from } else { *from + SILENCE_PROPAGATION };
+            let is_up = |host| facts.up_since(host, received_at).is_some_and(|up| up <= *from);
             let is_up = *by == host || is_up(host) && is_up(*by);
-            *what == instance && heard < began && at < *until && is_up
+            *what == instance && received_at < began && at < *until && is_up
         });
         let (file, loaded) = facts.file(at);
         let is_loaded = loaded < began;
@@ -346,7 +351,10 @@ impl Told<'_> {
                 let (fires, since) = facts.truth(cause, at);
                 let word = facts.word(host, cause, began);
                 let is_known = word.is_some_and(|word| word.fires && word.at < began);
-                fires && since < began && is_known && facts.believes(host, cause, at) == Some(true)
+                fires
+                    && since < began
+                    && is_known
+                    && facts.sees_firing(host, cause, at) == Some(true)
             });
         is_silenced || is_loaded && (is_quiet || is_inhibited)
     }
@@ -374,7 +382,7 @@ impl Told<'_> {
         was_delivered
             && notice.at > ended + facts.skew()
             && word.is_some_and(|word| !word.fires)
-            && resolution.is_some_and(|it| !self.is_anothers(it.at, facts.file(notice.at).0))
+            && resolution.is_some_and(|it| !self.is_other_receiver(it.at, facts.file(notice.at).0))
     }
 
     /// Checks that no notification is duplicated unless a fault explains it.
@@ -387,8 +395,8 @@ impl Told<'_> {
             let alerts = alerts.chain(notice.resolved.iter().map(|alert| (alert, false)));
             let alerts: Vec<(&String, bool)> = alerts.collect();
             let before = alerts.iter().map(|(alert, fires)| {
-                let (told, by) = known.get(alert.as_str())?;
-                (told == fires && !self.has_changed(alert, by.at, notice.at)).then_some(*by)
+                let (was_firing, by) = known.get(alert.as_str())?;
+                (was_firing == fires && !self.has_changed(alert, by.at, notice.at)).then_some(*by)
             });
             // The earlier notifications with the same statuses; `None` if any alert has changed.
             let before = before.collect::<Option<Vec<&Notice>>>();
@@ -448,14 +456,15 @@ impl Told<'_> {
     /// Returns whether a fault, a reload or `repeat_interval` explains a repeated notification.
     fn is_explained(&self, before: &Notice, notice: &Notice) -> bool {
         let facts = self.facts;
-        let setup = &facts.course.setup;
+        let setup = &facts.scenario.setup;
         let slowest = facts.slowest(self.webhook);
         let steps = facts.list.iter().filter(|(_, fact)| matches!(fact, Fact::Clock(_))).count();
         let is_slow = setup.members > 1
-            && (slowest + GOSSIPS >= setup.peer_timeout || GOSSIPS * 2 > setup.peer_timeout);
+            && (slowest + GOSSIP_DELAY >= setup.peer_timeout
+                || GOSSIP_DELAY * 2 > setup.peer_timeout);
         // The first notification may have been delayed by the peer wait since its flush.
-        let stand = stand(facts, setup.members as usize - 1, slowest);
-        let flush_max = settings(facts).flush_max(&stand);
+        let placement = placement(facts, setup.members as usize - 1, slowest);
+        let flush_max = settings(facts).flush_max(&placement);
         let is_repeat = steps > 0 && setup.repeat_interval < Duration::from_secs(3600)
             || notice.at.since(before.at) + IN_FLIGHT + flush_max >= setup.repeat_interval;
         let flushed = Instant::from_nanos(before.at.as_nanos() - flush_max.as_nanos() as u64);
@@ -478,22 +487,22 @@ impl Told<'_> {
         let is_back = has_missed && has_moved;
         // A member that was killed while sending does not know whether the request arrived.
         let mut own = self.notices.iter().filter(|it| it.from == notice.from && it.at < notice.at);
-        let was_cut_off = own.any(|own| self.teller_died(own.at) == Some(sender));
+        let was_cut_off = own.any(|own| self.notifier_died(own.at) == Some(sender));
         // After such a kill it gossips unconfirmed deliveries: those it sent or was about to send.
-        let brings_doubts = (0..setup.members as usize).any(|member| {
+        let has_unconfirmed = (0..setup.members as usize).any(|member| {
             let up = facts.up_since(member, notice.at);
-            let is_back = up.is_some_and(|up| up + SPREADS > before.at);
-            is_back && self.was_killed_telling(member, notice.at, flush_max)
+            let is_back = up.is_some_and(|up| up + SILENCE_PROPAGATION > before.at);
+            is_back && self.was_killed_while_sending(member, notice.at, flush_max)
         });
         // Members that could not reach each other sent opposite statuses, and only now sync.
         let is_contradicted = self.notices.iter().filter(|it| it.at < before.at).any(|other| {
-            let teller = self.host(other.from);
+            let notifier = self.host(other.from);
             let is_opposite = notice.firing.iter().any(|alert| other.resolved.contains(alert))
                 || notice.resolved.iter().any(|alert| other.firing.contains(alert));
-            let up = facts.up_since(teller, notice.at);
+            let up = facts.up_since(notifier, notice.at);
             is_opposite
                 && up.is_some_and(|up| up > before.at)
-                && !self.could_hear(self.host(before.from), other, before.at)
+                && !self.could_learn(self.host(before.from), other, before.at)
         });
         let mut cut = false;
         let mut is_cut = false;
@@ -527,53 +536,53 @@ impl Told<'_> {
             || is_another
             || is_back
             || was_cut_off
-            || brings_doubts
+            || has_unconfirmed
             || is_contradicted
     }
 
     /// Returns whether a member was killed before `until` while it was sending, or while it had a
     /// change that it may have been trying to send.
-    fn was_killed_telling(&self, member: usize, until: Instant, flush_max: Duration) -> bool {
-        let told = self.notices.iter().filter(|it| it.at < until);
-        let mut tellers = told.filter_map(|it| self.teller_died(it.at));
+    fn was_killed_while_sending(&self, member: usize, until: Instant, flush_max: Duration) -> bool {
+        let sent = self.notices.iter().filter(|it| it.at < until);
+        let mut notifiers = sent.filter_map(|it| self.notifier_died(it.at));
         let killed = self.facts.list.iter().filter_map(|(at, fact)| {
             let is_it = matches!(fact, Fact::Down { host, is_killed: true } if *host == member);
             (is_it && *at < until).then_some(*at)
         });
-        let has_news = |killed: Instant| {
+        let has_change = |killed: Instant| {
             self.facts.list.iter().any(|(at, fact)| {
                 matches!(fact, Fact::Fires(..)) && *at <= killed && *at + flush_max > killed
             })
         };
-        tellers.any(|teller| teller == member) || killed.into_iter().any(has_news)
+        notifiers.any(|notifier| notifier == member) || killed.into_iter().any(has_change)
     }
 
     /// Returns whether the senders of two notifications were both running at some time between
     /// them, so that the second could learn of the first.
     fn have_met(&self, before: &Notice, notice: &Notice) -> bool {
-        self.could_hear(self.host(notice.from), before, notice.at)
+        self.could_learn(self.host(notice.from), before, notice.at)
     }
 
     /// Returns whether a member and the sender of a notification were both running at some time
     /// before `until` and after the response, which is when the log entry is written.
-    fn could_hear(&self, host: usize, notice: &Notice, until: Instant) -> bool {
-        let teller = self.host(notice.from);
-        let known_at = notice.at + self.facts.slowest(self.webhook) + GOSSIPS;
+    fn could_learn(&self, host: usize, notice: &Notice, until: Instant) -> bool {
+        let notifier = self.host(notice.from);
+        let known_at = notice.at + self.facts.slowest(self.webhook) + GOSSIP_DELAY;
         let moments = self.facts.moments().into_iter().chain([known_at]);
         let mut moments = moments.filter(|&at| known_at <= at && at <= until);
         moments.any(|at| {
-            self.facts.up_since(teller, at).is_some() && self.facts.up_since(host, at).is_some()
+            self.facts.up_since(notifier, at).is_some() && self.facts.up_since(host, at).is_some()
         })
     }
 
     /// Returns whether a member cannot know of the notification at `notified_at`.
-    fn is_unheard(&self, host: usize, told_at: Instant, until: Instant) -> bool {
-        let told = self.notices.iter().filter(|notice| notice.at == told_at);
-        let mut others = told.filter(|notice| self.host(notice.from) != host);
+    fn is_unknown_to(&self, host: usize, notified_at: Instant, until: Instant) -> bool {
+        let sent = self.notices.iter().filter(|notice| notice.at == notified_at);
+        let mut others = sent.filter(|notice| self.host(notice.from) != host);
         others.any(|notice| {
             // A sender that is still running will gossip it.
             let is_there = self.facts.up_since(self.host(notice.from), until).is_some();
-            !is_there && !self.could_hear(host, notice, until)
+            !is_there && !self.could_learn(host, notice, until)
         })
     }
 
@@ -599,13 +608,13 @@ fn before(at: Instant) -> Instant {
 
 /// Returns the extra delay of a resolution under clock skew: it takes effect when the sender
 /// repeats it after the member's clock has passed its `endsAt`.
-fn late(facts: &Facts) -> Duration {
-    if facts.skew().is_zero() { Duration::ZERO } else { facts.skew() + ROUND }
+fn skew_delay(facts: &Facts) -> Duration {
+    if facts.skew().is_zero() { Duration::ZERO } else { facts.skew() + RESEND_INTERVAL }
 }
 
 /// Returns the settings that determine the latency bound.
 fn settings(facts: &Facts) -> Settings {
-    let setup = &facts.course.setup;
+    let setup = &facts.scenario.setup;
     Settings {
         group_wait: setup.group_wait,
         group_interval: setup.group_interval,
@@ -617,69 +626,69 @@ fn settings(facts: &Facts) -> Settings {
 }
 
 /// Returns the placement of a member at a position among the live ones.
-fn stand(facts: &Facts, position: usize, answer: Duration) -> Stand {
-    let position = (facts.course.setup.members > 1).then_some(position as u32);
-    Stand { position, groups: facts.course.alerts.len() as u64, answer }
+fn placement(facts: &Facts, position: usize, response_time: Duration) -> Placement {
+    let position = (facts.scenario.setup.members > 1).then_some(position as u32);
+    Placement { position, groups: facts.scenario.alerts.len() as u64, response_time }
 }
 
 #[cfg(test)]
 mod tests {
     use super::{super::facts::Word, *};
-    use crate::courses::{Alert, Course, grid};
+    use crate::courses::{Alert, FaultScenario, grid};
 
     /// Returns facts that claim that one alert fires from the start. Nothing is posted, except by
     /// the test itself.
-    fn believed(fleet: &mut Fleet, course: &Course) -> Facts {
+    fn firing_facts(fleet: &mut Fleet, scenario: &FaultScenario) -> Facts {
         let began = fleet.world.now();
-        let mut facts = Facts::new(course.clone(), began);
+        let mut facts = Facts::new(scenario.clone(), began);
         let word = Word { at: began, fires: true, until: NEVER };
         facts.note(began, Fact::Fires(0, true));
         facts.note(began, Fact::Word { host: 0, alert: 0, word });
         facts
     }
 
-    fn alone() -> (Fleet, Course) {
-        let course = grid().into_iter().next().expect("the grid has courses");
-        let fleet = Fleet::new(1, 1, &course.setup.write(File::Plain)).expect("it settles");
-        (fleet, course)
+    fn alone() -> (Fleet, FaultScenario) {
+        let scenario = grid().into_iter().next().expect("the grid is not empty");
+        let fleet = Fleet::new(1, 1, &scenario.setup.write(File::Plain)).expect("it settles");
+        (fleet, scenario)
     }
 
     fn kinds(facts: &Facts, fleet: &Fleet) -> Vec<String> {
         let kind = |problem: Problem| problem.text.split(':').next().unwrap_or_default().to_owned();
-        judge(facts, fleet).into_iter().map(kind).collect()
+        check(facts, fleet).into_iter().map(kind).collect()
     }
 
     #[test]
-    fn silence_is_found() {
-        let (mut fleet, course) = alone();
-        let facts = believed(&mut fleet, &course);
-        assert!(owes(&facts, &fleet));
-        fleet.world.run_for(patience(&facts) + Duration::from_secs(1));
+    fn a_missing_notification_is_detected() {
+        let (mut fleet, scenario) = alone();
+        let facts = firing_facts(&mut fleet, &scenario);
+        assert!(has_owed(&facts, &fleet));
+        fleet.world.run_for(max_wait(&facts) + Duration::from_secs(1));
         assert_eq!(kinds(&facts, &fleet), ["UNTOLD"]);
     }
 
     #[test]
-    fn false_ends_are_found() {
-        let (mut fleet, course) = alone();
-        let Alert { name, instance, .. } = course.alerts[0];
-        let facts = believed(&mut fleet, &course);
+    fn a_false_resolution_is_detected() {
+        let (mut fleet, scenario) = alone();
+        let Alert { name, instance, .. } = scenario.alerts[0];
+        let facts = firing_facts(&mut fleet, &scenario);
         fleet.post_all(name, instance, Some(60.0)).expect("posted");
         fleet.run(5.0);
-        assert!(!owes(&facts, &fleet));
+        assert!(!has_owed(&facts, &fleet));
         fleet.post_all(name, instance, Some(0.0)).expect("posted");
         fleet.run(5.0);
         assert_eq!(kinds(&facts, &fleet), ["FALSE END"]);
     }
 
     #[test]
-    fn repeated_pages_are_found() {
-        let (mut fleet, mut course) = alone();
+    fn a_duplicate_is_detected() {
+        let (mut fleet, mut scenario) = alone();
         // The node repeats every 20 s, while the checker assumes one hour.
-        course.setup.repeat_interval = Duration::from_secs(20);
-        fleet.reload(&course.setup.write(File::Plain)).expect("a good configuration");
-        course.setup.repeat_interval = Duration::from_secs(3600);
-        let Alert { name, instance, .. } = course.alerts[0];
-        let facts = believed(&mut fleet, &course);
+        scenario.setup.repeat_interval = Duration::from_secs(20);
+        fleet.reload(&scenario.setup.write(File::Plain)).expect("a good configuration");
+        scenario.setup.repeat_interval = Duration::from_secs(3600);
+        let Alert { name, instance, .. } = scenario.alerts[0];
+        let facts = firing_facts(&mut fleet, &scenario);
         fleet.post_all(name, instance, Some(600.0)).expect("posted");
         fleet.run(30.0);
         assert_eq!(kinds(&facts, &fleet), ["TWICE"]);

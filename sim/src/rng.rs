@@ -8,8 +8,8 @@ pub struct Chance(u64);
 
 impl Chance {
     /// Creates a generator. `stream` selects one of several independent streams of a seed.
-    pub const fn new(seed: u64, what: u64) -> Self {
-        Self(mix(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ mix(what.wrapping_add(1))))
+    pub const fn new(seed: u64, stream: u64) -> Self {
+        Self(mix(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ mix(stream.wrapping_add(1))))
     }
 
     /// Returns 64 random bits.
@@ -43,8 +43,8 @@ impl Chance {
     ///
     /// # Panics
     /// If the slice is empty.
-    pub const fn pick<'a, T>(&mut self, things: &'a [T]) -> &'a T {
-        &things[self.below(things.len() as u64) as usize]
+    pub const fn pick<'a, T>(&mut self, items: &'a [T]) -> &'a T {
+        &items[self.below(items.len() as u64) as usize]
     }
 }
 
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn draws_repeat_and_stay_in_range() {
+    fn numbers_are_reproducible_and_in_range() {
         let mut a = Chance::new(1, 0);
         let mut b = Chance::new(1, 0);
         assert_eq!(a.bits(), b.bits());
