@@ -1,8 +1,8 @@
-//! The HTTP client: exchanges with receivers over kept connections.
+//! The HTTP client for receivers, with a connection pool.
 //!
-//! A connection is driven by the task whose request it carries, so that an exchange costs no hop
-//! between tasks; while it is idle nobody drives it. HTTP/2 is spoken where the other side offers
-//! it over TLS, with one request at a time on a connection, as over HTTP/1.1.
+//! A connection is driven by the task whose request it carries, which avoids a switch between
+//! tasks; an idle connection is not polled. HTTP/2 is used if the server offers it over TLS, with
+//! one request at a time per connection, as with HTTP/1.1.
 
 use std::{
     future::{Future, poll_fn},
@@ -40,17 +40,17 @@ use smol::{
 
 use crate::{
     dialer::{self, Dialer, Stream},
-    wire::{Look, Socket, Wire},
+    wire::{ForceRead, Socket, Wire},
 };
 
-/// HTTP/2 among the protocols of TLS.
+/// The ALPN identifier of HTTP/2.
 const HTTP2: &[u8] = b"h2";
-/// What is offered to the other side.
-const BOTH: &[&[u8]] = &[HTTP2, trust::HTTP1];
-/// The same without HTTP/2.
-const ONE: &[&[u8]] = &[trust::HTTP1];
+/// The ALPN protocols offered if HTTP/2 is enabled.
+const ALPN_WITH_HTTP2: &[&[u8]] = &[HTTP2, trust::HTTP1];
+/// The ALPN protocols offered if HTTP/2 is disabled.
+const ALPN_HTTP1: &[&[u8]] = &[trust::HTTP1];
 
-/// Sends exchanges and keeps connections for the next ones.
+/// Sends requests and pools connections for reuse.
 pub(crate) struct Client {
     executor: &'static Executor<'static>,
     dialer: &'static Dialer,
@@ -60,12 +60,12 @@ pub(crate) struct Client {
 /// Discards the idle connections to a host when a request to it fails or times out: whatever
 /// broke one connection has probably broken the others. A guard, because the node may cancel the
 /// request at its deadline.
-struct Unanswered<'a> {
+struct FailureGuard<'a> {
     client: &'a Client,
     peer: &'a Peer,
 }
 
-impl Drop for Unanswered<'_> {
+impl Drop for FailureGuard<'_> {
     fn drop(&mut self) {
         let mut idle = self.client.idle.lock().unwrap_or_else(PoisonError::into_inner);
         idle.retain(|idle| idle.key.peer != *self.peer);
@@ -104,7 +104,8 @@ impl Client {
         Self { executor, dialer, idle: Mutex::default() }
     }
 
-    /// Delivers a request; gives up at the instant (`None`: never) or after its own timeout.
+    /// Sends a request and follows redirects. Fails at the deadline `at` (`None`: no deadline) or
+    /// after the request's own timeout.
     pub(crate) async fn deliver(
         &'static self,
         exchange: Exchange,
@@ -123,7 +124,7 @@ impl Client {
         }
     }
 
-    /// Sends one request over a kept or a new connection.
+    /// Sends one request over a pooled or a new connection.
     async fn send(
         &'static self,
         exchange: &Exchange,
@@ -143,19 +144,20 @@ impl Client {
         let http = &exchange.http;
         let mut tls = None;
         if way.needs_tls() {
-            let protocols = if http.enable_http2 { BOTH } else { ONE }.to_vec();
+            let protocols = if http.enable_http2 { ALPN_WITH_HTTP2 } else { ALPN_HTTP1 }.to_vec();
             let config = self.dialer.tls_config(http.tls.clone().unwrap_or_default(), protocols);
             tls = Some(config.await.map_err(connection)?);
         }
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
         let key = Key { peer: way.peer(), tls, server_name };
         let mut late = at.map_or_else(Timer::never, Timer::at);
-        let unanswered = Unanswered { client: self, peer: &key.peer };
-        let (mut link, response) = in_time(&mut late, self.begin(exchange, way, &key)).await?;
+        let failure_guard = FailureGuard { client: self, peer: &key.peer };
+        let (mut link, response) =
+            with_deadline(&mut late, self.begin(exchange, way, &key)).await?;
         let mut answer = head(&response);
-        match in_time(&mut late, link.read(response, &mut answer.body)).await {
+        match with_deadline(&mut late, link.read(response, &mut answer.body)).await {
             Ok(complete) => {
-                mem::forget(unanswered);
+                mem::forget(failure_guard);
                 if complete && !link.over {
                     self.keep(key, link);
                 }
@@ -176,14 +178,14 @@ impl Client {
         loop {
             let (mut link, kept) = match self.take(key) {
                 Some(link) => (link, true),
-                // Boxed, or every request would carry the kilobytes of a TLS handshake around.
+                // Boxed, or every request future would contain the kilobytes of a TLS handshake.
                 None => (Box::pin(connect(self, way, key)).await?, false),
             };
             if kept && !link.is_alive().await {
                 continue;
             }
-            if matches!(link.sender, Sender::Two(_)) {
-                whole_uri(&mut request, way)?;
+            if matches!(link.sender, Sender::Http2(_)) {
+                set_absolute_uri(&mut request, way)?;
             }
             match link.send(request).await {
                 Ok(response) => return Ok((link, response)),
@@ -195,7 +197,7 @@ impl Client {
 
     fn take(&self, key: &Key) -> Option<Link> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        // The latest used is the least likely to have been closed.
+        // The most recently used connection is the least likely to have been closed.
         let found = idle.iter().rposition(|idle| idle.key == *key)?;
         Some(idle.remove(found).link)
     }
@@ -210,7 +212,7 @@ impl Client {
         idle.push(Idle { key, link, since: Instant::now() });
     }
 
-    /// Closes connections that were idle for long; ends when none is left.
+    /// Closes connections that have been idle too long. Returns when the pool is empty.
     async fn sweep(&self) {
         loop {
             Timer::after(IDLE_SEND_AGE / 4).await;
@@ -231,7 +233,7 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
     *request.method_mut() = exchange.method.parse().map_err(|_| unusable(()))?;
     *request.uri_mut() = way.target().parse().map_err(|_| unusable(()))?;
     let headers = request.headers_mut();
-    // First among the headers by custom.
+    // By convention, `Host` is the first header.
     headers.insert(header::HOST, value(&way.authority).map_err(unusable)?);
     for (name, text) in &exchange.headers {
         let bad = |()| invalid(format!("invalid header {name:?}"));
@@ -244,31 +246,31 @@ fn request(exchange: &Exchange, way: &Way) -> Result<Request<Full<Bytes>>, SendE
     Ok(request)
 }
 
-/// Writes the target as HTTP/2 wants it: with the host in it, not beside it.
-fn whole_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
+/// Converts the request for HTTP/2, which takes the host from the URI instead of the `Host` header.
+fn set_absolute_uri(request: &mut Request<Full<Bytes>>, way: &Way) -> Result<(), SendError> {
     let target = format!("https://{}{}", way.authority, way.target());
     *request.uri_mut() = target.parse::<Uri>().map_err(|_| invalid("invalid URL"))?;
     request.headers_mut().remove(header::HOST);
     Ok(())
 }
 
-/// Takes over what is known before the body.
+/// Converts the status and headers of a response, leaving the body empty.
 fn head(response: &Response<Incoming>) -> Answer {
     let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
     let headers = response.headers().iter().map(|(n, v)| (n.as_str().into(), text(v))).collect();
     Answer { status: response.status().as_u16(), headers, body: Vec::new() }
 }
 
-/// One connection and what sends over it.
+/// A connection and its request sender.
 struct Link {
     sender: Sender,
     connection: Pin<Box<dyn Future<Output = hyper::Result<()>> + Send>>,
     /// Whether the connection has ended.
     over: bool,
-    look: Look,
+    force_read: ForceRead,
 }
 
-/// Where HTTP/2 runs what goes on beside a request.
+/// The executor for hyper's HTTP/2 background tasks.
 #[derive(Clone, Copy)]
 struct Tasks(&'static Executor<'static>);
 
@@ -278,10 +280,10 @@ impl<F: Future<Output = ()> + Send + 'static> hyper::rt::Executor<F> for Tasks {
     }
 }
 
-/// What takes requests, by the version of HTTP.
+/// The request sender for each HTTP version.
 enum Sender {
-    One(http1::SendRequest<Full<Bytes>>),
-    Two(http2::SendRequest<Full<Bytes>>),
+    Http1(http1::SendRequest<Full<Bytes>>),
+    Http2(http2::SendRequest<Full<Bytes>>),
 }
 
 type Tried = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
@@ -289,8 +291,8 @@ type Tried = Result<Response<Incoming>, TrySendError<Request<Full<Bytes>>>>;
 impl Sender {
     fn poll_ready(&mut self, cx: &mut Context<'_>) -> Poll<hyper::Result<()>> {
         match self {
-            Self::One(sender) => sender.poll_ready(cx),
-            Self::Two(sender) => sender.poll_ready(cx),
+            Self::Http1(sender) => sender.poll_ready(cx),
+            Self::Http2(sender) => sender.poll_ready(cx),
         }
     }
 
@@ -299,8 +301,8 @@ impl Sender {
         request: Request<Full<Bytes>>,
     ) -> Pin<Box<dyn Future<Output = Tried> + Send>> {
         match self {
-            Self::One(sender) => Box::pin(sender.try_send_request(request)),
-            Self::Two(sender) => Box::pin(sender.try_send_request(request)),
+            Self::Http1(sender) => Box::pin(sender.try_send_request(request)),
+            Self::Http2(sender) => Box::pin(sender.try_send_request(request)),
         }
     }
 }
@@ -318,9 +320,9 @@ impl Link {
         .await
     }
 
-    /// Finds out whether a kept connection can take a request.
+    /// Returns whether a pooled connection can take a request.
     async fn is_alive(&mut self) -> bool {
-        self.look.ask();
+        self.force_read.arm();
         poll_fn(|cx| {
             self.over = self.over || self.connection.as_mut().poll(cx).is_ready();
             let ready = !self.over && matches!(self.sender.poll_ready(cx), Poll::Ready(Ok(())));
@@ -329,16 +331,17 @@ impl Link {
         .await
     }
 
-    /// Sends a request. The error comes with the request if nothing of it was written.
+    /// Sends a request. If nothing was written, the request is returned with the error.
     async fn send(
         &mut self,
         request: Request<Full<Bytes>>,
     ) -> Result<Response<Incoming>, (String, Option<Request<Full<Bytes>>>)> {
         let response = self.sender.try_send(request);
-        self.drive(response).await.map_err(|mut e| (words(e.error()), e.take_message()))
+        self.drive(response).await.map_err(|mut e| (error_text(e.error()), e.take_message()))
     }
 
-    /// Reads a body as far as it is kept, and tells whether that was all of it.
+    /// Reads a body, keeps up to `ANSWER_BYTES_MAX` bytes, and returns whether it was read to the
+    /// end.
     async fn read(
         &mut self,
         response: Response<Incoming>,
@@ -349,9 +352,9 @@ impl Link {
         while let Some(frame) = self.drive(incoming.frame()).await {
             let frame = match frame {
                 Ok(frame) => frame,
-                // What is kept is there already.
+                // Everything that would be kept has already arrived.
                 Err(_) if body.len() == ANSWER_BYTES_MAX => return Ok(false),
-                Err(e) => return Err(connection(words(&e))),
+                Err(e) => return Err(connection(error_text(&e))),
             };
             if let Some(data) = frame.data_ref() {
                 seen += data.len();
@@ -366,8 +369,8 @@ impl Link {
     }
 }
 
-/// Waits for work until a timer fires.
-async fn in_time<T>(
+/// Awaits `work`, or fails with a timeout when the timer fires.
+async fn with_deadline<T>(
     late: &mut Timer,
     work: impl Future<Output = Result<T, SendError>>,
 ) -> Result<T, SendError> {
@@ -385,40 +388,45 @@ async fn connect(client: &Client, way: &Way, key: &Key) -> Result<Link, SendErro
             SendErrorKind::Connection => way.broken(&e.message),
             _ => e,
         })?);
-    let look = socket.look();
+    let force_read = socket.force_read();
     let mut stream: Box<dyn Stream> = Box::new(socket);
     if let Some(host) = way.proxy_tls() {
         (stream, _) = encrypt(stream, key, host).await.map_err(|why| way.broken(&why))?;
     }
     if let Some(tunnel) = way.tunnel() {
-        pass(&mut stream, tunnel, way).await?;
+        open_tunnel(&mut stream, tunnel, way).await?;
     }
-    let mut is_two = false;
+    let mut is_http2 = false;
     if way.https {
-        (stream, is_two) = encrypt(stream, key, &way.host).await.map_err(connection)?;
+        (stream, is_http2) = encrypt(stream, key, &way.host).await.map_err(connection)?;
     }
     let stream = Wire::new(stream);
-    let failed = |e: hyper::Error| connection(words(&e));
-    if is_two {
-        let shaken = http2::handshake(Tasks(client.executor), stream).await;
-        let (sender, connection) = shaken.map_err(failed)?;
+    let failed = |e: hyper::Error| connection(error_text(&e));
+    if is_http2 {
+        let handshaken = http2::handshake(Tasks(client.executor), stream).await;
+        let (sender, connection) = handshaken.map_err(failed)?;
         return Ok(Link {
-            sender: Sender::Two(sender),
+            sender: Sender::Http2(sender),
             connection: Box::pin(connection),
             over: false,
-            look,
+            force_read,
         });
     }
     let (sender, connection) = http1::Builder::new()
-        // As Go writes names, for receivers that look too closely.
+        // Capitalize header names as Go does, for receivers that are case-sensitive.
         .title_case_headers(true)
         .handshake(stream)
         .await
         .map_err(failed)?;
-    Ok(Link { sender: Sender::One(sender), connection: Box::pin(connection), over: false, look })
+    Ok(Link {
+        sender: Sender::Http1(sender),
+        connection: Box::pin(connection),
+        over: false,
+        force_read,
+    })
 }
 
-/// Makes TLS, and tells whether the other side chose HTTP/2.
+/// Performs the TLS handshake, and also returns whether the server chose HTTP/2.
 async fn encrypt(
     stream: Box<dyn Stream>,
     key: &Key,
@@ -427,30 +435,30 @@ async fn encrypt(
     let config = key.tls.clone().ok_or("tls: missing client configuration")?;
     let stream =
         dialer::encrypt(stream, config, key.server_name.as_deref().unwrap_or(host)).await?;
-    let is_two = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
-    Ok((Box::new(stream), is_two))
+    let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
+    Ok((Box::new(stream), is_http2))
 }
 
-/// Has the proxy open the way to the target.
-async fn pass(
+/// Opens a tunnel to the target through the proxy.
+async fn open_tunnel(
     stream: &mut Box<dyn Stream>,
     mut tunnel: Tunnel,
     way: &Way,
 ) -> Result<(), SendError> {
     let broken = |e: io::Error| way.broken(&plain(&e));
     let mut buffer = [0; 512];
-    let mut heard = 0;
+    let mut received = 0;
     loop {
-        match tunnel.step(&buffer[..heard])? {
+        match tunnel.step(&buffer[..received])? {
             TunnelStep::Open => return Ok(()),
             TunnelStep::Write(bytes) => {
                 stream.write_all(&bytes).await.map_err(broken)?;
                 stream.flush().await.map_err(broken)?;
-                heard = 0;
+                received = 0;
             }
             TunnelStep::Read => {
-                heard = stream.read(&mut buffer).await.map_err(broken)?;
-                if heard == 0 {
+                received = stream.read(&mut buffer).await.map_err(broken)?;
+                if received == 0 {
                     return Err(way.broken("EOF"));
                 }
             }
@@ -458,8 +466,8 @@ async fn pass(
     }
 }
 
-/// An error and what caused it, in words.
-fn words(e: &hyper::Error) -> String {
+/// Formats an error with its cause.
+fn error_text(e: &hyper::Error) -> String {
     match std::error::Error::source(e) {
         Some(cause) => format!("{e}: {cause}"),
         None => e.to_string(),

@@ -1,4 +1,4 @@
-//! The sockets of gossip: packets, streams, and looking up names.
+//! Gossip I/O: UDP packets, TCP streams and DNS lookups.
 
 use std::{
     collections::BTreeMap,
@@ -30,69 +30,69 @@ use smol::{
 
 use crate::{
     dialer::{self, Stream},
-    names::Names,
     node::Mailbox,
+    resolver::Resolver,
 };
 
-/// More than any packet has.
+/// Larger than any UDP packet.
 const PACKET_BYTES_MAX: usize = 65_536;
-/// What is read from a stream at once.
+/// The size of one stream read.
 const READ_BYTES: usize = 16 << 10;
 
-/// What is written to a stream at once.
+/// The size of one stream write.
 const WRITE_BYTES: usize = 128 << 10;
 
-/// A stream that tells the peer when this side has closed it. An `Async` tells nothing until it is
-/// dropped, and a peer that sent records waits for the word.
-fn closing(stream: Async<TcpStream>) -> smol::net::TcpStream {
+/// Converts a socket to a stream that sends FIN when it is closed. An `Async` sends none until it
+/// is dropped, and a peer that has sent records waits for it.
+fn with_shutdown(stream: Async<TcpStream>) -> smol::net::TcpStream {
     stream.into()
 }
 
-/// Everything that gossips.
+/// The gossip sockets and the open streams.
 pub(crate) struct Gossip {
     executor: &'static Executor<'static>,
     mailbox: &'static Mailbox,
-    names: &'static Names,
+    resolver: &'static Resolver,
     packets: Option<Async<UdpSocket>>,
     tls: Option<Tls>,
     listener: Async<TcpListener>,
-    /// Whether packets go through a socket for both families.
+    /// Whether packets use a dual-stack socket.
     is_v6: bool,
-    /// How long a write may take.
-    patience: Duration,
-    /// The queues of what is to be written, until the node closes the stream.
+    /// The timeout for a write.
+    write_timeout: Duration,
+    /// The write queue of each stream that the node has not closed.
     streams: Mutex<BTreeMap<StreamId, channel::Sender<Vec<u8>>>>,
-    /// Streams of peers that are open.
+    /// The number of open inbound streams.
     accepted: AtomicUsize,
-    /// Streams that may still have to write something.
+    /// The number of streams that may still have data to write.
     writing: AtomicUsize,
 }
 
 impl Gossip {
-    /// Makes the sockets ready.
+    /// Registers the sockets with the reactor.
     pub(crate) fn new(
         executor: &'static Executor<'static>,
         mailbox: &'static Mailbox,
-        names: &'static Names,
+        resolver: &'static Resolver,
         sockets: Sockets,
-        patience: Duration,
+        write_timeout: Duration,
     ) -> io::Result<Self> {
         Ok(Self {
             executor,
             mailbox,
-            names,
+            resolver,
             is_v6: sockets.streams.local_addr()?.is_ipv6(),
             packets: sockets.packets.map(Async::new).transpose()?,
             tls: sockets.tls,
             listener: Async::new(sockets.streams)?,
-            patience,
+            write_timeout,
             streams: Mutex::default(),
             accepted: AtomicUsize::new(0),
             writing: AtomicUsize::new(0),
         })
     }
 
-    /// Starts to receive.
+    /// Starts receiving packets and accepting streams.
     pub(crate) fn start(&'static self) {
         if let Some(packets) = &self.packets {
             self.executor.spawn(self.receive(packets)).detach();
@@ -107,10 +107,10 @@ impl Gossip {
                 Ok((len, from)) => {
                     let from = canonical(from);
                     let bytes = buffer[..len].to_vec();
-                    // Without room it is lost, as packets may be; peers repeat themselves.
+                    // The packet is dropped if the queue is full; peers retransmit.
                     self.mailbox.try_gossip(Input::Datagram { from, bytes });
                 }
-                // Something a packet of ours met on its way, or no memory.
+                // An ICMP error for a packet that was sent earlier, or out of memory.
                 Err(_) => {
                     Timer::after(ACCEPT_PAUSE).await;
                 }
@@ -118,10 +118,10 @@ impl Gossip {
         }
     }
 
-    /// Sends a packet, or loses it where the system has no room.
+    /// Sends a packet, or drops it if the socket buffer is full.
     pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) {
         let to = named_by(self.is_v6, to);
-        // Whether it arrives is for the peer to say.
+        // Errors are ignored: only the peer's acknowledgement proves delivery.
         self.packets.as_ref().map(|packets| packets.get_ref().send_to(bytes, to));
     }
 
@@ -131,7 +131,7 @@ impl Gossip {
             match self.listener.accept().await {
                 Ok((stream, from)) => {
                     if self.accepted.load(Relaxed) >= GOSSIP_SOCKETS_MAX {
-                        // Closing the socket tells the peer at once; waiting would not.
+                        // Close the socket, so that the peer fails immediately instead of waiting.
                         continue;
                     }
                     last += 1;
@@ -141,17 +141,18 @@ impl Gossip {
                     let commands = self.enter(id);
                     self.executor
                         .spawn(async move {
-                            self.tell(id, StreamEvent::Accepted { from }).await;
-                            let opened = future::or(self.greet(stream), given_up(&commands)).await;
+                            self.report(id, StreamEvent::Accepted { from }).await;
+                            let opened =
+                                future::or(self.set_up_inbound(stream), cancelled(&commands)).await;
                             match opened {
-                                Ok(wire) => self.carry(id, wire, &commands).await,
-                                Err(e) => self.tell(id, StreamEvent::Failed(e.to_string())).await,
+                                Ok(wire) => self.relay(id, wire, &commands).await,
+                                Err(e) => self.report(id, StreamEvent::Failed(e.to_string())).await,
                             }
                             self.accepted.fetch_sub(1, Relaxed);
                         })
                         .detach();
                 }
-                // No descriptors or memory: streams that end may free some.
+                // Out of file descriptors or memory: closing streams may free some.
                 Err(_) => {
                     Timer::after(ACCEPT_PAUSE).await;
                 }
@@ -159,7 +160,7 @@ impl Gossip {
         }
     }
 
-    /// Does what the node wants of a stream. Never waits.
+    /// Executes a stream command of the node without blocking.
     pub(crate) fn command(&'static self, id: StreamId, command: StreamCommand) {
         match command {
             StreamCommand::Open { to } => {
@@ -174,7 +175,7 @@ impl Gossip {
                     self.mailbox.push(Input::Stream(id, event));
                 }
             }
-            // Whoever writes learns it when everything is written.
+            // The writer sees the closed queue after it has written everything.
             StreamCommand::Close => drop(self.lock().remove(&id)),
         }
     }
@@ -189,39 +190,39 @@ impl Gossip {
         self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn tell(&self, id: StreamId, event: StreamEvent) {
+    async fn report(&self, id: StreamId, event: StreamEvent) {
         self.mailbox.gossip(Input::Stream(id, event)).await;
     }
 
     async fn dial(&self, id: StreamId, to: SocketAddr, commands: channel::Receiver<Vec<u8>>) {
-        match future::or(self.connect(to), given_up(&commands)).await {
+        match future::or(self.connect(to), cancelled(&commands)).await {
             Ok(wire) => {
-                self.tell(id, StreamEvent::Connected).await;
-                self.carry(id, wire, &commands).await;
+                self.report(id, StreamEvent::Connected).await;
+                self.relay(id, wire, &commands).await;
             }
-            Err(e) => self.tell(id, StreamEvent::Failed(e.to_string())).await,
+            Err(e) => self.report(id, StreamEvent::Failed(e.to_string())).await,
         }
     }
 
     async fn connect(&self, to: SocketAddr) -> io::Result<Box<dyn Stream>> {
-        let stream = closing(dialer::race(vec![to]).await?);
+        let stream = with_shutdown(dialer::race(vec![to]).await?);
         let Some(tls) = &self.tls else { return Ok(Box::new(stream)) };
         let (config, name) = tls.client(to);
         let handshake = TlsConnector::from(config).connect(name, stream);
         Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
-    /// Does what comes before the first byte of a stream that a peer opened.
-    async fn greet(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Stream>> {
+    /// Sets up an inbound stream, including the TLS handshake.
+    async fn set_up_inbound(&self, stream: Async<TcpStream>) -> io::Result<Box<dyn Stream>> {
         stream.get_ref().set_nodelay(true).ok();
-        let stream = closing(stream);
+        let stream = with_shutdown(stream);
         let Some(tls) = &self.tls else { return Ok(Box::new(stream)) };
         let handshake = TlsAcceptor::from(tls.server()).accept(stream);
         Ok(Box::new(handshake.await.map_err(handshake_failed)?))
     }
 
-    /// Carries bytes both ways until the node closes the stream.
-    async fn carry(
+    /// Relays bytes in both directions until the node closes the stream.
+    async fn relay(
         &self,
         id: StreamId,
         wire: Box<dyn Stream>,
@@ -237,17 +238,17 @@ impl Gossip {
             future::or(self.write(id, &mut writer, commands), reading).await
         };
         let closed = async { written && writer.close().await.is_ok() };
-        let is_closed = future::or(closed, too_late(self.patience)).await;
+        let is_closed = future::or(closed, timeout_after(self.write_timeout)).await;
         self.writing.fetch_sub(1, Relaxed);
         if is_closed {
-            // What the peer still sends must be read, or the system throws away what the peer has
-            // not read yet.
+            // Drain the socket: closing it with unread data sends RST, which discards data that the
+            // peer has not read yet.
             let mut rest = [0; 1024];
             let drained = async {
                 while matches!(reader.read(&mut rest).await, Ok(1..)) {}
                 true
             };
-            future::or(drained, too_late(GOSSIP_LINGER)).await;
+            future::or(drained, timeout_after(GOSSIP_LINGER)).await;
         }
     }
 
@@ -263,16 +264,16 @@ impl Gossip {
                 Err(e) => StreamEvent::Failed(e.to_string()),
             };
             let is_last = !matches!(event, StreamEvent::Data(_));
-            self.tell(id, event).await;
+            self.report(id, event).await;
             if is_last {
                 return;
             }
-            // There may be megabytes more.
+            // Yield, because megabytes may follow.
             future::yield_now().await;
         }
     }
 
-    /// Writes until the node closes the stream; tells whether everything could be written.
+    /// Writes until the node closes the stream. Returns whether all writes succeeded.
     async fn write(
         &self,
         id: StreamId,
@@ -281,29 +282,29 @@ impl Gossip {
     ) -> bool {
         while let Ok(bytes) = commands.recv().await {
             let write = async {
-                for (number, piece) in bytes.chunks(WRITE_BYTES).enumerate() {
-                    // The system would take megabytes in one go, and clients wait for the thread.
+                for (number, chunk) in bytes.chunks(WRITE_BYTES).enumerate() {
+                    // The kernel would accept megabytes at once, while clients wait for this
+                    // thread.
                     if number > 0 {
                         future::yield_now().await;
                     }
-                    writer.write_all(piece).await?;
+                    writer.write_all(chunk).await?;
                 }
                 writer.flush().await
             };
             let late = async {
-                Timer::after(self.patience).await;
+                Timer::after(self.write_timeout).await;
                 Err(ErrorKind::TimedOut.into())
             };
             if let Err(e) = future::or(write, late).await {
-                self.tell(id, StreamEvent::Failed(e.to_string())).await;
+                self.report(id, StreamEvent::Failed(e.to_string())).await;
                 return false;
             }
         }
         true
     }
 
-    /// Closes all streams once everything that the node wrote is with the system; waits a little
-    /// for that.
+    /// Closes all streams, and waits briefly until their queued data is handed to the kernel.
     pub(crate) async fn finish(&self) {
         self.lock().clear();
         let finished = async {
@@ -312,13 +313,13 @@ impl Gossip {
             }
             true
         };
-        future::or(finished, too_late(GOSSIP_LINGER)).await;
+        future::or(finished, timeout_after(GOSSIP_LINGER)).await;
     }
 
     /// Looks up a host's addresses.
     pub(crate) fn resolve(&'static self, id: ResolveId, host: String) {
         let look_up = async move {
-            self.mailbox.push(resolved(id, self.names.look_up(&host, 0).await));
+            self.mailbox.push(resolved(id, self.resolver.look_up(&host, 0).await));
         };
         self.executor.spawn(look_up).detach();
     }
@@ -328,14 +329,14 @@ fn handshake_failed(e: io::Error) -> io::Error {
     io::Error::other(fault::handshake(&e))
 }
 
-async fn too_late(span: Duration) -> bool {
+async fn timeout_after(span: Duration) -> bool {
     Timer::after(span).await;
     false
 }
 
-/// Ends when the node gives up a stream that is not open yet. Nothing is written before it is, so
-/// only the end of the queue can be next.
-async fn given_up<T>(commands: &channel::Receiver<Vec<u8>>) -> io::Result<T> {
+/// Completes when the node cancels a stream that is not open yet. The node writes nothing before
+/// the stream is open, so the only possible event is the closing of the queue.
+async fn cancelled<T>(commands: &channel::Receiver<Vec<u8>>) -> io::Result<T> {
     commands.recv().await.ok();
     Err(ErrorKind::TimedOut.into())
 }

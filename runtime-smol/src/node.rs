@@ -1,4 +1,4 @@
-//! The owner of the node: one thread that takes inputs, runs turns and starts what they ask for.
+//! The event loop: one thread that owns the node, feeds it inputs and executes its outputs.
 
 use std::{
     cell::RefCell,
@@ -34,31 +34,31 @@ use smol::{Executor, Task, channel, lock::Semaphore};
 
 use crate::{dialogue::Mailer, exchange::Client, gossip::Gossip};
 
-/// What the owner is told.
+/// A message to the event loop.
 enum Message {
-    /// Something happened.
+    /// An I/O result or a signal.
     Input(Input),
-    /// A peer said something.
+    /// Input from a cluster peer.
     Gossip(Input),
-    /// A request wants a change.
+    /// An API call that changes state.
     Call(Call, channel::Sender<Reply>),
-    /// A reader wants the state after every change that was asked for before.
+    /// A request for a snapshot that includes all changes queued before it.
     View(channel::Sender<Arc<View>>),
 }
 
-/// The queue before the owner.
+/// The input queue of the event loop.
 ///
-/// Clients wait for room, and so do peers, who have room of their own. Results of what the node
-/// asked for never do: their number is bounded by what it asks for.
+/// Clients and peers have separate capacities and wait when theirs is exhausted. Results of the
+/// node's own operations never wait: their number is bounded by the operations it started.
 pub(crate) struct Mailbox {
-    /// `None` when the owner is gone.
+    /// `None` after the event loop has exited.
     messages: Mutex<Option<Lanes<Message>>>,
     room: Semaphore,
     gossip_room: Semaphore,
     dropped: AtomicU64,
-    /// Whether the owner wants to know of each request that was answered.
+    /// Whether tracing is on, so that the node needs to know of each served request.
     pub(crate) is_traced: AtomicBool,
-    owner: OnceLock<Thread>,
+    event_loop: OnceLock<Thread>,
 }
 
 impl Mailbox {
@@ -70,11 +70,11 @@ impl Mailbox {
             gossip_room: Semaphore::new(GOSSIP_MAILBOX_MAX),
             dropped: AtomicU64::new(0),
             is_traced: AtomicBool::new(false),
-            owner: OnceLock::new(),
+            event_loop: OnceLock::new(),
         }
     }
 
-    /// Gives up all messages, so that whoever waits for an answer learns that none will come.
+    /// Drops all messages, so that callers who wait for a reply learn that none will come.
     pub(crate) fn close(&self) {
         *self.lock() = None;
         self.room.add_permits(MAILBOX_MAX);
@@ -84,18 +84,18 @@ impl Mailbox {
         self.messages.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Tells the owner what happened.
+    /// Queues an input without waiting.
     pub(crate) fn push(&self, input: Input) {
         self.put(Message::Input(input));
     }
 
-    /// Tells the owner what a peer said, once there is room.
+    /// Queues input from a peer, waiting for capacity.
     pub(crate) async fn gossip(&self, input: Input) {
         self.gossip_room.acquire().await.forget();
         self.put(Message::Gossip(input));
     }
 
-    /// Tells the owner what a peer said, if there is room.
+    /// Queues input from a peer, or drops it if the queue is full.
     pub(crate) fn try_gossip(&self, input: Input) {
         if let Some(room) = self.gossip_room.try_acquire() {
             room.forget();
@@ -105,19 +105,19 @@ impl Mailbox {
         }
     }
 
-    /// Returns how much of what peers said there was no room for.
+    /// Returns the number of peer inputs that were dropped because the queue was full.
     pub(crate) fn dropped(&self) -> u64 {
         self.dropped.load(Relaxed)
     }
 
-    /// Has a change made; `None` when the owner is gone.
+    /// Makes an API call. Returns `None` if the event loop has exited.
     pub(crate) async fn call(&self, call: Call) -> Option<Reply> {
         let (sender, receiver) = channel::bounded(1);
         self.put_with_room(Message::Call(call, sender)).await;
         receiver.recv().await.ok()
     }
 
-    /// Asks for the state; `None` when the owner is gone.
+    /// Returns a snapshot of the state, or `None` if the event loop has exited.
     pub(crate) async fn view(&self) -> Option<Arc<View>> {
         let (sender, receiver) = channel::bounded(1);
         self.put_with_room(Message::View(sender)).await;
@@ -138,8 +138,8 @@ impl Mailbox {
                 Message::Input(_) | Message::Gossip(_) => messages.push_other(message),
             }
         }
-        if let Some(owner) = self.owner.get() {
-            owner.unpark();
+        if let Some(event_loop) = self.event_loop.get() {
+            event_loop.unpark();
         }
     }
 
@@ -167,16 +167,16 @@ impl Mailbox {
     }
 }
 
-/// Where outputs are carried out.
+/// The resources that execute the node's outputs.
 pub(crate) struct Runtime {
-    /// Runs what waits for receivers.
+    /// Runs requests to receivers.
     pub(crate) senders: &'static Executor<'static>,
-    /// Runs what computes.
+    /// Runs CPU-bound work.
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) mailbox: &'static Mailbox,
     pub(crate) client: &'static Client,
     pub(crate) mailer: &'static Mailer,
-    /// The sockets towards peers, if this instance has any.
+    /// The gossip sockets; `None` without clustering.
     pub(crate) gossip: Option<&'static Gossip>,
     pub(crate) clock: Clock,
     pub(crate) log: Log,
@@ -186,78 +186,78 @@ pub(crate) struct Runtime {
     pub(crate) storage: Arc<str>,
 }
 
-/// What waits for an answer.
+/// The operations in progress.
 #[derive(Default)]
-struct Open {
+struct Pending {
     last_call: u64,
     calls: BTreeMap<CallId, channel::Sender<Reply>>,
     sends: BTreeMap<SendId, Task<()>>,
     views: Vec<channel::Sender<Arc<View>>>,
-    /// How many computations are under way elsewhere.
+    /// The number of jobs running on compute threads.
     works: usize,
 }
 
 /// Runs the node on this thread until it has stopped.
 pub(crate) fn run(mut node: Node, runtime: &Runtime) {
-    runtime.mailbox.owner.set(thread::current()).expect("the node has one owner");
+    runtime.mailbox.event_loop.set(thread::current()).expect("the node has one event loop");
     node.let_writes_overtake_syncs();
-    let open = RefCell::new(Open::default());
-    let mut acting = Acting { runtime, open: &open, stopped: false };
+    let pending = RefCell::new(Pending::default());
+    let mut executor = OutputExecutor { runtime, pending: &pending, stopped: false };
     let mut tidy = Tidy::default();
-    while !acting.stopped {
-        let next = || next_input(runtime.mailbox, &open);
+    while !executor.stopped {
+        let next = || next_input(runtime.mailbox, &pending);
         let now = runtime.clock.now();
-        let deadline = drive::turn(&mut node, now, next, &mut acting);
+        let deadline = drive::turn(&mut node, now, next, &mut executor);
         tidy.poll(now.instant, deadline);
-        let readers = std::mem::take(&mut open.borrow_mut().views);
+        let readers = std::mem::take(&mut pending.borrow_mut().views);
         if !readers.is_empty() {
             let view = node.view();
             for reader in readers {
-                // A reader that is gone needs no view.
+                // The reader may have disconnected.
                 reader.try_send(view.clone()).ok();
             }
         }
-        if !acting.stopped {
-            let nap = (open.borrow().works > 0).then(|| Instant::now() + memory::PACE);
+        if !executor.stopped {
+            let nap = (pending.borrow().works > 0).then(|| Instant::now() + memory::PACE);
             let next = deadline.and_then(|deadline| runtime.clock.system(deadline.at));
             runtime.mailbox.wait(nap.into_iter().chain(next).min());
         }
     }
 }
 
-fn next_input(mailbox: &Mailbox, open: &RefCell<Open>) -> Option<Input> {
-    let mut open = open.borrow_mut();
+fn next_input(mailbox: &Mailbox, pending: &RefCell<Pending>) -> Option<Input> {
+    let mut pending = pending.borrow_mut();
     loop {
         match mailbox.take()? {
             Message::Input(input) | Message::Gossip(input) => {
                 match &input {
-                    Input::Sent(id, _) => drop(open.sends.remove(id)),
-                    Input::Worked(..) => open.works -= 1,
+                    Input::Sent(id, _) => drop(pending.sends.remove(id)),
+                    Input::Worked(..) => pending.works -= 1,
                     _ => {}
                 }
                 return Some(input);
             }
             Message::Call(call, reply) => {
-                open.last_call += 1;
-                let id = CallId(open.last_call);
-                open.calls.insert(id, reply);
+                pending.last_call += 1;
+                let id = CallId(pending.last_call);
+                pending.calls.insert(id, reply);
                 return Some(Input::Call(id, call));
             }
-            Message::View(reply) => open.views.push(reply),
+            Message::View(reply) => pending.views.push(reply),
         }
     }
 }
 
-struct Acting<'a> {
+struct OutputExecutor<'a> {
     runtime: &'a Runtime,
-    open: &'a RefCell<Open>,
+    pending: &'a RefCell<Pending>,
     stopped: bool,
 }
 
-impl Acting<'_> {
-    fn converse(
+impl OutputExecutor<'_> {
+    fn start_dialogue(
         &self,
-        open: &mut Open,
+        pending: &mut Pending,
         id: SendId,
         dialogue: Box<dyn Dialogue>,
         at: campana_core::time::Instant,
@@ -267,10 +267,10 @@ impl Acting<'_> {
             let result = mailer.deliver(dialogue, clock.system(at)).await;
             mailbox.push(Input::Sent(id, result));
         });
-        open.sends.insert(id, task);
+        pending.sends.insert(id, task);
     }
 
-    /// Does what waits for a disk.
+    /// Runs blocking disk I/O on the blocking thread pool.
     fn on_disk(&self, work: impl FnOnce() -> Input + Send + 'static) {
         let mailbox = self.runtime.mailbox;
         smol::unblock(move || mailbox.push(work())).detach();
@@ -281,15 +281,15 @@ impl Acting<'_> {
     }
 }
 
-impl Execute for Acting<'_> {
+impl Execute for OutputExecutor<'_> {
     fn execute(&mut self, output: Output) {
         let &Runtime { senders, compute, mailbox, client, clock, log, .. } = self.runtime;
-        let mut open = self.open.borrow_mut();
+        let mut pending = self.pending.borrow_mut();
         match output {
             Output::Append(append) => self.runtime.journal.append(append),
             Output::Remove(name) => self.runtime.journal.remove(name),
-            // Dropping a task ends it.
-            Output::Cancel(id) => drop(open.sends.remove(&id)),
+            // Dropping a task cancels it.
+            Output::Cancel(id) => drop(pending.sends.remove(&id)),
             Output::Datagram { to, bytes } => self.gossip().send(to, &bytes),
             Output::Glob(id, needs) => {
                 self.on_disk(move || {
@@ -297,8 +297,8 @@ impl Execute for Acting<'_> {
                 });
             }
             Output::Log(event) => log.write(&event),
-            Output::Grpc(id, call, at) => self.converse(&mut open, id, call, at),
-            Output::Mail(id, session, at) => self.converse(&mut open, id, session, at),
+            Output::Grpc(id, call, at) => self.start_dialogue(&mut pending, id, call, at),
+            Output::Mail(id, session, at) => self.start_dialogue(&mut pending, id, session, at),
             Output::Read(id, path) => {
                 self.on_disk(move || Input::Read(id, files::read(&path)));
             }
@@ -306,8 +306,8 @@ impl Execute for Acting<'_> {
                 self.on_disk(move || Input::Recorded(id, files::record(path.as_deref(), &bytes)));
             }
             Output::Reply(id, reply) => {
-                if let Some(waiting) = open.calls.remove(&id) {
-                    // A client that is gone needs no reply.
+                if let Some(waiting) = pending.calls.remove(&id) {
+                    // The client may have disconnected.
                     waiting.try_send(reply).ok();
                 }
             }
@@ -321,13 +321,13 @@ impl Execute for Acting<'_> {
                     let result = client.deliver(*exchange, clock.system(at)).await;
                     mailbox.push(Input::Sent(id, result));
                 });
-                open.sends.insert(id, task);
+                pending.sends.insert(id, task);
             }
             Output::Stream(id, command) => self.gossip().command(id, command),
             Output::Stopped => self.stopped = true,
             Output::Trace(is_on) => mailbox.is_traced.store(is_on, Relaxed),
             Output::Work(id, work) => {
-                open.works += 1;
+                pending.works += 1;
                 let task = compute.spawn(async move {
                     memory::share_heap();
                     mailbox.push(Input::Worked(id, finish(work)));

@@ -1,4 +1,4 @@
-//! Requests: from hyper to the site and back.
+//! Request handling: adapts between hyper and the core's [`Site`].
 
 use std::{
     sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering::Relaxed},
@@ -24,85 +24,85 @@ use hyper::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::{Answer, Noted, Spare},
+    body::{BufferPool, MetricsGuard, ResponseBody},
     node::Mailbox,
-    pace::Serving,
+    pace::ActiveRequest,
 };
 
-/// Who answers requests.
+/// The request handler, shared by all connections.
 pub(crate) struct Server {
     pub(crate) site: Site,
     pub(crate) mailbox: &'static Mailbox,
-    /// Runs what mostly waits.
+    /// Runs I/O-bound tasks.
     pub(crate) executor: &'static Executor<'static>,
-    /// Runs what computes.
+    /// Runs CPU-bound work.
     pub(crate) compute: &'static Executor<'static>,
     pub(crate) log: Log,
     pub(crate) refusals: Refusals,
     pub(crate) traffic: Mutex<Traffic>,
     pub(crate) large_bodies: Semaphore,
-    /// Who may use the web side; `None` without a file that says so.
+    /// The TLS and authentication settings; `None` without `--web.config.file`.
     pub(crate) web: Option<&'static WebConfig>,
-    /// One password is checked at a time, so that computations for others go on.
-    pub(crate) proofs: Semaphore,
+    /// Limits password checks to one at a time, so that they cannot occupy all compute threads.
+    pub(crate) password_checks: Semaphore,
     /// Bounds the queries that hold history files in memory.
     pub(crate) history_queries: Semaphore,
-    /// Buffers for the pieces of long answers.
-    pub(crate) spare: Spare,
+    /// Buffers for the chunks of streamed responses.
+    pub(crate) buffer_pool: BufferPool,
 }
 
 impl Server {
     fn observe_refusal(&self, head: &OwnedHead, response: &Response) {
-        // Borrowing the head allocates, which a successful request is spared.
+        // Borrowing the head allocates, so skip it for successful requests.
         if response.status >= 400 {
             head.with(|head| self.refusals.observe(head, response));
         }
     }
 }
 
-/// Why a request is not answered at all: its connection is closed instead.
+/// An error that closes the connection without a complete response.
 #[derive(Debug)]
-pub(crate) struct Cut;
+pub(crate) struct Aborted;
 
-impl std::fmt::Display for Cut {
+impl std::fmt::Display for Aborted {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("the request was incomplete, or its response could not be generated")
     }
 }
 
-impl std::error::Error for Cut {}
+impl std::error::Error for Aborted {}
 
-/// Answers one request. An error closes the connection.
+/// Serves one request. An error closes the connection.
 pub(crate) async fn respond(
     server: &'static Server,
-    serving: Serving,
+    serving: ActiveRequest,
     request: Request<Incoming>,
-) -> Result<hyper::Response<Answer>, Cut> {
+) -> Result<hyper::Response<ResponseBody>, Aborted> {
     let begun = Instant::now();
     let (parts, body) = request.into_parts();
     let head = Arc::new(OwnedHead::from(parts));
     let is_head = head.method == Method::HEAD;
     if let Some(web) = server.web
-        && let Err(response) = pass(server, web, &head).await
+        && let Err(response) = authenticate(server, web, &head).await
     {
         server.observe_refusal(&head, &response);
         discard(&head, body).await;
         return Ok(assemble(response, None, is_head, serving));
     }
-    let answer = answer(server, &head, body);
+    let dispatched = dispatch(server, &head, body);
     let (response, rest) = match server.site.timeout() {
-        None => answer.await?,
+        None => dispatched.await?,
         Some(limit) => {
             let late = async {
                 Timer::after(limit).await;
                 Ok((server.site.timed_out(), None))
             };
-            future::or(answer, late).await?
+            future::or(dispatched, late).await?
         }
     };
     server.observe_refusal(&head, &response);
-    let noted = Noted::new(server, head.method.clone(), &response, begun);
-    let rest = rest.map(|rest| (rest, noted));
+    let metrics_guard = MetricsGuard::new(server, head.method.clone(), &response, begun);
+    let rest = rest.map(|rest| (rest, metrics_guard));
     if server.mailbox.is_traced.load(Relaxed) {
         let served = head.with(|head| Served::new(head, &response, begun.elapsed()));
         server.mailbox.push(Input::Served(Box::new(served)));
@@ -114,8 +114,8 @@ pub(crate) async fn respond(
     Ok(assemble(response, rest, is_head, serving))
 }
 
-/// Finds out whether a request may go on. The error is the response if not.
-async fn pass(
+/// Authenticates a request. The error is the response that rejects it.
+async fn authenticate(
     server: &'static Server,
     web: &'static WebConfig,
     head: &OwnedHead,
@@ -128,13 +128,13 @@ async fn pass(
         Checked::Refuse(response) => return Err(response),
         Checked::Verify(proof) => proof,
     };
-    let (told, verdict) = channel::bounded(1);
+    let (sender, verdict) = channel::bounded(1);
     let prove = async move {
-        let _turn = server.proofs.acquire().await;
-        // A client that is gone is not told, but what was learned is kept.
-        told.try_send(caught(|| web.prove(&proof))).ok();
+        let _permit = server.password_checks.acquire().await;
+        // The result is cached even if the client has disconnected.
+        sender.try_send(caught(|| web.prove(&proof))).ok();
     };
-    // Goes on without the client too: every proof is to be settled.
+    // Detached, because every password check that was started must complete.
     server.compute.spawn(prove).detach();
     match verdict.recv().await {
         Ok(Ok(verdict)) => verdict,
@@ -142,12 +142,12 @@ async fn pass(
     }
 }
 
-async fn answer(
+async fn dispatch(
     server: &'static Server,
     head: &Arc<OwnedHead>,
     body: Incoming,
-) -> Result<(Response, Option<Rest>), Cut> {
-    let Ok(_gate) = Gate::enter(server, head.method.clone()) else {
+) -> Result<(Response, Option<Rest>), Aborted> {
+    let Ok(_in_flight) = InFlightGuard::enter(server, head.method.clone()) else {
         return Ok((server.site.gate_full(), None));
     };
     let body_max = match head.with(|head| server.site.admit(head)) {
@@ -213,14 +213,18 @@ fn look_up(
 }
 
 /// Reads a body of at most `limit` bytes; `None` if it is longer.
-async fn read(head: &OwnedHead, mut body: Incoming, limit: usize) -> Result<Option<Bytes>, Cut> {
+async fn read(
+    head: &OwnedHead,
+    mut body: Incoming,
+    limit: usize,
+) -> Result<Option<Bytes>, Aborted> {
     if body.size_hint().lower() > limit as u64 {
         discard(head, body).await;
         return Ok(None);
     }
     let late = async {
         Timer::after(BODY_WAIT).await;
-        Err(Cut)
+        Err(Aborted)
     };
     let read = future::or(collect(&mut body, limit), late).await?;
     if read.is_none() {
@@ -229,12 +233,12 @@ async fn read(head: &OwnedHead, mut body: Incoming, limit: usize) -> Result<Opti
     Ok(read)
 }
 
-async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Cut> {
+async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Aborted> {
     let mut whole = Vec::new();
-    // What a client says of the length is believed up to what a usual post needs.
+    // Trust `Content-Length` for preallocation only up to the size of a typical post.
     let likely = (body.size_hint().lower() as usize).min(USUAL_BODY_BYTES);
     while let Some(frame) = body.frame().await {
-        let Ok(data) = frame.map_err(|_| Cut)?.into_data() else { continue };
+        let Ok(data) = frame.map_err(|_| Aborted)?.into_data() else { continue };
         if whole.is_empty() && body.is_end_stream() && data.len() <= limit {
             return Ok(Some(data));
         }
@@ -249,9 +253,9 @@ async fn collect(body: &mut Incoming, limit: usize) -> Result<Option<Bytes>, Cut
     Ok(Some(whole.into()))
 }
 
-/// Reads on for a moment, so that the client gets to see the answer.
+/// Drains the body briefly, so that closing the connection does not discard the response.
 async fn discard(head: &OwnedHead, mut body: Incoming) {
-    // A client that asked first must not be told to go on.
+    // After `Expect: 100-continue`, reading the body would ask the client to send it.
     if body.is_end_stream() || head.headers.contains_key(header::EXPECT) {
         return;
     }
@@ -264,16 +268,18 @@ async fn discard(head: &OwnedHead, mut body: Incoming) {
 
 fn assemble(
     response: Response,
-    rest: Option<(Rest, Noted)>,
+    rest: Option<(Rest, MetricsGuard)>,
     is_head: bool,
-    serving: Serving,
-) -> hyper::Response<Answer> {
-    // What goes on has no length that is known.
+    serving: ActiveRequest,
+) -> hyper::Response<ResponseBody> {
+    // A streamed response has no known length.
     let length = rest.is_none().then_some(response.body.len());
     let body = match rest {
-        _ if is_head => Answer::whole(Vec::new(), serving),
-        None => Answer::whole(response.body, serving),
-        Some((rest, noted)) => Answer::long(response.body, rest, noted, serving),
+        _ if is_head => ResponseBody::whole(Vec::new(), serving),
+        None => ResponseBody::whole(response.body, serving),
+        Some((rest, metrics_guard)) => {
+            ResponseBody::long(response.body, rest, metrics_guard, serving)
+        }
     };
     let mut assembled = hyper::Response::new(body);
     *assembled.status_mut() =
@@ -298,20 +304,20 @@ impl Server {
     }
 }
 
-/// Lets the request out when it is done or given up.
-struct Gate {
+/// Counts a request as in flight until it completes or is cancelled.
+struct InFlightGuard {
     server: &'static Server,
     method: Method,
 }
 
-impl Gate {
+impl InFlightGuard {
     fn enter(server: &'static Server, method: Method) -> Result<Self, GateFull> {
         server.traffic().begin(method.as_str())?;
         Ok(Self { server, method })
     }
 }
 
-impl Drop for Gate {
+impl Drop for InFlightGuard {
     fn drop(&mut self) {
         self.server.traffic().end(self.method.as_str());
     }
@@ -331,7 +337,7 @@ impl From<Parts> for OwnedHead {
 }
 
 impl OwnedHead {
-    /// Shows the head as the site wants it. Values that are not text are left out.
+    /// Borrows the head as the core's type. Header values that are not valid strings are omitted.
     fn with<T>(&self, look: impl FnOnce(&Head<'_>) -> T) -> T {
         let headers: Vec<(&str, &str)> = self
             .headers

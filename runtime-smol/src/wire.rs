@@ -1,8 +1,8 @@
-//! Sockets as hyper wants them, at the least cost.
+//! Socket adapters for hyper that minimize system calls and buffer clearing.
 //!
-//! hyper asks a socket whether something came several times a request. A [`Socket`] remembers that
-//! it was emptied and asks the system only after the system said that there is more. A [`Wire`]
-//! hands hyper what was read without clearing hyper's buffer, which can be large, before each try.
+//! hyper polls a socket several times per request. A [`Socket`] remembers that it was drained, and
+//! reads again only after the reactor reports it as readable. A [`Wire`] copies data to hyper
+//! without zeroing hyper's buffer, which can be large, before each read.
 
 use std::{
     cell::RefCell,
@@ -20,44 +20,44 @@ use async_io::Async;
 use hyper::rt::{Read, ReadBufCursor, Write};
 use smol::io::{AsyncRead, AsyncWrite};
 
-use crate::target::Lines;
+use crate::target::RequestLines;
 
-/// What a thread reads into before hyper gets it: as much as a large post brings at once.
+/// The size of the per-thread read buffer: as much as one read of a large post returns.
 const BUFFER_BYTES: usize = 64 << 10;
 
 thread_local! {
     static BUFFER: RefCell<Vec<u8>> = RefCell::new(vec![0; BUFFER_BYTES]);
 }
 
-/// A TCP socket that knows when it was emptied.
+/// A TCP socket that remembers whether it was drained.
 #[derive(Debug)]
 pub(crate) struct Socket {
     stream: Async<TcpStream>,
-    /// Whether the last read took all there was.
+    /// Whether the last read drained the socket.
     is_empty: bool,
-    look: Look,
+    force_read: ForceRead,
 }
 
-/// Makes a socket ask the system at its next read, whatever it remembers.
+/// A handle that forces a socket's next read to make the system call, even if it was drained.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Look(Arc<AtomicBool>);
+pub(crate) struct ForceRead(Arc<AtomicBool>);
 
-impl Look {
-    /// Asks for it.
-    pub(crate) fn ask(&self) {
+impl ForceRead {
+    /// Forces the next read.
+    pub(crate) fn arm(&self) {
         self.0.store(true, Relaxed);
     }
 }
 
 impl Socket {
-    /// Takes over a socket.
+    /// Wraps a socket.
     pub(crate) fn new(stream: Async<TcpStream>) -> Self {
-        Self { stream, is_empty: false, look: Look::default() }
+        Self { stream, is_empty: false, force_read: ForceRead::default() }
     }
 
-    /// Returns what makes it ask the system.
-    pub(crate) fn look(&self) -> Look {
-        self.look.clone()
+    /// Returns the handle that forces a read.
+    pub(crate) fn force_read(&self) -> ForceRead {
+        self.force_read.clone()
     }
 }
 
@@ -67,8 +67,8 @@ impl AsyncRead for Socket {
         cx: &mut Context<'_>,
         buf: &mut [u8],
     ) -> Poll<io::Result<usize>> {
-        if self.look.0.load(Relaxed) {
-            self.look.0.store(false, Relaxed);
+        if self.force_read.0.load(Relaxed) {
+            self.force_read.0.store(false, Relaxed);
             self.is_empty = false;
         }
         loop {
@@ -76,10 +76,10 @@ impl AsyncRead for Socket {
                 ready!(self.stream.poll_readable(cx))?;
             }
             match io::Read::read(&mut self.stream.get_ref(), buf) {
-                // Asked again once the system has something new.
+                // Retry when the socket becomes readable.
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => self.is_empty = true,
                 Ok(n) => {
-                    // The end (0) stays the end, and a full buffer says nothing.
+                    // EOF must be returned again, and after a full buffer more data may be waiting.
                     self.is_empty = 0 < n && n < buf.len();
                     return Poll::Ready(Ok(n));
                 }
@@ -122,28 +122,28 @@ impl AsyncWrite for Socket {
 #[derive(Debug)]
 pub(crate) struct Wire<S> {
     stream: S,
-    /// Whether several buffers are written at once. If not, hyper copies what it sends together.
+    /// Whether vectored writes are efficient. If not, hyper copies its output into one buffer.
     is_vectored: bool,
-    /// Follows the requests that a server reads.
-    lines: Lines,
-    /// What was read, and grew beyond hyper's room.
+    /// Tracks request boundaries on a server connection.
+    lines: RequestLines,
+    /// Input that no longer fitted into hyper's buffer after escaping.
     rest: Vec<u8>,
 }
 
 impl<S> Wire<S> {
-    /// Wraps a stream that writes several buffers as well as one: large bodies are not copied.
+    /// Wraps a stream with efficient vectored writes, so that large bodies are not copied.
     pub(crate) fn vectored(stream: S) -> Self {
-        Self { stream, is_vectored: true, lines: Lines::Lost, rest: Vec::new() }
+        Self { stream, is_vectored: true, lines: RequestLines::Lost, rest: Vec::new() }
     }
 
     /// Wraps any stream.
     pub(crate) fn new(stream: S) -> Self {
-        Self { stream, is_vectored: false, lines: Lines::Lost, rest: Vec::new() }
+        Self { stream, is_vectored: false, lines: RequestLines::Lost, rest: Vec::new() }
     }
 
-    /// Takes targets as clients write them, from now on.
-    pub(crate) fn of_clients(self) -> Self {
-        Self { lines: Lines::Next, ..self }
+    /// Enables the escaping of request targets.
+    pub(crate) fn with_target_escaping(self) -> Self {
+        Self { lines: RequestLines::Next, ..self }
     }
 }
 
@@ -162,11 +162,11 @@ impl<S: AsyncRead + Unpin> Read for Wire<S> {
         BUFFER.with_borrow_mut(|buffer| {
             let room = to.remaining().min(buffer.len());
             let n = ready!(Pin::new(&mut self.stream).poll_read(cx, &mut buffer[..room]))?;
-            match self.lines.mend(&buffer[..n]) {
+            match self.lines.escape_targets(&buffer[..n]) {
                 None => to.put_slice(&buffer[..n]),
-                Some(mut mended) => {
-                    self.rest = mended.split_off(mended.len().min(to.remaining()));
-                    to.put_slice(&mended);
+                Some(mut escaped) => {
+                    self.rest = escaped.split_off(escaped.len().min(to.remaining()));
+                    to.put_slice(&escaped);
                 }
             }
             Poll::Ready(Ok(()))
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_comes_after_a_short_read_is_read_and_so_is_the_end() {
+    fn data_and_eof_are_read_after_a_short_read() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let mut other = TcpStream::connect(listener.local_addr().expect("bound")).expect("open");
         let (stream, _) = listener.accept().expect("it connected");
@@ -233,14 +233,14 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_connection_is_seen_at_once_when_asked_for() {
+    fn a_forced_read_detects_a_closed_connection() {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let other = TcpStream::connect(listener.local_addr().expect("bound")).expect("open");
         let (stream, _) = listener.accept().expect("it connected");
         let mut socket = Socket::new(Async::new(stream).expect("a socket"));
         socket.is_empty = true;
         drop(other);
-        socket.look().ask();
+        socket.force_read().arm();
         let mut buffer = [0; 16];
         let read = smol::block_on(poll_fn(|cx| {
             Poll::Ready(Pin::new(&mut socket).poll_read(cx, &mut buffer).map(Result::ok))

@@ -1,5 +1,5 @@
-//! Gossip: one socket for packets, one listener, and the streams, all served by one thread that
-//! polls. Without a cluster none of it exists.
+//! Gossip I/O: a UDP socket, a TCP listener and the streams, all served by one polling thread. None
+//! of them exist without clustering.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -29,39 +29,39 @@ use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
 
 use crate::{
     node::Mailbox,
-    stream::{News, Stream},
+    stream::{Stream, StreamUpdate},
 };
 
-/// The stack of the thread: no deep calls, and its buffer is elsewhere.
+/// The thread's stack size: it makes no deep calls, and its buffer is on the heap.
 const STACK: usize = 64 << 10;
 
-/// The same with TLS, whose handshakes have deep calls.
+/// The stack size with TLS, whose handshakes make deep calls.
 const TLS_STACK: usize = 256 << 10;
 
-/// Bytes that one read takes at most. No packet is longer.
+/// The read buffer size, which is enough for any UDP packet.
 const READ_BYTES: usize = 64 << 10;
 
-/// Packets that are read before others get their turn.
+/// The maximum number of packets read before the other sockets are served.
 const PACKETS_AT_ONCE: usize = 256;
 
-/// Streams open at once, those that only linger included. Further ones of peers are closed. With
-/// TLS those that carry packets come on top.
+/// The maximum number of open streams, including lingering ones. Further inbound streams are
+/// closed. With TLS, the streams that carry packets are added to this limit.
 const STREAMS_MAX: usize = GOSSIP_STREAMS_MAX + GOSSIP_BULK_STREAMS_MAX + GOSSIP_DIALS_MAX + 64;
 
-/// The owner's end of gossip. Nothing here waits.
+/// The event loop's handle to the gossip thread. No method blocks.
 pub(crate) struct Gossip {
     udp: Option<UdpSocket>,
     is_v6: bool,
-    orders: Arc<Orders>,
+    queue: Arc<CommandQueue>,
 }
 
-/// Where the owner leaves what the thread is to do.
-struct Orders {
+/// Commands from the event loop to the gossip thread.
+struct CommandQueue {
     commands: Mutex<VecDeque<(StreamId, StreamCommand)>>,
-    bell: OwnedFd,
+    wakeup: OwnedFd,
 }
 
-impl Orders {
+impl CommandQueue {
     fn commands(&self) -> MutexGuard<'_, VecDeque<(StreamId, StreamCommand)>> {
         self.commands.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -73,12 +73,12 @@ impl Gossip {
         let Sockets { streams: tcp, packets: udp, tls } = sockets;
         tcp.set_nonblocking(true)?;
         udp.iter().try_for_each(|udp| udp.set_nonblocking(true))?;
-        let bell = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
-        let orders = Arc::new(Orders { commands: Mutex::default(), bell });
+        let wakeup = eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
+        let queue = Arc::new(CommandQueue { commands: Mutex::default(), wakeup });
         let gossip = Self {
             udp: udp.as_ref().map(UdpSocket::try_clone).transpose()?,
             is_v6: tcp.local_addr()?.is_ipv6(),
-            orders: orders.clone(),
+            queue: queue.clone(),
         };
         let (stack, streams_max) = match tls {
             None => (STACK, STREAMS_MAX),
@@ -89,7 +89,7 @@ impl Gossip {
             udp,
             tls,
             streams_max,
-            orders,
+            queue,
             mailbox,
             log,
             streams: BTreeMap::new(),
@@ -102,21 +102,21 @@ impl Gossip {
         Ok(gossip)
     }
 
-    /// Sends a packet, or drops it when the system has no room.
+    /// Sends a packet, or drops it if the socket buffer is full.
     pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) {
         let Some(udp) = &self.udp else { return };
         udp.send_to(bytes, named_by(self.is_v6, to)).ok();
     }
 
-    /// Has something done with a stream.
+    /// Queues a stream command.
     pub(crate) fn command(&self, id: StreamId, command: StreamCommand) {
-        self.orders.commands().push_back((id, command));
-        // It can only fail when it rings already.
-        rustix::io::write(&self.orders.bell, &1_u64.to_ne_bytes()).ok();
+        self.queue.commands().push_back((id, command));
+        // The write can only fail if the eventfd is already signalled.
+        rustix::io::write(&self.queue.wakeup, &1_u64.to_ne_bytes()).ok();
     }
 }
 
-/// Looks a host up; may wait. An address stands for itself.
+/// Resolves a host name, which may block. An IP address resolves to itself.
 pub(crate) fn resolve(id: ResolveId, host: &str) -> Input {
     resolved(id, (host, 0).to_socket_addrs().map(Iterator::collect))
 }
@@ -128,13 +128,13 @@ struct Thread {
     tls: Option<Tls>,
     /// How many streams may be open.
     streams_max: usize,
-    orders: Arc<Orders>,
+    queue: Arc<CommandQueue>,
     mailbox: Mailbox,
     log: Log,
     streams: BTreeMap<StreamId, Stream>,
     /// How many streams peers have opened so far.
     accepted: u64,
-    /// Until when nobody is accepted, because files ran out.
+    /// The end of the pause in accepting after file descriptors ran out.
     pause: Option<Instant>,
     buffer: Vec<u8>,
 }
@@ -143,13 +143,13 @@ impl Thread {
     fn run(&mut self) {
         loop {
             let ready = self.wait();
-            if ready.bell {
+            if ready.wakeup {
                 let mut count = [0; 8];
-                rustix::io::read(&self.orders.bell, &mut count).ok();
+                rustix::io::read(&self.queue.wakeup, &mut count).ok();
             }
-            // Also without the bell: nothing waits for the next turn.
-            let commands = std::mem::take(&mut *self.orders.commands());
-            commands.into_iter().for_each(|(id, command)| self.obey(id, command));
+            // Take commands even without a wakeup, so that none waits for the next iteration.
+            let commands = std::mem::take(&mut *self.queue.commands());
+            commands.into_iter().for_each(|(id, command)| self.execute(id, command));
             if ready.udp {
                 self.take_packets();
             }
@@ -164,37 +164,37 @@ impl Thread {
         }
     }
 
-    /// Sleeps until something can be done.
+    /// Blocks until a socket is ready or a deadline passes.
     fn wait(&mut self) -> Ready {
         let now = Instant::now();
         self.pause = self.pause.filter(|&until| until > now);
-        let ends = self.streams.values().filter_map(Stream::ends);
-        let until = ends.chain(self.pause).min();
+        let linger_until = self.streams.values().filter_map(Stream::linger_until);
+        let until = linger_until.chain(self.pause).min();
         let within = until.map(|until| until.saturating_duration_since(now));
         let within = within.and_then(|within| Timespec::try_from(within).ok());
 
-        let mut fds = vec![readable(self.orders.bell.as_fd())];
+        let mut fds = vec![readable(self.queue.wakeup.as_fd())];
         for stream in self.streams.values() {
             let (socket, wants) = stream.wants();
             fds.push(PollFd::new(socket, wants));
         }
-        let door = self.pause.is_none().then(|| readable(self.tcp.as_fd()));
+        let listener = self.pause.is_none().then(|| readable(self.tcp.as_fd()));
         let packets = self.udp.as_ref().map(|udp| readable(udp.as_fd()));
-        let has_door = door.is_some();
+        let has_listener = listener.is_some();
         let has_packets = packets.is_some();
-        fds.extend(door.into_iter().chain(packets));
+        fds.extend(listener.into_iter().chain(packets));
         if poll(&mut fds, within.as_ref()).is_err() {
-            // A signal, or no memory for a moment: look again.
+            // Interrupted by a signal, or temporarily out of memory: poll again.
             return Ready::default();
         }
         let mut flags = fds.iter().map(PollFd::revents);
         let mut next = || flags.next().unwrap_or(PollFlags::empty());
-        let bell = !next().is_empty();
+        let wakeup = !next().is_empty();
         let streams: Vec<_> = self.streams.keys().map(|&id| (id, next())).collect();
         Ready {
-            bell,
+            wakeup,
             streams: streams.into_iter().filter(|(_, flags)| !flags.is_empty()).collect(),
-            tcp: has_door && !next().is_empty(),
+            tcp: has_listener && !next().is_empty(),
             udp: has_packets && !next().is_empty(),
         }
     }
@@ -219,24 +219,24 @@ impl Thread {
                 self.accepted += 1;
                 let id = StreamId::accepted(self.accepted);
                 self.streams.insert(id, stream);
-                self.tell(id, StreamEvent::Accepted { from: canonical(from) });
+                self.report(id, StreamEvent::Accepted { from: canonical(from) });
             }
             Err(e) if e.kind() == io::ErrorKind::WouldBlock => {}
             Err(e) if e.kind() == io::ErrorKind::ConnectionAborted => {}
             Err(_) => {
-                // No files or memory: others may free some.
+                // Out of file descriptors or memory: pause until some are freed.
                 self.log.write(&Event::ConnectionsLimited { limit: self.streams_max as u64 });
                 self.pause = Some(Instant::now() + ACCEPT_PAUSE);
             }
         }
     }
 
-    /// Does what the node wants with a stream.
-    fn obey(&mut self, id: StreamId, command: StreamCommand) {
+    /// Executes a stream command of the node.
+    fn execute(&mut self, id: StreamId, command: StreamCommand) {
         match command {
             StreamCommand::Open { to } => match Stream::connect(to, self.tls.as_ref()) {
                 Ok(stream) => drop(self.streams.insert(id, stream)),
-                Err(e) => self.tell(id, StreamEvent::Failed(e.to_string())),
+                Err(e) => self.report(id, StreamEvent::Failed(e.to_string())),
             },
             StreamCommand::Write(bytes) => {
                 let Some(stream) = self.streams.get_mut(&id) else { return };
@@ -252,42 +252,43 @@ impl Thread {
         }
     }
 
-    /// Does what a stream's socket is ready for. Waits while the owner is busy, and so do peers.
+    /// Serves a ready stream. Blocks while the event loop's queue is full, which applies
+    /// backpressure to peers.
     fn serve(&mut self, id: StreamId, flags: PollFlags) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
-        let is_wanted = stream.ends().is_none();
-        let tell = |news| {
-            let event = match news {
-                News::Connected => StreamEvent::Connected,
-                News::Data(bytes) => StreamEvent::Data(bytes),
-                News::Closed => StreamEvent::Closed,
+        let is_wanted = stream.linger_until().is_none();
+        let report = |update| {
+            let event = match update {
+                StreamUpdate::Connected => StreamEvent::Connected,
+                StreamUpdate::Data(bytes) => StreamEvent::Data(bytes),
+                StreamUpdate::Closed => StreamEvent::Closed,
             };
             if is_wanted {
                 self.mailbox.push(Input::Stream(id, event));
             }
         };
-        if let Err(e) = stream.serve(flags, &mut self.buffer, tell) {
+        if let Err(e) = stream.serve(flags, &mut self.buffer, report) {
             self.fail(id, &e);
         }
     }
 
     fn fail(&mut self, id: StreamId, e: &io::Error) {
-        self.tell(id, StreamEvent::Failed(e.to_string()));
+        self.report(id, StreamEvent::Failed(e.to_string()));
         self.streams.remove(&id);
     }
 
-    /// Tells the node about a stream that it has not closed.
-    fn tell(&self, id: StreamId, event: StreamEvent) {
-        if self.streams.get(&id).is_none_or(|stream| stream.ends().is_none()) {
+    /// Reports a stream event to the node, unless the node has closed the stream.
+    fn report(&self, id: StreamId, event: StreamEvent) {
+        if self.streams.get(&id).is_none_or(|stream| stream.linger_until().is_none()) {
             self.mailbox.push(Input::Stream(id, event));
         }
     }
 }
 
-/// What the sockets are ready for.
+/// The result of one `poll` call.
 #[derive(Default)]
 struct Ready {
-    bell: bool,
+    wakeup: bool,
     udp: bool,
     tcp: bool,
     streams: Vec<(StreamId, PollFlags)>,
@@ -325,12 +326,12 @@ mod tests {
     fn next(inbox: &Receiver<Message>) -> Input {
         match inbox.recv_timeout(WAIT) {
             Ok(Message::Input(input)) => input,
-            _ => panic!("nothing was told"),
+            _ => panic!("no input arrived"),
         }
     }
 
     #[test]
-    fn a_peers_stream_is_read_answered_and_ended() {
+    fn an_inbound_stream_is_read_written_and_closed() {
         let (gossip, bound, inbox) = start();
         let mut peer = TcpStream::connect(bound).expect("it listens");
         let own = peer.local_addr().expect("connected");
@@ -341,14 +342,14 @@ mod tests {
         peer.write_all(b"question").expect("open");
         let Input::Stream(_, StreamEvent::Data(bytes)) = next(&inbox) else { panic!("no data") };
         assert_eq!(bytes, b"question");
-        // More than a socket takes at once, and what the peer still says disturbs nobody.
+        // Write more than the socket buffer holds. Input after the close must be ignored.
         gossip.command(id, StreamCommand::Write(vec![7; 8 << 20]));
         gossip.command(id, StreamCommand::Write(b"end".to_vec()));
         gossip.command(id, StreamCommand::Close);
         peer.write_all(b"more").expect("open");
-        let mut answer = Vec::new();
-        peer.read_to_end(&mut answer).expect("an orderly end");
-        assert_eq!((answer.len(), &answer[8 << 20..]), ((8 << 20) + 3, &b"end"[..]));
+        let mut response = Vec::new();
+        peer.read_to_end(&mut response).expect("a clean EOF");
+        assert_eq!((response.len(), &response[8 << 20..]), ((8 << 20) + 3, &b"end"[..]));
         drop(peer);
         assert!(inbox.recv_timeout(Duration::from_millis(50)).is_err(), "it was closed");
     }
@@ -368,7 +369,7 @@ mod tests {
         socket.shutdown(std::net::Shutdown::Write).expect("open");
         assert!(matches!(next(&inbox), Input::Stream(StreamId(1), StreamEvent::Closed)));
         gossip.command(StreamId(1), StreamCommand::Close);
-        assert_eq!(socket.read(&mut read).expect("an orderly end"), 0);
+        assert_eq!(socket.read(&mut read).expect("a clean EOF"), 0);
         drop(peer);
         gossip.command(StreamId(2), StreamCommand::Open { to });
         assert!(matches!(next(&inbox), Input::Stream(StreamId(2), StreamEvent::Failed(_))));

@@ -1,8 +1,8 @@
-//! The inner connections: from the gate to tiny_http, within the process.
+//! The in-process connections from the front end to tiny_http.
 //!
-//! They are Unix sockets in a private directory that is gone before the first client comes, so
-//! nobody else can ever connect, and tiny_http never accepts again. Neither side closes them: what
-//! could make tiny_http hang up, such as a head it cannot read, does not pass the gate.
+//! They are Unix sockets in a private directory that is removed before the first client arrives, so
+//! nobody else can connect and tiny_http never accepts again. Neither side closes them: the front
+//! end rejects everything that could make tiny_http do so, such as a malformed head.
 
 use std::{
     env, fs,
@@ -26,19 +26,19 @@ use campana_core::{
 use campana_host::clock;
 use tiny_http::{Response, Server};
 
-use crate::{line::Line, serve::Long};
+use crate::{line::ClientStream, serve::StreamingResponse};
 
-/// Requests that are answered at once; further ones wait. Enough to keep the cores of a small host
-/// busy while some requests wait for the node.
+/// The number of requests served concurrently; further ones wait. This is enough to keep the cores
+/// of a small host busy while some requests wait for the node.
 pub(crate) const INNER_MAX: usize = 8;
 
 /// How long a request waits for an inner connection.
-const TURN_WAIT: Duration = Duration::from_secs(30);
+const POOL_WAIT: Duration = Duration::from_secs(30);
 
-/// The longest a streamed answer may keep an inner connection from others.
+/// How long a streamed response may occupy an inner connection.
 const STREAM_WAIT: Duration = Duration::from_secs(60);
 
-/// The inner connections that nobody uses at the moment.
+/// The pool of idle inner connections.
 pub(crate) struct Inner {
     free: Mutex<Vec<UnixStream>>,
     back: Condvar,
@@ -50,7 +50,7 @@ impl Inner {
         let directory = private_directory(places)?;
         let path = directory.join("s");
         let made = connect(&path);
-        // Best effort: an empty directory that only we may enter harms nobody.
+        // Best effort: a leftover empty directory with mode 0700 is harmless.
         fs::remove_file(&path).ok();
         fs::remove_dir(&directory).ok();
         let (free, server) = made?;
@@ -63,19 +63,19 @@ impl Inner {
         self.free.lock().unwrap_or_else(PoisonError::into_inner).len()
     }
 
-    /// Takes a free connection; `None` when none came free in time.
-    pub(crate) fn take(&self) -> Option<Taken<'_>> {
+    /// Takes an idle connection. Returns `None` if none becomes available in time.
+    pub(crate) fn take(&self) -> Option<InnerConnection<'_>> {
         let free = self.free.lock().unwrap_or_else(PoisonError::into_inner);
-        let waited = self.back.wait_timeout_while(free, TURN_WAIT, |free| free.is_empty());
+        let waited = self.back.wait_timeout_while(free, POOL_WAIT, |free| free.is_empty());
         let stream = waited.unwrap_or_else(PoisonError::into_inner).0.pop()?;
-        Some(Taken { inner: self, stream: Some(stream) })
+        Some(InnerConnection { inner: self, stream: Some(stream) })
     }
 }
 
 fn private_directory(places: &[&Path]) -> io::Result<PathBuf> {
     let temporary = env::temp_dir();
     let mut last = io::Error::other("no writable location for a temporary directory");
-    // Nobody can be there first if the name cannot be guessed.
+    // An unpredictable name keeps other users from creating the directory first.
     let [a, b, c, d, ..] = clock::seed()?;
     let name = format!(".campana-{a:02x}{b:02x}{c:02x}{d:02x}");
     for place in places.iter().copied().chain([&*temporary]) {
@@ -90,24 +90,24 @@ fn private_directory(places: &[&Path]) -> io::Result<PathBuf> {
     Err(last)
 }
 
-/// Starts the server and makes the connections, one after the other: tiny_http may put several
-/// that come at once behind one thread, which serves the first of them for ever.
+/// Starts the server and opens the connections one at a time. tiny_http may queue simultaneous
+/// connections behind one thread, which then serves only the first of them.
 fn connect(path: &Path) -> io::Result<(Vec<UnixStream>, Server)> {
     let listener = UnixListener::bind(path)?;
     let server = Server::from_listener(listener, None).map_err(io::Error::other)?;
     let free: io::Result<_> = (0..INNER_MAX)
         .map(|_| {
             let mut stream = UnixStream::connect(path)?;
-            prove(&mut stream, &server)?;
+            probe(&mut stream, &server)?;
             Ok(stream)
         })
         .collect();
     Ok((free?, server))
 }
 
-/// Sends a request over a connection, so that it is known to be taken in before clients can use up
-/// the process's files.
-fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
+/// Sends a request over a connection, to make sure that tiny_http has accepted it before clients
+/// can exhaust the file descriptors.
+fn probe(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
     stream.write_all(b"GET / HTTP/1.1\r\nHost: x\r\n\r\n")?;
     let late =
         || io::Error::other("the HTTP server did not start; check the open file limit (ulimit -n)");
@@ -117,35 +117,36 @@ fn prove(stream: &mut UnixStream, server: &Server) -> io::Result<()> {
     Ok(())
 }
 
-/// One inner connection in use. It goes back when its answer was read to the end.
-pub(crate) struct Taken<'a> {
+/// An inner connection in use. It returns to the pool once its response has been read completely.
+pub(crate) struct InnerConnection<'a> {
     inner: &'a Inner,
     stream: Option<UnixStream>,
 }
 
-impl Taken<'_> {
-    /// Sends a request of a connection that has no body.
+impl InnerConnection<'_> {
+    /// Forwards a request without a body from the client connection `id`.
     pub(crate) fn send(&mut self, frame: &Frame, id: u64) -> io::Result<()> {
         let mut head = frame.head.clone();
         head.extend_from_slice(format!("{TICKET}: {id}\r\n\r\n").as_bytes());
-        self.stream.as_mut().expect("held until the answer was read").write_all(&head)
+        self.stream.as_mut().expect("held until the response was read").write_all(&head)
     }
 
-    /// Passes the answer on. One that fits into the budget frees the connection first, so that a
-    /// client who reads slowly holds up nobody. Returns what `long` does when the answer is there:
-    /// what is left of one that goes on, for the caller to send.
+    /// Relays the response to the client. A response that fits into the budget is buffered and the
+    /// connection released first, so that a slow reader blocks nobody. `streaming` is called once
+    /// the response has arrived. Its result, the rest of a streamed response, is returned for the
+    /// caller to send.
     pub(crate) fn relay(
         mut self,
-        client: &mut Line<'_>,
+        client: &mut ClientStream<'_>,
         frame: &mut Frame,
         mut held: Share,
-        long: impl FnOnce() -> Option<Long>,
-    ) -> io::Result<Option<Long>> {
-        let mut stream = self.stream.take().expect("held until the answer was read");
+        streaming: impl FnOnce() -> Option<StreamingResponse>,
+    ) -> io::Result<Option<StreamingResponse>> {
+        let mut stream = self.stream.take().expect("held until the response was read");
         let (head, mut part) = read_head(&mut stream)?;
-        let long = long().filter(|_| !frame.is_head);
-        frame.close |= long.is_some() && frame.is_old;
-        let (mut out, length) = rewrite(&head, frame, long.is_some());
+        let streaming = streaming().filter(|_| !frame.is_head);
+        frame.close |= streaming.is_some() && frame.is_old;
+        let (mut out, length) = rewrite(&head, frame, streaming.is_some());
         let rest = length.saturating_sub(part.len());
         out.append(&mut part);
         client.set_due(Instant::now() + STREAM_WAIT);
@@ -154,39 +155,39 @@ impl Taken<'_> {
             (&mut stream).take(rest as u64).read_to_end(&mut out)?;
             self.give_back(stream);
             client.write_all(&out)?;
-            return client.flush().map(|()| long);
+            return client.flush().map(|()| streaming);
         }
         let mut result = client.write_all(&out);
         let mut source = stream.take(rest as u64);
         if result.is_ok() {
             result = io::copy(&mut source, client).and_then(|_| client.flush());
         }
-        // What a client left behind is not the next one's.
+        // Discard the unsent rest, so that it does not reach the next client.
         io::copy(&mut source, &mut io::sink())?;
         self.give_back(source.into_inner());
-        result.map(|()| long)
+        result.map(|()| streaming)
     }
 
-    /// Passes on what `answer` makes, as [`relay`](Self::relay) does. This connection is only held
-    /// meanwhile: it stands for the turn of one request among those that are answered at once.
+    /// Relays the response that `respond` generates, like [`relay`](Self::relay). The connection
+    /// carries no data here: holding it only enforces the limit on concurrent requests.
     pub(crate) fn hold(
         mut self,
-        client: &mut Line<'_>,
+        client: &mut ClientStream<'_>,
         frame: &mut Frame,
-        answer: impl FnOnce(&Frame) -> (Vec<u8>, Option<Long>),
-    ) -> io::Result<Option<Long>> {
-        let (answer, long) = answer(frame);
-        let stream = self.stream.take().expect("held until the answer was made");
+        respond: impl FnOnce(&Frame) -> (Vec<u8>, Option<StreamingResponse>),
+    ) -> io::Result<Option<StreamingResponse>> {
+        let (response, streaming) = respond(frame);
+        let stream = self.stream.take().expect("held until the response was generated");
         self.give_back(stream);
-        let long = long.filter(|_| !frame.is_head);
-        frame.close |= long.is_some() && frame.is_old;
-        let end = answer.windows(4).position(|w| w == b"\r\n\r\n");
+        let streaming = streaming.filter(|_| !frame.is_head);
+        frame.close |= streaming.is_some() && frame.is_old;
+        let end = response.windows(4).position(|w| w == b"\r\n\r\n");
         let end = end.ok_or(io::ErrorKind::UnexpectedEof)?;
-        let (mut out, _) = rewrite(&answer[..end + 2], frame, long.is_some());
-        out.extend_from_slice(&answer[end + 4..]);
+        let (mut out, _) = rewrite(&response[..end + 2], frame, streaming.is_some());
+        out.extend_from_slice(&response[end + 4..]);
         client.set_due(Instant::now() + STREAM_WAIT);
         client.write_all(&out)?;
-        client.flush().map(|()| long)
+        client.flush().map(|()| streaming)
     }
 
     fn give_back(&self, stream: UnixStream) {
@@ -195,7 +196,7 @@ impl Taken<'_> {
     }
 }
 
-/// Reads up to the end of an answer's head, and what came along of its body.
+/// Reads a response head. Also returns the body bytes that were read with it.
 fn read_head(stream: &mut UnixStream) -> io::Result<(Vec<u8>, Vec<u8>)> {
     let mut bytes = vec![0; 4096];
     let mut used = 0;
@@ -215,9 +216,9 @@ fn read_head(stream: &mut UnixStream) -> io::Result<(Vec<u8>, Vec<u8>)> {
     }
 }
 
-/// Turns tiny_http's head into the client's, and tells how long the body is. Of an answer that goes
-/// on that is the first chunk, whose line is written too.
-fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
+/// Rewrites tiny_http's response head for the client, and returns it with the body length. For a
+/// streamed response that body is the first chunk, and its chunk-size line is appended.
+fn rewrite(head: &[u8], frame: &Frame, has_more: bool) -> (Vec<u8>, usize) {
     let mut out = Vec::with_capacity(head.len() + 64);
     let mut length = 0;
     let mut lines = head.split_inclusive(|&b| b == b'\n');
@@ -228,7 +229,7 @@ fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
         let lower = line.to_ascii_lowercase();
         if let Some(value) = lower.strip_prefix(b"content-length:") {
             length = str::from_utf8(value).ok().and_then(|v| v.trim().parse().ok()).unwrap_or(0);
-            if is_empty || goes_on {
+            if is_empty || has_more {
                 continue;
             }
         }
@@ -236,7 +237,7 @@ fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
             out.extend_from_slice(line);
         }
     }
-    let is_chunked = goes_on && !frame.is_old;
+    let is_chunked = has_more && !frame.is_old;
     out.extend_from_slice(if is_chunked { b"Transfer-Encoding: chunked\r\n" } else { b"" });
     out.extend_from_slice(match (frame.close, frame.is_old) {
         (true, _) => b"Connection: close\r\n\r\n",
@@ -249,7 +250,7 @@ fn rewrite(head: &[u8], frame: &Frame, goes_on: bool) -> (Vec<u8>, usize) {
     (out, if is_empty || frame.is_head { 0 } else { length })
 }
 
-/// The bytes that bodies of requests and answers take in the gate, together.
+/// The total bytes of request and response bodies buffered in the front end.
 #[derive(Debug, Default)]
 pub(crate) struct Budget(AtomicUsize);
 
@@ -261,12 +262,12 @@ pub(crate) struct Share {
 }
 
 impl Share {
-    /// Makes a share of nothing.
+    /// Creates an empty share.
     pub(crate) fn new(budget: Arc<Budget>) -> Self {
         Self { budget, bytes: 0 }
     }
 
-    /// Takes more bytes; `false` if there are too few left.
+    /// Reserves more bytes. Returns `false` if the budget has too few left.
     pub(crate) fn grow(&mut self, bytes: usize) -> bool {
         let fits = |used: usize| Some(used + bytes).filter(|sum| *sum <= BODIES_BYTES_MAX);
         let has = self.budget.0.fetch_update(Relaxed, Relaxed, fits).is_ok();

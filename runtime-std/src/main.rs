@@ -1,7 +1,7 @@
-//! The small runtime of campana: threads, tiny_http and ureq, for constrained hosts. Puts the
-//! pieces together and ends in order.
+//! The small runtime of campana for constrained hosts, on threads, tiny_http and ureq: startup,
+//! wiring and graceful shutdown.
 
-mod gate;
+mod front_end;
 mod gossip;
 mod inner;
 mod line;
@@ -35,28 +35,27 @@ use campana_host::{
 use socket2::SockRef;
 
 use crate::{
-    gate::Gate,
+    front_end::FrontEnd,
     gossip::Gossip,
     inner::Inner,
     node::{Mailbox, Runtime},
     serve::Server,
 };
 
-/// The stack of a thread that computes: parsing nests within limits, and what is not touched
-/// costs nothing.
+/// The stack size of a compute thread. Parser nesting is bounded, and untouched pages cost nothing.
 const COMPUTE_STACK: usize = 2 << 20;
 
-/// The stack of a thread that waits for a receiver; gzip needs most of it, then a TLS handshake.
+/// The stack size of a sender thread. gzip needs the most, followed by the TLS handshake.
 const SENDER_STACK: usize = 1 << 20;
 
-/// The stack of a thread that waits for a disk.
+/// The stack size of a disk I/O thread.
 const DISK_STACK: usize = 128 << 10;
 
 fn main() -> ExitCode {
     start::main(false, serve)
 }
 
-/// Serves until a signal, and ends. The error is what kept it from starting.
+/// Serves until a shutdown signal. The error is the reason why startup failed.
 fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, listeners, .. } = started;
     let _lock = started.lock;
@@ -84,15 +83,16 @@ fn serve(started: Started) -> Result<(), Event> {
         log,
         storage: options.storage_path.as_str().into(),
     };
-    let gate = Arc::new(Gate::new(inner, server.clone(), connections_max(files_max), clock, log));
+    let front_end =
+        Arc::new(FrontEnd::new(inner, server.clone(), connections_max(files_max), clock, log));
     let stopping: Arc<OnceLock<Instant>> = Arc::default();
     let on_signal = {
-        let gate = gate.clone();
+        let front_end = front_end.clone();
         let stopping = stopping.clone();
         let listeners = own_listeners(&options, &listeners)?;
         move || {
             stopping.get_or_init(Instant::now);
-            gate.close();
+            front_end.close();
             for listener in &listeners {
                 // On Linux this also wakes the thread that waits in accept.
                 SockRef::from(listener).shutdown(std::net::Shutdown::Both).ok();
@@ -102,21 +102,21 @@ fn serve(started: Started) -> Result<(), Event> {
     let watched = mailbox.clone();
     signal::pass(signals, mailbox, log, on_signal).map_err(|e| unfit("threads", &e))?;
     start::serve_at(listeners, server.web(), &options, &external_url, log, |listener, _| {
-        gate.open(listener).map_err(|e| unfit("threads", &e))
+        front_end.open(listener).map_err(|e| unfit("threads", &e))
     })?;
     ready::assure(log, move || matches!(watched.view(None), Ok(Some(_))))
         .map_err(|e| unfit("threads", &e))?;
-    node::run(node, &inbox, &runtime, &gate);
+    node::run(node, &inbox, &runtime, &front_end);
     runtime.journal.finish();
     let duration = stopping.get_or_init(Instant::now).elapsed();
-    if !gate.is_empty() {
-        log.write(&Event::ShutdownCut { sends: 0, requests: gate.len() });
+    if !front_end.is_empty() {
+        log.write(&Event::ShutdownCut { sends: 0, requests: front_end.len() });
     }
     log.write(&Event::Stopped { duration });
     Ok(())
 }
 
-/// Returns the listeners to shut at the end. Those handed over go on without this process.
+/// Returns the listeners to shut down on exit. Sockets inherited from systemd outlive this process.
 fn own_listeners(
     options: &Options,
     listeners: &[(TcpListener, String)],
@@ -131,13 +131,13 @@ fn writer(options: &Options, mailbox: Mailbox) -> Result<Writer, Event> {
     Writer::start(&options.storage_path, done).map_err(|e| unfit("threads", &e))
 }
 
-/// Makes a pool for what waits for others. While they are quick, a few threads serve them all;
-/// whatever hangs keeps a thread to itself.
+/// Creates a pool for blocking I/O. A few threads serve all jobs while they are fast; a job that
+/// hangs gets a thread of its own.
 fn waiting(name: &'static str, cores: usize, stack: usize) -> Result<Pool, Event> {
     Pool::patient(name, cores.max(2) * 2, SENDERS_MAX, stack).map_err(|e| unfit("threads", &e))
 }
 
-/// How many clients may be connected: what is free of the files, in part.
+/// Returns the connection limit, which is a share of the free file descriptors.
 fn connections_max(files_max: usize) -> usize {
     let used = process::files_open().unwrap_or(64);
     let share = files_max.saturating_sub(used).saturating_mul(CONNECTIONS_SHARE) / 100;

@@ -1,4 +1,4 @@
-//! Requests: from tiny_http to the site and back.
+//! Request handling: adapts between tiny_http and the core's [`Site`].
 
 use std::{
     collections::BTreeMap,
@@ -22,10 +22,10 @@ use tiny_http::{HTTPVersion, Header, Request, StatusCode};
 
 use crate::{inner::INNER_MAX, node::Mailbox};
 
-/// The stack of a thread that answers requests: decoding and looking up nest within limits.
+/// The stack size of a request thread. Nesting in decoding and queries is bounded.
 pub(crate) const STACK: usize = 1 << 20;
 
-/// Who answers requests.
+/// The request handler, shared by all threads.
 pub(crate) struct Server {
     site: Site,
     mailbox: Mailbox,
@@ -33,14 +33,14 @@ pub(crate) struct Server {
     log: Log,
     refusals: Refusals,
     web: Option<WebConfig>,
-    /// Answers that go on, each until the connection that asked takes it.
-    long: Mutex<BTreeMap<u64, Long>>,
+    /// Streamed responses by connection id, until the connection picks them up.
+    streaming: Mutex<BTreeMap<u64, StreamingResponse>>,
 }
 
-/// An answer that goes on: the gate writes it, at the client's pace and past tiny_http, which would
-/// copy it four times.
-pub(crate) struct Long {
-    /// What is left of it.
+/// A streamed response. The front end writes it at the client's pace and bypasses tiny_http, which
+/// would copy it four times.
+pub(crate) struct StreamingResponse {
+    /// The part that is not generated yet.
     pub(crate) rest: Rest,
     response: Response,
     method: String,
@@ -48,7 +48,7 @@ pub(crate) struct Long {
 }
 
 impl Server {
-    /// Makes the server of a site. Without `web` everybody may use it.
+    /// Creates the handler for a site. Without `web` there is no authentication.
     pub(crate) fn new(site: Site, mailbox: Mailbox, log: Log, web: Option<WebConfig>) -> Self {
         let get_max = u32::try_from(site.get_max()).unwrap_or(u32::MAX);
         let traffic = Mutex::new(Traffic::new(get_max));
@@ -59,7 +59,7 @@ impl Server {
             log,
             refusals: Refusals::new(log),
             web,
-            long: Mutex::default(),
+            streaming: Mutex::default(),
         }
     }
 
@@ -80,7 +80,7 @@ impl Server {
         Ok(())
     }
 
-    /// Returns who may use the web side, where a file says so.
+    /// Returns the TLS and authentication settings of `--web.config.file`, if any.
     pub(crate) fn web(&self) -> Option<&WebConfig> {
         self.web.as_ref()
     }
@@ -92,12 +92,13 @@ impl Server {
         }
     }
 
-    /// Decides by the head alone: how long the body may be, or what to respond without it.
+    /// Checks a request head. Returns the maximum body size, or the response to send without
+    /// reading the body.
     pub(crate) fn admit(&self, head: &Head<'_>) -> Result<usize, Response> {
         self.check(head).inspect_err(|response| self.refusals.observe(head, response))
     }
 
-    /// Logs that the body of a request turned out longer than it may be.
+    /// Logs that a request body exceeded its limit.
     pub(crate) fn observe_too_large(&self, head: &Head<'_>) {
         self.refusals.observe(head, &self.site.body_too_large());
     }
@@ -122,7 +123,7 @@ impl Server {
         }
     }
 
-    /// The response to a body that turned out longer than it may be.
+    /// Returns the response for a request body that exceeded its limit.
     pub(crate) fn too_large(&self) -> Response {
         self.dress(self.site.body_too_large())
     }
@@ -134,69 +135,73 @@ impl Server {
                 headers.map(|h| (h.field.as_str().as_str(), h.value.as_str())).collect();
             let method = request.method().as_str();
             let head = Head { method, target: request.url(), headers: &headers };
-            let (response, long) = self.respond(&head, b"");
+            let (response, streaming) = self.respond(&head, b"");
             let ticket = head.header(TICKET).and_then(|ticket| ticket.parse().ok());
-            if let (Some(long), Some(ticket)) = (long, ticket) {
-                self.long().insert(ticket, long);
+            if let (Some(streaming), Some(ticket)) = (streaming, ticket) {
+                self.streaming().insert(ticket, streaming);
             }
             response
         };
-        // What goes wrong from here on is between the gate and the client.
+        // Errors from here on concern only the front end and the client.
         request.respond(assemble(response)).ok();
     }
 
-    /// Answers a request that has a body on the thread of its connection: within one process there
-    /// is no need to send it to another. tiny_http writes the answer all the same.
-    pub(crate) fn serve_here(&self, frame: &Frame, body: &[u8]) -> (Vec<u8>, Option<Long>) {
-        let (response, long) = frame.with_head(|head| self.respond(head, body));
+    /// Serves a request with a body on its connection's thread, which avoids copying the body to
+    /// another thread. tiny_http still serializes the response.
+    pub(crate) fn serve_here(
+        &self,
+        frame: &Frame,
+        body: &[u8],
+    ) -> (Vec<u8>, Option<StreamingResponse>) {
+        let (response, streaming) = frame.with_head(|head| self.respond(head, body));
         let mut out = Vec::with_capacity(512);
         let written =
             assemble(response).raw_print(&mut out, HTTPVersion(1, 1), &[], frame.is_head, None);
-        written.expect("a vector takes everything");
-        (out, long)
+        written.expect("writing to a vector cannot fail");
+        (out, streaming)
     }
 
-    fn respond(&self, head: &Head<'_>, body: &[u8]) -> (Response, Option<Long>) {
+    fn respond(&self, head: &Head<'_>, body: &[u8]) -> (Response, Option<StreamingResponse>) {
         let begun = Instant::now();
-        let answer = caught(|| self.answer(head, body, begun));
-        let (response, rest) = answer.unwrap_or_else(|err| {
+        let result = caught(|| self.dispatch(head, body, begun));
+        let (response, rest) = result.unwrap_or_else(|err| {
             self.log.write(&Event::WorkPanicked { err });
             (answer::failed(), None)
         });
         self.refusals.observe(head, &response);
         let method = head.method;
-        let long = rest.map(|rest| {
+        let streaming = rest.map(|rest| {
             let status = response.status;
             let handler = response.handler.clone();
-            let noted = Response { status, handler, ..Response::default() };
-            Long { rest, response: noted, method: method.to_owned(), begun }
+            let summary = Response { status, handler, ..Response::default() };
+            StreamingResponse { rest, response: summary, method: method.to_owned(), begun }
         });
-        if long.is_none() {
+        if streaming.is_none() {
             self.record(&response, method, begun);
         }
         if self.mailbox.is_traced.load(Relaxed) {
             let served = Served::new(head, &response, begun.elapsed());
             self.mailbox.push(Input::Served(Box::new(served)));
         }
-        (self.dress(response), long)
+        (self.dress(response), streaming)
     }
 
-    /// Takes what is left of the answer to a connection's request, if it goes on.
-    pub(crate) fn take_long(&self, ticket: u64) -> Option<Long> {
-        self.long().remove(&ticket)
+    /// Takes the rest of a connection's response, if it is streamed.
+    pub(crate) fn take_streaming(&self, ticket: u64) -> Option<StreamingResponse> {
+        self.streaming().remove(&ticket)
     }
 
-    /// Counts an answer that went on and has ended.
-    pub(crate) fn finish(&self, long: &Long) {
-        self.record(&long.response, &long.method, long.begun);
+    /// Records a finished streamed response in the HTTP metrics.
+    pub(crate) fn finish(&self, streaming: &StreamingResponse) {
+        self.record(&streaming.response, &streaming.method, streaming.begun);
     }
 
-    fn long(&self) -> MutexGuard<'_, BTreeMap<u64, Long>> {
-        self.long.lock().unwrap_or_else(PoisonError::into_inner)
+    fn streaming(&self) -> MutexGuard<'_, BTreeMap<u64, StreamingResponse>> {
+        self.streaming.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn answer(&self, head: &Head<'_>, body: &[u8], begun: Instant) -> (Response, Option<Rest>) {
-        let Some(_entered) = Entered::new(self, head.method) else {
+    fn dispatch(&self, head: &Head<'_>, body: &[u8], begun: Instant) -> (Response, Option<Rest>) {
+        let Some(_in_flight) = InFlightGuard::new(self, head.method) else {
             return (self.site.gate_full(), None);
         };
         let handled = self.site.handle(head, body);
@@ -245,25 +250,25 @@ fn assemble(response: Response) -> tiny_http::Response<Cursor<Vec<u8>>> {
     let status = StatusCode(response.status);
     let length = response.body.len();
     let body = Cursor::new(response.body);
-    // The gate knows the end of an answer by its length.
+    // The front end needs `Content-Length` to find the end of a response.
     tiny_http::Response::new(status, headers, body, Some(length), None)
         .with_chunked_threshold(usize::MAX)
 }
 
-/// Lets the request out when it is done or its computation panicked.
-struct Entered<'a> {
+/// Counts a request as in flight until it completes or panics.
+struct InFlightGuard<'a> {
     server: &'a Server,
     method: &'a str,
 }
 
-impl<'a> Entered<'a> {
+impl<'a> InFlightGuard<'a> {
     fn new(server: &'a Server, method: &'a str) -> Option<Self> {
         server.traffic().begin(method).ok()?;
         Some(Self { server, method })
     }
 }
 
-impl Drop for Entered<'_> {
+impl Drop for InFlightGuard<'_> {
     fn drop(&mut self) {
         self.server.traffic().end(self.method);
     }

@@ -1,4 +1,4 @@
-//! One stream of gossip on a socket that never blocks, plain or under TLS.
+//! A gossip stream on a non-blocking socket, plain or TLS.
 
 use std::{
     collections::VecDeque,
@@ -13,7 +13,7 @@ use rustix::event::PollFlags;
 use rustls::{ClientConnection, Connection, ServerConnection};
 use socket2::SockRef;
 
-/// How long a stream that the node closed may take to write the rest and hear the peer's end.
+/// How long a stream that the node closed may take to flush its data and receive the peer's EOF.
 const LINGER: Duration = Duration::from_secs(10);
 
 /// A stream that is open, being opened or being closed.
@@ -21,29 +21,29 @@ pub(crate) struct Stream {
     socket: TcpStream,
     session: Option<Box<Connection>>,
     is_connecting: bool,
-    /// Whether the node waits to hear that it is open.
+    /// Whether the node is waiting for the `Connected` event.
     is_awaited: bool,
-    /// The peer has said everything.
-    is_heard: bool,
+    /// Whether the peer has closed its side.
+    is_eof: bool,
     unsent: VecDeque<u8>,
-    /// Until when it may linger; the node has closed it.
-    ends: Option<Instant>,
-    /// The peer was told that nothing more comes.
+    /// The linger deadline, set when the node closes the stream.
+    linger_until: Option<Instant>,
+    /// Whether the write side has been shut down.
     is_shut: bool,
 }
 
-/// What came of a socket that was ready.
-pub(crate) enum News {
+/// An event from a ready socket.
+pub(crate) enum StreamUpdate {
     /// The stream is open.
     Connected,
-    /// Bytes came.
+    /// Data was received.
     Data(Vec<u8>),
-    /// The peer has said everything.
+    /// The peer has closed its side.
     Closed,
 }
 
 impl Stream {
-    /// Takes a stream that a peer opened.
+    /// Wraps an inbound connection.
     pub(crate) fn accepted(socket: TcpStream, tls: Option<&Tls>) -> io::Result<Self> {
         socket.set_nonblocking(true)?;
         let session = tls.map(|tls| ServerConnection::new(tls.server()));
@@ -51,7 +51,7 @@ impl Stream {
         Ok(Self::new(socket, session.map(Connection::from), false))
     }
 
-    /// Starts to open a stream.
+    /// Starts a non-blocking connect.
     pub(crate) fn connect(to: SocketAddr, tls: Option<&Tls>) -> io::Result<Self> {
         let socket = dial::open(to)?;
         let session = tls.map(|tls| {
@@ -63,10 +63,10 @@ impl Stream {
     }
 
     fn new(socket: TcpStream, session: Option<Connection>, is_ours: bool) -> Self {
-        // Only a hint to the system.
+        // `TCP_NODELAY` is only an optimization, so errors are ignored.
         socket.set_nodelay(true).ok();
         let session = session.map(|mut session| {
-            // What waits is bounded below, and each write is to become a record of its own.
+            // `write` bounds the buffered data, and each write must become a separate TLS record.
             session.set_buffer_limit(None);
             Box::new(session)
         });
@@ -75,22 +75,22 @@ impl Stream {
             session,
             is_connecting: is_ours,
             is_awaited: is_ours,
-            is_heard: false,
+            is_eof: false,
             unsent: VecDeque::new(),
-            ends: None,
+            linger_until: None,
             is_shut: false,
         }
     }
 
-    /// Returns its socket, and what that is to be polled for.
+    /// Returns the socket and the events to poll it for.
     pub(crate) fn wants(&self) -> (&TcpStream, PollFlags) {
         let mut wants = PollFlags::empty();
         wants.set(PollFlags::OUT, self.is_connecting || !self.unsent.is_empty());
-        wants.set(PollFlags::IN, !self.is_connecting && !self.is_heard);
+        wants.set(PollFlags::IN, !self.is_connecting && !self.is_eof);
         (&self.socket, wants)
     }
 
-    /// Writes bytes now, or later what the socket does not take.
+    /// Writes bytes, and buffers those that the socket does not accept yet.
     pub(crate) fn write(&mut self, bytes: Vec<u8>) -> io::Result<()> {
         match &mut self.session {
             Some(session) => session.writer().write_all(&bytes)?,
@@ -122,12 +122,12 @@ impl Stream {
         Ok(())
     }
 
-    /// Does what the socket is ready for, and gives each piece of news to `tell`.
+    /// Performs the I/O that the socket is ready for, and passes each event to `report`.
     pub(crate) fn serve(
         &mut self,
         flags: PollFlags,
         buffer: &mut [u8],
-        mut tell: impl FnMut(News),
+        mut report: impl FnMut(StreamUpdate),
     ) -> io::Result<()> {
         if self.is_connecting {
             if let Some(e) = SockRef::from(&self.socket).take_error()? {
@@ -136,21 +136,21 @@ impl Stream {
             self.is_connecting = false;
         }
         self.flush()?;
-        if self.is_heard && flags.intersects(PollFlags::ERR | PollFlags::HUP) {
-            // Neither reading nor writing: the connection is broken, and polling would not rest.
+        if self.is_eof && flags.intersects(PollFlags::ERR | PollFlags::HUP) {
+            // The connection is broken, and `poll` would keep returning immediately.
             return Err(io::ErrorKind::ConnectionReset.into());
         }
-        if flags.intersects(PollFlags::IN | PollFlags::ERR | PollFlags::HUP) && !self.is_heard {
-            self.read(buffer, &mut tell)?;
+        if flags.intersects(PollFlags::IN | PollFlags::ERR | PollFlags::HUP) && !self.is_eof {
+            self.read(buffer, &mut report)?;
         }
         if self.is_awaited && self.session.as_ref().is_none_or(|tls| !tls.is_handshaking()) {
             self.is_awaited = false;
-            tell(News::Connected);
+            report(StreamUpdate::Connected);
         }
         Ok(())
     }
 
-    fn read(&mut self, buffer: &mut [u8], tell: &mut impl FnMut(News)) -> io::Result<()> {
+    fn read(&mut self, buffer: &mut [u8], report: &mut impl FnMut(StreamUpdate)) -> io::Result<()> {
         let result = match &mut self.session {
             None => self.socket.read(buffer),
             Some(session) => session.read_tls(&mut self.socket),
@@ -162,23 +162,27 @@ impl Stream {
             Err(e) => return Err(e),
         };
         let Some(session) = &mut self.session else {
-            self.is_heard = n == 0;
-            tell(if n == 0 { News::Closed } else { News::Data(buffer[..n].to_vec()) });
+            self.is_eof = n == 0;
+            report(if n == 0 {
+                StreamUpdate::Closed
+            } else {
+                StreamUpdate::Data(buffer[..n].to_vec())
+            });
             return Ok(());
         };
         let processed = session.process_new_packets();
-        // Whatever it is, also an alert that says what is wrong.
+        // Flush even after an error, to send the TLS alert.
         self.flush()?;
         processed.map_err(|e| io::Error::other(fault::handshake(&io::Error::other(e))))?;
         let Some(session) = &mut self.session else { return Ok(()) };
         loop {
             match session.reader().read(buffer) {
                 Ok(0) => {
-                    self.is_heard = true;
-                    tell(News::Closed);
+                    self.is_eof = true;
+                    report(StreamUpdate::Closed);
                     return Ok(());
                 }
-                Ok(n) => tell(News::Data(buffer[..n].to_vec())),
+                Ok(n) => report(StreamUpdate::Data(buffer[..n].to_vec())),
                 Err(e) if e.kind() == io::ErrorKind::WouldBlock => return Ok(()),
                 Err(_) => {
                     return Err(io::Error::other(
@@ -189,29 +193,29 @@ impl Stream {
         }
     }
 
-    /// Closes it once everything is written.
+    /// Closes the stream once all data is written.
     pub(crate) fn close(&mut self) {
-        self.ends = Some(Instant::now() + LINGER);
+        self.linger_until = Some(Instant::now() + LINGER);
         if let Some(session) = &mut self.session {
             session.send_close_notify();
         }
-        // What goes wrong is seen when the socket is served.
+        // An error is reported when the socket is next polled.
         self.flush().ok();
     }
 
-    /// Returns when it is over at the latest; `None` while the node has not closed it.
-    pub(crate) fn ends(&self) -> Option<Instant> {
-        self.ends
+    /// Returns the linger deadline; `None` until the node closes the stream.
+    pub(crate) fn linger_until(&self) -> Option<Instant> {
+        self.linger_until
     }
 
-    /// Goes on closing. Tells whether nothing is left of it.
+    /// Advances the shutdown, and returns whether the stream can be dropped.
     pub(crate) fn is_over(&mut self, now: Instant) -> bool {
-        let Some(ends) = self.ends else { return false };
+        let Some(linger_until) = self.linger_until else { return false };
         if !self.is_shut && self.unsent.is_empty() {
-            // The peer hears an end and not a break, even while it still writes.
+            // A half-close gives the peer EOF instead of a reset, even while it still writes.
             self.is_shut = true;
             self.socket.shutdown(Shutdown::Write).ok();
         }
-        self.is_connecting || ends <= now || (self.is_shut && self.is_heard)
+        self.is_connecting || linger_until <= now || (self.is_shut && self.is_eof)
     }
 }

@@ -1,9 +1,8 @@
 //! A deterministic simulator that drives whole campana nodes on virtual time.
 //!
-//! A [`World`] holds hosts, the receivers they tell, the network between them, and one heap of
-//! things to come. Nothing waits: the clock jumps from one thing to the next. A host drives its
-//! node with [`campana_core::drive::turn`] and nothing else, as the runtimes do, so what is decided
-//! here is decided by the code that runs in production.
+//! A [`World`] holds hosts, their receivers, the network between them, and one event queue. Nothing
+//! waits: the clock jumps from one event to the next. Like the runtimes, a host drives its node
+//! only through [`campana_core::drive::turn`], so every decision is made by production code.
 //!
 //! ```
 //! use campana_sim::{HostSpec, World};
@@ -15,17 +14,15 @@
 //! ";
 //! let host = world.add_host(HostSpec::new(config)).expect("a good configuration");
 //! let body = br#"[{"labels": {"alertname": "Down"}}]"#;
-//! let response = world.request(host, "POST", "/api/v2/alerts", body).expect("it answers");
+//! let response = world.request(host, "POST", "/api/v2/alerts", body).expect("it responds");
 //! assert_eq!(response.status, 200);
 //! world.run_for(std::time::Duration::from_secs(31));
 //! assert_eq!(world.receivers().received("pager").len(), 1);
 //! ```
 
-mod chance;
 mod clock;
 pub mod compare;
 pub mod courses;
-pub mod crowd;
 pub mod delivery;
 mod disk;
 pub mod fleet;
@@ -35,7 +32,9 @@ mod mail;
 pub mod model;
 mod network;
 mod notice;
+pub mod parallel;
 mod receivers;
+mod rng;
 pub mod rules;
 pub mod scenario;
 pub mod schedule;
@@ -48,7 +47,6 @@ pub mod workload;
 mod world;
 
 pub use self::{
-    chance::Chance,
     clock::Clock,
     disk::Disk,
     fleet::Fleet,
@@ -57,6 +55,7 @@ pub use self::{
     network::{Fault, FaultId, Link, Network, Verdict},
     notice::Notice,
     receivers::{Behaviour, Received, Receivers},
+    rng::Chance,
     sender::Sender,
     trace::Trace,
     world::World,

@@ -1,4 +1,4 @@
-//! `campana-sim`: runs drawn from seeds, one to look at or many to count.
+//! `campana-sim`: runs seeded simulations, one in detail or many with a summary.
 
 mod membership;
 
@@ -12,8 +12,8 @@ use std::{
 use campana_core::time::duration;
 use campana_sim::{
     courses,
-    crowd::{self, attempt},
     delivery::{self, Detail},
+    parallel::{self, attempt},
     swarm::{Kinds, Plan, Table, run},
 };
 
@@ -60,10 +60,10 @@ struct Arguments {
 }
 
 fn main() -> ExitCode {
-    let words: Vec<String> = std::env::args().skip(1).collect();
-    let Some((verb, rest)) = words.split_first() else { return usage("say `run` or `many`") };
-    if words.iter().any(|word| matches!(word.as_str(), "--help" | "-h" | "help")) {
-        // Nothing is left to do when even this cannot be said.
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let Some((verb, rest)) = args.split_first() else { return usage("say `run` or `many`") };
+    if args.iter().any(|arg| matches!(arg.as_str(), "--help" | "-h" | "help")) {
+        // A failure to write to stdout cannot be reported.
         let _ = writeln!(io::stdout(), "{USAGE}");
         return ExitCode::SUCCESS;
     }
@@ -99,12 +99,12 @@ fn main() -> ExitCode {
 }
 
 fn usage(error: &str) -> ExitCode {
-    // Nothing is left to do when even this cannot be said.
+    // A failure to write to stderr cannot be reported.
     let _ = writeln!(io::stderr(), "campana-sim: {error}\n\n{USAGE}");
     ExitCode::from(2)
 }
 
-fn read(words: &[String]) -> Result<Arguments, String> {
+fn read(args: &[String]) -> Result<Arguments, String> {
     let plan = Plan {
         seed: 1,
         nodes: None,
@@ -123,16 +123,16 @@ fn read(words: &[String]) -> Result<Arguments, String> {
         has_swarm: true,
         has_delivery: true,
     };
-    let mut words = words.iter();
-    while let Some(word) = words.next() {
-        if word == "--timeline" || word == "--trace" {
+    let mut args = args.iter();
+    while let Some(arg) = args.next() {
+        if arg == "--timeline" || arg == "--trace" {
             arguments.timeline = true;
-            arguments.plan.traces |= word == "--trace";
+            arguments.plan.traces |= arg == "--trace";
             continue;
         }
-        let value = words.next().ok_or_else(|| format!("{word} needs a value"))?;
-        let number = || value.parse::<u64>().map_err(|_| format!("{word}: {value:?} is no number"));
-        match word.as_str() {
+        let value = args.next().ok_or_else(|| format!("{arg} needs a value"))?;
+        let number = || value.parse::<u64>().map_err(|_| format!("{arg}: {value:?} is no number"));
+        match arg.as_str() {
             "--seed" | "--from" => arguments.plan.seed = number()?,
             "--seeds" => arguments.seeds = number()?,
             "--jobs" => arguments.jobs = number()?.max(1),
@@ -155,7 +155,7 @@ fn read(words: &[String]) -> Result<Arguments, String> {
                 "delivery" => arguments.has_swarm = false,
                 _ => return Err(format!("--only: {value:?} is neither swarm nor delivery")),
             },
-            _ => return Err(format!("unknown option {word:?}")),
+            _ => return Err(format!("unknown option {arg:?}")),
         }
     }
     Ok(arguments)
@@ -217,7 +217,7 @@ fn run_many(arguments: &Arguments) -> io::Result<bool> {
     let Plan { seed: first, nodes, draws_settings, faults, duration, .. } = arguments.plan;
     let table = Mutex::new(Table::default());
     let is_early = || arguments.within.is_none_or(|span| began.elapsed() <= span);
-    crowd::side_by_side(arguments.seeds, arguments.jobs, is_early, |number| {
+    parallel::for_each(arguments.seeds, arguments.jobs, is_early, |number| {
         one_of_many(arguments, first + number, &table, began);
     });
     let table = table.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner);
@@ -255,7 +255,7 @@ fn one_of_many(arguments: &Arguments, seed: u64, table: &Mutex<Table>, began: st
     }
     if table.runs.is_multiple_of(100) {
         let (runs, failed, after) = (table.runs, table.failed.len(), began.elapsed().as_secs());
-        // Progress that nobody reads is no failure.
+        // A failure to print progress is not an error.
         let _ =
             writeln!(io::stderr(), "{runs} seeds after {after} s, runs with a violation: {failed}");
     }

@@ -1,14 +1,15 @@
 //! Worst-case durations that follow from the settings alone.
 //!
 //! They decide how long a run lasts and how old the content of a request can be. The
-//! [courses](crate::courses), whose reloads the reference model cannot play, also use them as a
-//! latency bound. An alert that fires, is not muted and has reached a member is delivered within
+//! [fault scenarios](crate::courses), whose reloads the reference model cannot play, also use them
+//! as a latency bound. An alert that fires, is not muted and has reached a member is delivered
+//! within
 //!
 //! > S + max(w, i) + F + (p + 1) · T + Q + D
 //!
-//! where *w* and *i* are `group_wait` and `group_interval`, *T* is `--cluster.peer-timeout` and
-//! *p* the member's position among the live ones. *F* is the longest flush, *Q* the wait for a
-//! slot, *D* the response time, and *S* the rest of the wait after a start.
+//! where *w* and *i* are `group_wait` and `group_interval`, *T* is `--cluster.peer-timeout` and *p*
+//! the member's position among the live ones. *F* is the longest flush, *Q* the wait for a slot,
+//! *D* the response time, and *S* the rest of the wait after a start.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use campana_core::time::Instant;
 use crate::rules::{FLUSH_TIMEOUT_MIN, SLOTS};
 
 /// The margin of every bound, for gossip, requests in flight and the wait for objections to a
-/// claim.
+/// lease.
 pub const SLACK: Duration = Duration::from_secs(5);
 
 /// The settings that the bound depends on.
@@ -33,34 +34,37 @@ pub struct Settings {
     pub start_delay: Duration,
     /// `--dispatch.warm-up`.
     pub warm_up: Duration,
-    /// `--cluster.settle-timeout`; zero for a program that does not gossip.
+    /// `--cluster.settle-timeout`; zero if clustering is off.
     pub settle_timeout: Duration,
 }
 
-/// Where the member stands that is to tell, and what stands between it and the receiver.
+/// A sender's position in the cluster, and the load and latency of its integration.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Stand {
-    /// The member's position among those that live, from 0. `None` for a member that is alone and
-    /// waits for nobody.
+pub struct Placement {
+    /// The member's position among the live members, from 0. `None` without peers, when there is no
+    /// peer wait.
     pub position: Option<u32>,
-    /// How many groups the integration is told of.
+    /// The number of groups that notify the integration.
     pub groups: u64,
-    /// How long the receiver takes to answer.
-    pub answer: Duration,
+    /// The receiver's response time.
+    pub response_time: Duration,
 }
 
 impl Settings {
-    /// Returns how long after it reached a member an alert is told at the latest, where the member
-    /// has not just started.
-    pub fn bound(&self, stand: &Stand) -> Duration {
+    /// Returns the maximum latency from an alert's arrival to its delivery, at a member that has
+    /// not just started.
+    pub fn bound(&self, placement: &Placement) -> Duration {
         let tick = self.group_wait.max(self.group_interval);
-        tick + self.flush_max(stand) + self.turns(stand) + queue(stand) + stand.answer
+        tick + self.flush_max(placement)
+            + self.peer_wait(placement)
+            + queue(placement)
+            + placement.response_time
     }
 
     /// Returns the deadline of an alert that reached a member at `reached`. The member started at
     /// `started`.
-    pub fn deadline(&self, stand: &Stand, started: Instant, reached: Instant) -> Instant {
-        reached.max(started + self.start_max()) + self.bound(stand) + SLACK
+    pub fn deadline(&self, placement: &Placement, started: Instant, reached: Instant) -> Instant {
+        reached.max(started + self.start_max()) + self.bound(placement) + SLACK
     }
 
     /// Returns the longest wait after a start.
@@ -69,26 +73,26 @@ impl Settings {
         self.start_delay.max(self.warm_up).max(self.settle_timeout)
     }
 
-    /// Returns how long a flush lasts at the longest: what it could not tell until then, the next
-    /// one tells.
-    pub fn flush_max(&self, stand: &Stand) -> Duration {
-        self.group_interval.max(FLUSH_TIMEOUT_MIN) + self.turns(stand)
+    /// Returns the maximum duration of a flush. Anything undelivered by then is left to the next
+    /// flush.
+    pub fn flush_max(&self, placement: &Placement) -> Duration {
+        self.group_interval.max(FLUSH_TIMEOUT_MIN) + self.peer_wait(placement)
     }
 
-    /// Returns how long a member leaves news to those before it and then to objections: each
-    /// position has one timeout, and so has the member itself.
-    pub fn turns(&self, stand: &Stand) -> Duration {
-        match stand.position {
+    /// Returns how long a member waits for the peers before it and then for objections: one peer
+    /// timeout per position, plus one for itself.
+    pub fn peer_wait(&self, placement: &Placement) -> Duration {
+        match placement.position {
             Some(position) => self.peer_timeout * (position + 1),
             None => Duration::ZERO,
         }
     }
 }
 
-/// Returns how long a notification waits at most for one of its integration's places.
-pub fn queue(stand: &Stand) -> Duration {
-    let rounds = stand.groups.div_ceil(SLOTS as u64);
-    stand.answer * u32::try_from(rounds).unwrap_or(u32::MAX)
+/// Returns the maximum wait for one of the integration's concurrency slots.
+pub fn queue(placement: &Placement) -> Duration {
+    let rounds = placement.groups.div_ceil(SLOTS as u64);
+    placement.response_time * u32::try_from(rounds).unwrap_or(u32::MAX)
 }
 
 #[cfg(test)]
@@ -110,36 +114,37 @@ mod tests {
 
     #[test]
     fn a_member_alone_waits_for_nobody() {
-        let stand = Stand { position: None, groups: 1, answer: seconds(0) };
-        assert_eq!(DEFAULTS.bound(&stand), seconds(300 + 300));
+        let placement = Placement { position: None, groups: 1, response_time: seconds(0) };
+        assert_eq!(DEFAULTS.bound(&placement), seconds(300 + 300));
         let quick = Settings { group_interval: seconds(1), ..DEFAULTS };
         // A flush lasts ten seconds at least.
-        assert_eq!(quick.bound(&stand), seconds(30 + 10));
+        assert_eq!(quick.bound(&placement), seconds(30 + 10));
     }
 
     #[test]
     fn each_position_has_its_timeout_twice() {
-        let stand = |position| Stand { position: Some(position), groups: 1, answer: seconds(0) };
-        assert_eq!(DEFAULTS.bound(&stand(0)), seconds(600 + 2 * 15));
-        assert_eq!(DEFAULTS.bound(&stand(2)), seconds(600 + 2 * 45));
+        let placement =
+            |position| Placement { position: Some(position), groups: 1, response_time: seconds(0) };
+        assert_eq!(DEFAULTS.bound(&placement(0)), seconds(600 + 2 * 15));
+        assert_eq!(DEFAULTS.bound(&placement(2)), seconds(600 + 2 * 45));
     }
 
     #[test]
-    fn every_64_groups_wait_for_one_answer() {
-        let stand = |groups| Stand { position: None, groups, answer: seconds(2) };
-        assert_eq!(DEFAULTS.bound(&stand(1)), seconds(600 + 2 + 2));
-        assert_eq!(DEFAULTS.bound(&stand(64)), seconds(600 + 2 + 2));
-        assert_eq!(DEFAULTS.bound(&stand(65)), seconds(600 + 4 + 2));
-        assert_eq!(DEFAULTS.bound(&stand(300)), seconds(600 + 10 + 2));
+    fn every_64_groups_add_one_response_time() {
+        let placement = |groups| Placement { position: None, groups, response_time: seconds(2) };
+        assert_eq!(DEFAULTS.bound(&placement(1)), seconds(600 + 2 + 2));
+        assert_eq!(DEFAULTS.bound(&placement(64)), seconds(600 + 2 + 2));
+        assert_eq!(DEFAULTS.bound(&placement(65)), seconds(600 + 4 + 2));
+        assert_eq!(DEFAULTS.bound(&placement(300)), seconds(600 + 10 + 2));
     }
 
     #[test]
     fn only_a_start_that_is_not_over_counts() {
         let at = |seconds: u64| Instant::from_nanos(seconds * 1_000_000_000);
-        let stand = Stand { position: Some(0), groups: 1, answer: seconds(0) };
+        let placement = Placement { position: Some(0), groups: 1, response_time: seconds(0) };
         let wait = |settings: Settings, reached| {
-            let by = settings.deadline(&stand, at(1000), at(reached));
-            by.since(at(1000) + settings.bound(&stand) + SLACK).as_secs()
+            let by = settings.deadline(&placement, at(1000), at(reached));
+            by.since(at(1000) + settings.bound(&placement) + SLACK).as_secs()
         };
         assert_eq!(wait(Settings { settle_timeout: seconds(0), ..DEFAULTS }, 1002), 15);
         assert_eq!(wait(DEFAULTS, 1002), 60);

@@ -1,4 +1,4 @@
-//! Members that join a cluster whose silences are more than one exchange carries.
+//! Members that join a cluster with more silences than one state exchange can carry.
 
 use std::time::Duration;
 
@@ -7,9 +7,9 @@ use campana_sim::{
     fleet::{PAGER, config},
 };
 
-/// Silences and the bytes of their comments: 25 MiB in all, above what Alertmanager 0.34 and
-/// campana's own former versions take. Without optimization few large ones take the time of many
-/// small ones.
+/// The number of silences. Their comments total 25 MiB, which exceeds the limit of Alertmanager
+/// 0.34 and of earlier campana versions. Debug builds use fewer and larger silences, which take as
+/// long as many small ones in a release build.
 const SILENCES: usize = if cfg!(debug_assertions) { 1600 } else { 30_000 };
 const COMMENT: usize = (25 << 20) / SILENCES;
 
@@ -35,8 +35,8 @@ fn count(fleet: &Fleet, number: usize) -> usize {
     fleet.world.node(fleet.host(number)).expect("it runs").view().silences.len()
 }
 
-/// Lets a host join and the silenced alert fire on every host. Returns how long it took to settle,
-/// and whether it said meanwhile that it is not ready.
+/// Joins a new host and fires the silenced alert on every host. Returns how long the host took to
+/// settle, and whether it reported itself as not ready meanwhile.
 fn join(fleet: &mut Fleet) -> (Duration, bool) {
     let number = fleet.join(HostSpec::new(config("5s", "30s", "4h"))).expect("it starts");
     let began = fleet.world.now();
@@ -45,19 +45,19 @@ fn join(fleet: &mut Fleet) -> (Duration, bool) {
     let is_ready = |fleet: &Fleet| fleet.views().any(|(id, _, ready)| id == host && ready);
     let mut was_waiting = false;
     while !is_ready(fleet) {
-        let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it answers");
+        let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it responds");
         was_waiting |= ready.status == 503 && count(fleet, number) <= SILENCES;
         assert!(fleet.world.now().since(began) < Duration::from_secs(300), "it settles");
         fleet.run(0.1);
     }
     assert_eq!(count(fleet, number), SILENCES + 1, "it is ready once it has all");
-    let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it answers");
+    let ready = fleet.world.request(host, "GET", "/-/ready", b"").expect("it responds");
     assert_eq!((ready.status, &*ready.body), (200, b"OK".as_slice()));
     (fleet.world.now().since(began), was_waiting)
 }
 
 #[test]
-fn who_joins_has_every_silence_before_it_notifies() {
+fn a_joining_member_has_every_silence_before_it_notifies() {
     let mut fleet = fleet(1);
     let (took, _) = join(&mut fleet);
     assert!(took < Duration::from_secs(20), "{took:?}");
@@ -68,13 +68,13 @@ fn who_joins_has_every_silence_before_it_notifies() {
 }
 
 #[test]
-fn loss_and_broken_streams_delay_it_and_runs_repeat() {
+fn loss_and_broken_streams_delay_the_join_deterministically() {
     let run = |seed| {
         let mut fleet = fleet(seed);
         fleet.world.network.link.loss = 0.1;
         fleet.world.network.link.breaks = 0.2;
         let (_, was_waiting) = join(&mut fleet);
-        assert!(was_waiting, "it says what it waits for");
+        assert!(was_waiting, "it reports that it is not ready");
         fleet.run(60.0);
         assert_eq!(fleet.notices(PAGER), []);
         fleet.world.trace().digest()

@@ -1,35 +1,35 @@
-//! The grid: one alert, and every combination of settings with a fault on the way and something
-//! that happens during the first delivery.
+//! The grid: one alert, under every combination of settings, webhook fault, and event during the
+//! first delivery.
 
 use std::time::Duration;
 
-use super::course::{Alert, Course, File, Setup, Step, WEBHOOKS};
+use super::scenario::{Alert, FaultScenario, File, Setup, Step, WEBHOOKS};
 use crate::receivers::Behaviour;
 
 /// When the alert fires.
 const FIRES_AT: Duration = Duration::from_secs(1);
-/// Who finds a fault on the way: nobody, all members at the first of two webhooks, or the first
-/// member at the only one.
+/// The scope of a fault: the first of two webhooks for all members, or the only webhook for the
+/// first member.
 const WHERE: [&str; 2] = ["webhook", "member"];
-/// What is wrong on the way.
-const WAYS: [&str; 4] = ["hangs", "refuses", "fails", "slow"];
-/// What happens half a second after the first flush.
+/// The webhook faults.
+const FAULTS: [&str; 4] = ["hangs", "refuses", "fails", "slow"];
+/// The events that happen half a second after the first flush.
 const EVENTS: [&str; 6] = ["nothing", "kill", "stop", "reload", "back", "silence"];
 
-/// Returns every course of the grid, in order.
-pub fn grid() -> Vec<Course> {
-    let mut courses = Vec::new();
+/// Returns every scenario of the grid, in order.
+pub fn grid() -> Vec<FaultScenario> {
+    let mut scenarios = Vec::new();
     for setup in setups() {
         for event in EVENTS {
-            courses.push(course(&setup, None, event));
+            scenarios.push(scenario(&setup, None, event));
             for place in WHERE {
-                for way in WAYS {
-                    courses.push(course(&setup, Some((place, way)), event));
+                for way in FAULTS {
+                    scenarios.push(scenario(&setup, Some((place, way)), event));
                 }
             }
         }
     }
-    courses
+    scenarios
 }
 
 fn setups() -> Vec<Setup> {
@@ -63,7 +63,11 @@ fn setups() -> Vec<Setup> {
     setups
 }
 
-fn course(setup: &Setup, fault: Option<(&str, &'static str)>, event: &'static str) -> Course {
+fn scenario(
+    setup: &Setup,
+    fault: Option<(&str, &'static str)>,
+    event: &'static str,
+) -> FaultScenario {
     let mut setup = setup.clone();
     let mut steps = Vec::new();
     if let Some((place, way)) = fault {
@@ -92,7 +96,7 @@ fn course(setup: &Setup, fault: Option<(&str, &'static str)>, event: &'static st
         "silence" => steps.push((at, Step::Silence(0, "a", 20.0))),
         _ => {}
     }
-    // It ends a minute after its first flush, and fires again another minute later.
+    // The alert resolves a minute after its first flush, and fires again a minute later.
     let ends_at = FIRES_AT + setup.group_wait + Duration::from_secs(60);
     steps.push((ends_at, Step::End(0)));
     steps.push((ends_at + Duration::from_secs(60), Step::Fire(0)));
@@ -109,5 +113,5 @@ fn course(setup: &Setup, fault: Option<(&str, &'static str)>, event: &'static st
     let to = (0..setup.members as usize).collect();
     let alerts = vec![Alert { name: "Down", instance: "a", to, repeats: true }];
     let watch = Duration::from_secs(40);
-    Course { name, seed: 1, setup, file: File::Plain, alerts, steps, watch }
+    FaultScenario { name, seed: 1, setup, file: File::Plain, alerts, steps, watch }
 }

@@ -1,14 +1,14 @@
-//! Plays a course: everything happens when it should, then all faults end, and it is watched until
-//! every last word is right, or had time enough.
+//! Runs a fault scenario: executes its steps, heals all faults, and continues until no notification
+//! is owed or the latency bound has passed.
 
 use std::time::Duration;
 
 use campana_core::time::Instant;
 
 use super::{
-    course::{Alert, Course, NOBODY, Step},
+    checker::{self, Problem},
     facts::{Fact, Facts, NEVER, Word},
-    judge::{self, Problem},
+    scenario::{Alert, FaultScenario, NOBODY, Step},
 };
 use crate::{
     fleet::Fleet,
@@ -18,42 +18,42 @@ use crate::{
     sender::Sender,
 };
 
-/// How old the world is when a course begins: the clock shows a full minute, and clusters have
-/// settled unless a start delay holds them back.
+/// The simulated time before a scenario begins. The clock then shows a full minute, and clusters
+/// have settled unless a start delay holds them back.
 const BEGINNING: Duration = Duration::from_secs(20);
-/// How often it is looked whether all is well at the end.
-const LOOK: Duration = Duration::from_secs(5);
+/// How often the final phase checks for owed notifications.
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// What came of a course.
+/// The result of a scenario.
 #[derive(Clone, Debug)]
 pub struct Played {
-    /// What is wrong, in one line each.
+    /// The violations, one line each.
     pub problems: Vec<String>,
-    /// What happened when, in words.
+    /// The events as readable lines, in order.
     pub timeline: Vec<String>,
-    /// The fingerprint of everything that happened.
+    /// The digest of the trace.
     pub digest: u64,
-    /// How many notifications were taken.
-    pub told: usize,
+    /// The number of accepted notifications.
+    pub delivered: usize,
 }
 
-/// A course under way.
+/// A scenario in progress.
 struct Player {
     fleet: Fleet,
     facts: Facts,
     /// One for each alert.
     senders: Vec<Sender>,
-    /// Starts that wait for the end of the last run.
+    /// The members that start as soon as their previous process has exited.
     starting: Vec<usize>,
 }
 
-/// Plays a course. The timeline has every log line, too, where `traces` says so.
+/// Runs a scenario. With `traces`, the timeline also has every log line.
 ///
 /// # Errors
-/// That the cluster cannot start, or refuses something.
-pub fn play(course: &Course, traces: bool) -> Result<Played, String> {
-    let mut player = Player::new(course, traces)?;
-    let steps = course.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
+/// The cluster does not start, or rejects a request.
+pub fn play(scenario: &FaultScenario, traces: bool) -> Result<Played, String> {
+    let mut player = Player::new(scenario, traces)?;
+    let steps = scenario.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
     for (at, step) in steps.collect::<Vec<_>>() {
         player.run_until(at)?;
         player.take(step)?;
@@ -64,13 +64,13 @@ pub fn play(course: &Course, traces: bool) -> Result<Played, String> {
 }
 
 impl Player {
-    fn new(course: &Course, traces: bool) -> Result<Self, String> {
-        let setup = &course.setup;
-        let text = setup.write(course.file);
-        let mut fleet = Fleet::unsettled(course.seed, setup.members, |_| {
+    fn new(scenario: &FaultScenario, traces: bool) -> Result<Self, String> {
+        let setup = &scenario.setup;
+        let text = setup.write(scenario.file);
+        let mut fleet = Fleet::unsettled(scenario.seed, setup.members, |_| {
             let mut spec = HostSpec::new(text.as_str());
             spec.flags = setup.flags();
-            spec.helping = [None, Some(1), Some(3)][course.seed as usize % 3];
+            spec.batch_size = [None, Some(1), Some(3)][scenario.seed as usize % 3];
             if traces {
                 spec.flags.push("--log.level=debug".into());
             }
@@ -81,7 +81,7 @@ impl Player {
         }
         fleet.world.receivers_mut().behave(NOBODY, Behaviour::Refuses);
         fleet.world.run_for(BEGINNING.saturating_sub(fleet.world.age()));
-        let facts = Facts::new(course.clone(), fleet.world.now());
+        let facts = Facts::new(scenario.clone(), fleet.world.now());
         let sender = |alert: &Alert| {
             if alert.repeats {
                 Sender::new(&fleet, &alert.to)
@@ -89,11 +89,11 @@ impl Player {
                 Sender::once(&fleet, &alert.to)
             }
         };
-        let senders = course.alerts.iter().map(sender).collect();
+        let senders = scenario.alerts.iter().map(sender).collect();
         Ok(Self { fleet, facts, senders, starting: Vec::new() })
     }
 
-    /// Runs the world with everything that the senders post.
+    /// Runs the simulation, including the senders' periodic posts.
     fn run_until(&mut self, until: Instant) -> Result<(), String> {
         loop {
             let rounds = self.senders.iter().map(Sender::next_round).enumerate();
@@ -105,7 +105,7 @@ impl Player {
             } else if at <= until {
                 self.fleet.world.run_until(at);
                 let took = self.senders[alert].round(&mut self.fleet)?;
-                self.note_words(alert, &took);
+                self.record_posts(alert, &took);
             } else {
                 self.fleet.world.run_until(until);
                 return Ok(());
@@ -119,7 +119,7 @@ impl Player {
         match step {
             Step::Fire(alert) | Step::End(alert) => {
                 let fires = matches!(step, Step::Fire(_));
-                let Alert { name, instance, .. } = self.facts.course.alerts[*alert];
+                let Alert { name, instance, .. } = self.facts.scenario.alerts[*alert];
                 self.facts.note(now, Fact::Fires(*alert, fires));
                 let sender = &mut self.senders[*alert];
                 let took = if fires {
@@ -127,7 +127,7 @@ impl Player {
                 } else {
                     sender.end(&mut self.fleet, name, instance)?
                 };
-                self.note_words(*alert, &took);
+                self.record_posts(*alert, &took);
             }
             Step::Kill(host) => {
                 self.fleet.world.kill(hosts[*host]);
@@ -143,7 +143,7 @@ impl Player {
                 self.start_waiting()?;
             }
             Step::Load(file) => {
-                let text = self.facts.course.setup.write(*file);
+                let text = self.facts.scenario.setup.write(*file);
                 self.fleet.reload(&text)?;
                 self.facts.note(now, Fact::Load(*file));
             }
@@ -152,7 +152,7 @@ impl Player {
                     return Ok(());
                 }
                 let until = now + Duration::from_secs_f64(*seconds);
-                // It counts by its own clock.
+                // The member evaluates the silence by its own clock.
                 let ahead = self.fleet.world.clock_mut(hosts[*host]).offset_ns as f64 / 1e9;
                 self.fleet.silence_label(*host, ("instance", instance), *seconds + ahead)?;
                 self.facts.note(self.fleet.world.now(), Fact::Silence(*host, instance, until));
@@ -183,7 +183,7 @@ impl Player {
         Ok(())
     }
 
-    /// Starts the members that are to start and have ended.
+    /// Starts the waiting members whose previous process has exited.
     fn start_waiting(&mut self) -> Result<(), String> {
         for host in std::mem::take(&mut self.starting) {
             let id = self.fleet.host(host);
@@ -197,8 +197,8 @@ impl Player {
         Ok(())
     }
 
-    /// Notes who has heard what the sender of an alert says of it.
-    fn note_words(&mut self, alert: usize, took: &[HostId]) {
+    /// Records which members accepted a post of an alert.
+    fn record_posts(&mut self, alert: usize, took: &[HostId]) {
         let at = self.fleet.world.now();
         let (fires, since) = self.facts.truth(alert, at);
         let until = if fires { at + self.senders[alert].ahead() } else { since };
@@ -209,7 +209,7 @@ impl Player {
         }
     }
 
-    /// Ends every fault. The configuration stays.
+    /// Heals partitions and starts all members. The configuration stays.
     fn heal(&mut self) -> Result<(), String> {
         self.take(&Step::Heal)?;
         let now = self.fleet.world.now();
@@ -221,32 +221,33 @@ impl Player {
         Ok(())
     }
 
-    /// Runs until every last word is right and some time has passed, or the law's time is over.
+    /// Runs until no notification is owed or the latency bound has passed, and then for the
+    /// scenario's `watch` time.
     fn watch(&mut self) -> Result<(), String> {
-        let last = self.fleet.world.now() + judge::patience(&self.facts);
+        let last = self.fleet.world.now() + checker::max_wait(&self.facts);
         while self.fleet.world.now() < last {
-            self.run_until(self.fleet.world.now() + LOOK)?;
-            if !judge::owes(&self.facts, &self.fleet) {
+            self.run_until(self.fleet.world.now() + POLL_INTERVAL)?;
+            if !checker::has_owed(&self.facts, &self.fleet) {
                 break;
             }
         }
-        self.run_until(self.fleet.world.now() + self.facts.course.watch)
+        self.run_until(self.fleet.world.now() + self.facts.scenario.watch)
     }
 
     fn result(self) -> Played {
         let began = self.facts.began;
         let seconds = |at: Instant| at.as_nanos() as f64 / 1e9 - began.as_nanos() as f64 / 1e9;
-        let problems = judge::judge(&self.facts, &self.fleet);
+        let problems = checker::check(&self.facts, &self.fleet);
         let mut timeline: Vec<(Instant, String)> = Vec::new();
         for (at, fact) in &self.facts.list {
             timeline.push((*at, format!("{fact:?}")));
         }
         let receivers = self.fleet.world.receivers();
-        let mut told = 0;
+        let mut delivered = 0;
         for name in receivers.names() {
             for received in receivers.received(name) {
                 let notice = Notice::read(received);
-                told += usize::from(notice.accepted);
+                delivered += usize::from(notice.accepted);
                 let taken = if notice.accepted { "tells" } else { "says in vain to" };
                 timeline.push((
                     notice.at,
@@ -274,7 +275,7 @@ impl Player {
                 .map(|(at, it)| format!("{:10.3} {it}", seconds(*at)))
                 .collect(),
             digest: self.fleet.world.trace().digest(),
-            told,
+            delivered,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Plays a scenario on a target, whatever that is, and judges the outcome.
+//! Runs a scenario on a target and checks the outcome.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -14,60 +14,60 @@ use super::{
     subset,
 };
 
-/// Something that can play: a real program or a simulated one.
+/// A server that a scenario runs against: a real process or a simulated one.
 pub trait Target {
-    /// Lets time pass until so many seconds after the start.
+    /// Advances time until `to` seconds after the start.
     fn advance(&mut self, to: f64);
     /// Returns the time on the timeline.
     fn now(&self) -> f64;
     /// Returns the wall clock.
     fn wall(&self) -> Timestamp;
-    /// Makes a request and returns status and body.
+    /// Sends a request and returns the status and body.
     ///
     /// # Errors
-    /// Why there is no answer.
+    /// No response was received.
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Result<(u16, Vec<u8>), String>;
-    /// Changes a sink.
+    /// Changes how a sink responds.
     fn behave(&mut self, sink: &str, behaviour: Behaviour);
-    /// Replaces the configuration file; placeholders are still in it.
+    /// Replaces the configuration file. `text` still contains the sink placeholders.
     fn write_config(&mut self, text: &str);
-    /// Ends the program, orderly or not, and starts it again.
+    /// Stops the server, gracefully if `clean`, and starts it again.
     ///
     /// # Errors
-    /// What went wrong.
+    /// The server did not stop or did not start.
     fn restart(&mut self, clean: bool) -> Result<(), String>;
-    /// Loses a member of the cluster, or has it back.
+    /// Takes a cluster member down, or brings it back.
     ///
     /// # Errors
-    /// Why that is not possible.
+    /// The target has no such member, or it is already in that state.
     fn member(&mut self, number: u32, is_there: bool) -> Result<(), String> {
         let does = if is_there { "return" } else { "be lost" };
         Err(format!("member {number} cannot {does}: only the simulator has members"))
     }
-    /// Lets time pass until only repeats can follow.
+    /// Advances time until only repeats can follow.
     ///
     /// # Errors
-    /// Why that is not possible.
+    /// The target does not support this, or that time is too far ahead.
     fn run_on(&mut self) -> Result<(), String> {
         Err("only the simulator can continue until nothing new is sent".to_owned())
     }
-    /// Returns what the sinks got, and the errors that the program logged.
+    /// Returns the notifications that the sinks received and the errors that the server logged.
     fn outcome(&mut self) -> Outcome;
 }
 
-/// What a play left behind.
+/// The observations of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
-    /// What the sinks got, in order.
+    /// The notifications that the sinks received, in order.
     pub notices: Vec<Notice>,
     /// Log lines of level error.
     pub errors: Vec<String>,
 }
 
-/// Plays a scenario and tells what was wrong.
+/// Runs a scenario and checks its expectations.
 ///
 /// # Errors
-/// The timeline, with marks.
+/// The timeline, with each failure marked.
 pub fn play(
     scenario: &Scenario,
     target: &mut impl Target,
@@ -113,7 +113,7 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
         Step::Behave(sink, behaviour) => target.behave(sink, behaviour.clone()),
         Step::ExpireSilence(name) => {
             let id = silences.get(name).ok_or("no silence has this name")?;
-            ask(target, "DELETE", &format!("/api/v2/silence/{id}"), "", 200)?;
+            request_text(target, "DELETE", &format!("/api/v2/silence/{id}"), "", 200)?;
         }
         Step::Lose(member) => target.member(*member, false)?,
         Step::Return(member) => target.member(*member, true)?,
@@ -121,7 +121,7 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
             check_routes(target, labels, receivers.as_deref(), *is_inhibited)?;
         }
         Step::Metric { sample, value } => {
-            let text = ask(target, "GET", "/metrics", "", 200)?;
+            let text = request_text(target, "GET", "/metrics", "", 200)?;
             let prefix = format!("{sample} ");
             let found = text.lines().find_map(|line| line.strip_prefix(&prefix));
             let found = found.ok_or("there is no such sample")?;
@@ -132,14 +132,14 @@ fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<
         Step::Post(alerts) => {
             let wall = target.wall();
             let body: Value = alerts.iter().map(|alert| alert.json(wall)).collect();
-            ask(target, "POST", "/api/v2/alerts", &body.to_string(), 200)?;
+            request_text(target, "POST", "/api/v2/alerts", &body.to_string(), 200)?;
         }
         Step::Reload { text, succeeds } => {
             target.write_config(text);
-            ask(target, "POST", "/-/reload", "", if *succeeds { 200 } else { 500 })?;
+            request_text(target, "POST", "/-/reload", "", if *succeeds { 200 } else { 500 })?;
         }
         Step::Request { method, path, body, status, json } => {
-            let text = ask(target, method, &filled(path, silences), body, *status)?;
+            let text = request_text(target, method, &filled(path, silences), body, *status)?;
             if !json.is_null() {
                 let wanted: Value = serde_json::from_str(&filled(&json.to_string(), silences))
                     .expect("ids need no escapes");
@@ -162,21 +162,21 @@ fn put_silence(
 ) -> Result<(), String> {
     let id = silences.get(&silence.name).map(String::as_str);
     let body = silence.json(target.wall(), id).to_string();
-    let text = ask(target, "POST", "/api/v2/silences", &body, 200)?;
-    let answer: Value = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
-    let id = answer["silenceID"].as_str().ok_or("no silenceID in the answer")?;
+    let text = request_text(target, "POST", "/api/v2/silences", &body, 200)?;
+    let response: Value = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
+    let id = response["silenceID"].as_str().ok_or("no silenceID in the answer")?;
     silences.insert(silence.name.clone(), id.to_owned());
     Ok(())
 }
 
-/// Looks where an alert goes, and whether it is inhibited.
+/// Checks an alert's receivers and whether it is inhibited.
 fn check_routes(
     target: &mut impl Target,
     labels: &[(String, String)],
     receivers: Option<&[String]>,
     is_inhibited: bool,
 ) -> Result<(), String> {
-    let text = ask(target, "GET", "/api/v2/alerts", "", 200)?;
+    let text = request_text(target, "GET", "/api/v2/alerts", "", 200)?;
     let alerts: Vec<Value> = serde_json::from_str(&text).map_err(|e| format!("{e}: {text}"))?;
     let wanted: BTreeMap<&str, &str> = labels.iter().map(|(n, v)| (&**n, &**v)).collect();
     let found = alerts.iter().find(|alert| alert["labels"] == serde_json::json!(wanted));
@@ -210,15 +210,15 @@ fn check_routes(
     }
 }
 
-fn ask(
+fn request_text(
     target: &mut impl Target,
     method: &str,
     path: &str,
     body: &str,
     status: u16,
 ) -> Result<String, String> {
-    let (found, answer) = target.request(method, path, body.as_bytes())?;
-    let text = String::from_utf8_lossy(&answer).into_owned();
+    let (found, response) = target.request(method, path, body.as_bytes())?;
+    let text = String::from_utf8_lossy(&response).into_owned();
     if found == status { Ok(text) } else { Err(format!("status {found}, not {status}: {text}")) }
 }
 
@@ -263,7 +263,7 @@ fn describe(step: &Step) -> String {
     }
 }
 
-/// Returns the time so many seconds later, or earlier when negative.
+/// Shifts a time by a number of seconds, which may be negative.
 pub fn shifted(at: Timestamp, seconds: f64) -> Timestamp {
     Timestamp::from_nanos(at.as_nanos().saturating_add((seconds * 1e9) as i64))
 }
@@ -274,7 +274,7 @@ pub fn span_text(seconds: f64) -> String {
     format!("{sign}{}", format_prometheus(Duration::from_secs_f64(seconds.abs().min(1e12))))
 }
 
-/// Returns a time as API bodies have it.
+/// Formats a time as RFC 3339, for API bodies.
 pub fn clock_text(at: Timestamp) -> String {
     let mut text = String::new();
     write_nanos(&mut text, Stamp::utc(at));

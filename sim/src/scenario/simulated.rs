@@ -1,4 +1,4 @@
-//! Plays scenarios in the simulator, on virtual time, to the nanosecond.
+//! Runs scenarios in the simulator, on virtual time with nanosecond precision.
 
 use std::{fmt::Write as _, time::Duration};
 
@@ -23,21 +23,21 @@ use super::{
 };
 use crate::{Clock, HostId, HostSpec, Received, World};
 
-/// How long a program is down between its end and its new start.
-const DOWN: Duration = Duration::from_millis(200);
-/// How long a cluster has to come together before the play begins.
-const MEETING: Duration = Duration::from_secs(60);
-/// Missing notifications whose reason is looked for.
+/// The downtime of a restart.
+const DOWNTIME: Duration = Duration::from_millis(200);
+/// The time that a cluster gets to settle before the scenario begins.
+const SETTLE_TIME: Duration = Duration::from_secs(60);
+/// The maximum number of missing notifications that are diagnosed.
 const REASONS_MAX: usize = 5;
 /// How often a test waits for pending notifications. One can lead to the next.
 const WAITS_MAX: usize = 8;
 /// How often coverage is observed. Time intervals change at whole minutes.
 const OBSERVATION: Duration = Duration::from_secs(60);
 
-/// Plays a scenario twice: the outcome must be right, and the runs must be the same.
+/// Runs a scenario twice. It must pass, and both runs must be identical.
 ///
 /// # Errors
-/// The timeline of what went wrong, with the log, or where the runs differ.
+/// The marked timeline with the log, or the first difference between the runs.
 pub fn run(scenario: &Scenario) -> Result<(), String> {
     let first = once(scenario)?;
     let second = once(scenario)?;
@@ -58,10 +58,10 @@ fn once(scenario: &Scenario) -> Result<World, String> {
     }
 }
 
-/// Plays a scenario, and says of what is missing why it did not come.
+/// Runs a scenario, and diagnoses why expected notifications are missing.
 ///
 /// # Errors
-/// The marked timeline; a single line if the play cannot begin.
+/// The marked timeline; a single line if the scenario cannot start.
 pub fn test(scenario: &Scenario) -> Result<(), String> {
     test_covering(scenario, None)
 }
@@ -79,7 +79,7 @@ pub fn test_covering(
     let played = play(scenario, &mut target, false, Tolerance::NONE);
     if let Some(coverage) = coverage {
         *coverage = target.coverage.take().unwrap_or_default();
-        target.heard().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
+        target.accepted().iter().for_each(|notice| coverage.notified(scenario, &notice.sink));
     }
     target.check_templates(scenario)?;
     let Err(mut timeline) = played else { return target.check_integrations() };
@@ -95,20 +95,20 @@ pub fn test_covering(
     Err(show(&timeline))
 }
 
-/// Returns what receivers were told, in the order of time.
+/// Runs a scenario and returns its notifications, in order of time.
 ///
 /// # Errors
-/// Why the play cannot begin.
+/// The scenario cannot start, or a template file is missing.
 pub fn told(scenario: &Scenario) -> Result<Vec<Notice>, String> {
     let mut target = Simulated::begin(scenario)?;
-    // What fails while playing shows in what is told.
+    // Failed expectations do not matter here: the caller inspects the notifications.
     drop(play(scenario, &mut target, false, Tolerance::NONE));
     target.check_templates(scenario)?;
     Ok(target.outcome().notices)
 }
 
-/// Plays once more to the moment at which something should have come, and looks what the program
-/// knows about the alert then.
+/// Replays the scenario until a missing notification was due, and queries the server about the
+/// alert at that time.
 fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     let named = expected.told.named().next()?;
     let mut before = scenario.clone();
@@ -118,7 +118,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     before.runs_on = false;
     before.until = Some(until);
     let mut target = Simulated::begin(&before).ok()?;
-    // Its steps have been judged already.
+    // These steps have already been checked.
     drop(play(&before, &mut target, false, Tolerance::NONE));
     let alerts = target.json("/api/v2/alerts")?;
     let alerts = alerts.as_array()?;
@@ -164,7 +164,7 @@ fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
     })
 }
 
-/// Lets every receiver be told by webhooks only, to a server of its own.
+/// Replaces every integration with a webhook, using one simulated server per receiver.
 fn to_servers(config: Config) -> Config {
     let mut config = doing(config, |receiver, integration| {
         let send_resolved = integration.send_resolved;
@@ -172,15 +172,16 @@ fn to_servers(config: Config) -> Config {
         let url = TemplateUrl(Secret::new(format!("http://{}/{path}", server(receiver))));
         Kind::Webhook(Box::new(WebhookConfig { send_resolved, url, ..WebhookConfig::default() }))
     });
-    // Files that the configuration names are elsewhere.
+    // The template files of the configuration are not on the simulated disk.
     config.templates.get_or_insert_with(template::Set::with_defaults);
     config
 }
 
-/// Names the server of a receiver: names of receivers may hold anything, those of hosts may not.
+/// Returns the host name of a receiver's server. It is hex-encoded, because receiver names may
+/// contain any character.
 fn server(receiver: &str) -> String {
     receiver.bytes().fold("receiver-".to_owned(), |mut name, byte| {
-        write!(name, "{byte:02x}").expect("strings take everything");
+        write!(name, "{byte:02x}").expect("writing to a string cannot fail");
         name
     })
 }
@@ -196,7 +197,7 @@ struct Simulated {
     hosts: Vec<HostId>,
     sinks: Vec<String>,
     hears_receivers: bool,
-    /// The age of the world when the play began.
+    /// The simulated time at which the scenario began.
     begun: Duration,
     coverage: Option<Coverage>,
     checks_notifications: bool,
@@ -205,7 +206,7 @@ struct Simulated {
 impl Simulated {
     fn begin(scenario: &Scenario) -> Result<Self, String> {
         let mut world = World::new(1);
-        let begun = if scenario.members > 1 { MEETING } else { Duration::ZERO };
+        let begun = if scenario.members > 1 { SETTLE_TIME } else { Duration::ZERO };
         let mut hosts = Vec::new();
         let config = Scenario::render(&scenario.config, url);
         for member in 0..scenario.members {
@@ -261,7 +262,7 @@ impl Simulated {
     /// Fails if a receiver counts as notified although one of its integrations could not render or
     /// address that group's notification.
     fn check_integrations(&mut self) -> Result<(), String> {
-        let heard = self.heard();
+        let accepted = self.accepted();
         for (_, event) in self.hosts.iter().flat_map(|host| self.world.log(*host)) {
             let Event::NotifyFailed { group_key, err, .. } = event else { continue };
             let is_own = |it: &&str| it.contains("unrecoverable") && !it.contains("status code");
@@ -270,7 +271,7 @@ impl Simulated {
                     it.body["groupKey"] == **group_key
                         && error.starts_with(&format!("{}/", it.sink))
                 };
-                if heard.iter().any(is_notified) {
+                if accepted.iter().any(is_notified) {
                     return Err(format!("{error}  <-- ONE INTEGRATION WAS NOT NOTIFIED"));
                 }
             }
@@ -294,9 +295,9 @@ impl Simulated {
         text
     }
 
-    /// Returns what the receivers of the configuration took. What several integrations of one are
-    /// told of a group counts once, when the first of them took it.
-    fn heard(&self) -> Vec<Notice> {
+    /// Returns the notifications that the configuration's receivers accepted. A notification that
+    /// several integrations of one receiver accepted counts once, at the earliest time.
+    fn accepted(&self) -> Vec<Notice> {
         let mut received: Vec<(&str, &Received)> = Vec::new();
         for name in self.world.receivers().names() {
             let taken = self.world.receivers().received(name).iter();
@@ -304,11 +305,11 @@ impl Simulated {
             received.extend(taken.map(|it| (&*it.path, it)));
         }
         received.sort_by_key(|(_, it)| it.at);
-        let mut heard: Vec<(Notice, Vec<&str>)> = Vec::new();
+        let mut accepted: Vec<(Notice, Vec<&str>)> = Vec::new();
         for (integration, received) in received {
             let notice = self.notice(received, "");
             let sink = notice.body["receiver"].as_str().unwrap_or_default().to_owned();
-            let same = heard.iter_mut().rev().find(|(known, by)| {
+            let same = accepted.iter_mut().rev().find(|(known, by)| {
                 known.sink == sink
                     && known.body["groupKey"] == notice.body["groupKey"]
                     && !by.contains(&integration)
@@ -317,15 +318,15 @@ impl Simulated {
             match same {
                 Some((known, by)) => {
                     by.push(integration);
-                    // One that does not tell of what has ended tells of fewer.
+                    // An integration without `send_resolved` gets fewer alerts.
                     if count(&known.body) < count(&notice.body) {
                         known.body = notice.body;
                     }
                 }
-                None => heard.push((Notice { sink, ..notice }, vec![integration])),
+                None => accepted.push((Notice { sink, ..notice }, vec![integration])),
             }
         }
-        heard.into_iter().map(|(notice, _)| notice).collect()
+        accepted.into_iter().map(|(notice, _)| notice).collect()
     }
 
     fn notices(&self, sink: &str) -> Vec<Notice> {
@@ -347,16 +348,16 @@ fn count(body: &Value) -> usize {
     body["alerts"].as_array().map_or(0, Vec::len)
 }
 
-/// Tells whether two bodies tell of the same alerts, but for those that have ended if one of them
-/// tells of none.
+/// Returns whether two bodies have the same alerts. Resolved alerts are ignored if one body has
+/// none.
 fn is_same(a: &Value, b: &Value) -> bool {
-    let prints = |body: &Value, status: &str| -> Vec<String> {
+    let fingerprints = |body: &Value, status: &str| -> Vec<String> {
         let alerts = body["alerts"].as_array().into_iter().flatten();
         let alerts = alerts.filter(|alert| alert["status"] == status);
         alerts.map(|alert| alert["fingerprint"].to_string()).collect()
     };
-    let (ended_a, ended_b) = (prints(a, "resolved"), prints(b, "resolved"));
-    prints(a, "firing") == prints(b, "firing")
+    let (ended_a, ended_b) = (fingerprints(a, "resolved"), fingerprints(b, "resolved"));
+    fingerprints(a, "firing") == fingerprints(b, "firing")
         && (ended_a == ended_b || ended_a.is_empty() || ended_b.is_empty())
 }
 
@@ -427,7 +428,7 @@ impl Target for Simulated {
         } else {
             self.world.kill(host);
         }
-        self.world.run_for(DOWN);
+        self.world.run_for(DOWNTIME);
         self.world.start(host)
     }
 
@@ -457,10 +458,10 @@ impl Target for Simulated {
                 waits.extend(run_on::next_wait(&view)?);
             }
             let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
-            let delivered = self.heard().len();
+            let delivered = self.accepted().len();
             self.advance(self.now() + longest.as_secs_f64());
             // Whatever is still pending is for receivers that stay down.
-            if waits.iter().all(|wait| wait.is_unmuted) && self.heard().len() == delivered {
+            if waits.iter().all(|wait| wait.is_unmuted) && self.accepted().len() == delivered {
                 break;
             }
         }
@@ -469,7 +470,7 @@ impl Target for Simulated {
 
     fn outcome(&mut self) -> Outcome {
         let mut notices = if self.hears_receivers {
-            self.heard()
+            self.accepted()
         } else {
             self.sinks.iter().flat_map(|sink| self.notices(sink)).collect()
         };

@@ -1,11 +1,11 @@
-//! Comparing JSON with what a test cares about.
+//! Partial matching of JSON values.
 
 use serde_json::Value;
 
-/// Returns where `actual` lacks something of `wanted`, or `None`.
+/// Describes the first part of `wanted` that `actual` lacks; `None` if it matches.
 ///
-/// Objects may have more keys than wanted; arrays must have as many elements, in order; the string
-/// `"*"` stands for anything that is there; `null` for anything or nothing.
+/// Objects may have additional keys. Arrays must have the same elements, in order. The string `"*"`
+/// matches any non-null value, and `null` matches any value or a missing one.
 pub fn difference(wanted: &Value, actual: &Value) -> Option<String> {
     compare("$", wanted, actual)
 }
@@ -46,9 +46,9 @@ mod tests {
         let actual = json!({"a": 1, "b": [{"c": "x", "d": null}]});
         assert_eq!(difference(&json!({"b": [{"c": "*"}]}), &actual), None);
         assert_eq!(difference(&Value::Null, &actual), None);
-        let told = |wanted: Value| difference(&wanted, &actual).expect("they differ");
-        assert_eq!(told(json!({"e": 1})), "$.e is missing");
-        assert!(told(json!({"b": []})).starts_with("$.b has 1 elements instead of 0"));
-        assert_eq!(told(json!({"b": [{"c": "y"}]})), "$.b[0].c is \"x\" instead of \"y\"");
+        let describe = |wanted: Value| difference(&wanted, &actual).expect("they differ");
+        assert_eq!(describe(json!({"e": 1})), "$.e is missing");
+        assert!(describe(json!({"b": []})).starts_with("$.b has 1 elements instead of 0"));
+        assert_eq!(describe(json!({"b": [{"c": "y"}]})), "$.b[0].c is \"x\" instead of \"y\"");
     }
 }

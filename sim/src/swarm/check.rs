@@ -1,8 +1,8 @@
-//! The checkers: what was told against what was true.
+//! The checkers, which test the notifications against the ground truth.
 
-mod ends;
 mod muted;
 mod repeats;
+mod resolutions;
 mod story;
 
 use std::{collections::BTreeMap, time::Duration};
@@ -17,7 +17,7 @@ use super::{
     causes::Cause,
     run::Runner,
     settings::Integration,
-    truth::{Alert, Span, Trouble},
+    truth::{Alert, Disruption, Span},
 };
 use crate::{
     compare::{Comparison, Report},
@@ -26,49 +26,49 @@ use crate::{
     timing,
 };
 
-/// What the checkers found.
+/// The results of the checkers.
 #[derive(Clone, Debug, Default)]
 pub struct Findings {
-    /// Notifications that the receivers took.
-    pub told: usize,
+    /// The number of notifications that the receivers accepted.
+    pub delivered: usize,
     /// The counts of the comparison with the reference model.
     pub comparison: Report,
-    /// Notifications that said nothing new, by cause.
+    /// Duplicate notifications, by cause.
     pub duplicates: BTreeMap<Cause, usize>,
-    /// Alerts told as firing after they were told as over, by cause.
+    /// Alerts notified as firing after their resolution without a new episode, by cause.
     pub flaps: BTreeMap<Cause, usize>,
-    /// Alerts told as over that fired, though the teller had to know.
-    pub false_ends: usize,
-    /// Alerts told as over that fired, where the teller could not know.
-    pub unheard: usize,
-    /// Everything that must not be, in words.
+    /// Firing alerts that were notified as resolved, although the sender must have known better.
+    pub false_resolutions: usize,
+    /// Firing alerts that were notified as resolved by a sender that could not know better.
+    pub uninformed_resolutions: usize,
+    /// A description of each violation.
     pub problems: Vec<String>,
 }
 
-/// What one integration was told.
-pub(super) struct Told<'a> {
+/// The notifications that one integration received.
+pub(super) struct Deliveries<'a> {
     pub(super) integration: &'a Integration,
-    /// Its place among the integrations.
+    /// The index of the integration.
     pub(super) index: usize,
-    /// What it took.
+    /// The accepted notifications.
     pub(super) notices: Vec<Notice>,
-    /// What reached it and was not answered, or not well: nobody knows whether it was heard.
-    pub(super) unsure: Vec<Notice>,
-    /// What was said of each alert, by its name, in order.
-    words: BTreeMap<String, Vec<Said>>,
+    /// The requests that got an error or no response, so that their delivery is unconfirmed.
+    pub(super) unconfirmed: Vec<Notice>,
+    /// The notified statuses of each alert, by its label, in order.
+    statuses: BTreeMap<String, Vec<SentStatus>>,
 }
 
-/// What a notification said of one alert.
+/// The status of one alert in a notification.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Said {
+pub(super) struct SentStatus {
     pub(super) at: Instant,
     pub(super) from: HostId,
     pub(super) fires: bool,
 }
 
-impl Told<'_> {
-    pub(super) fn words(&self, label: &str) -> &[Said] {
-        self.words.get(label).map_or(&[], Vec::as_slice)
+impl Deliveries<'_> {
+    pub(super) fn statuses(&self, label: &str) -> &[SentStatus] {
+        self.statuses.get(label).map_or(&[], Vec::as_slice)
     }
 }
 
@@ -81,23 +81,23 @@ pub(super) fn check(runner: &Runner) -> Findings {
     findings.problems.append(&mut findings.comparison.problems);
     for (index, integration) in runner.mix.settings.integrations.iter().enumerate() {
         let received = runner.fleet.world.receivers().received(&integration.server);
-        let (notices, unsure): (Vec<Notice>, Vec<Notice>) =
+        let (notices, unconfirmed): (Vec<Notice>, Vec<Notice>) =
             received.iter().map(Notice::read).partition(|notice| notice.accepted);
-        let mut words: BTreeMap<String, Vec<Said>> = BTreeMap::new();
+        let mut statuses: BTreeMap<String, Vec<SentStatus>> = BTreeMap::new();
         for notice in &notices {
             let at = notice.at;
             let from = notice.from;
             for (labels, fires) in [(&notice.firing, true), (&notice.resolved, false)] {
                 for label in labels {
-                    words.entry(label.clone()).or_default().push(Said { at, from, fires });
+                    statuses.entry(label.clone()).or_default().push(SentStatus { at, from, fires });
                 }
             }
         }
-        let told = Told { integration, index, notices, unsure, words };
-        findings.told += told.notices.len();
-        ends::check(runner, &told, &mut findings);
-        repeats::check(runner, &told, &mut findings);
-        muted::check(runner, &told, &mut findings);
+        let deliveries = Deliveries { integration, index, notices, unconfirmed, statuses };
+        findings.delivered += deliveries.notices.len();
+        resolutions::check(runner, &deliveries, &mut findings);
+        repeats::check(runner, &deliveries, &mut findings);
+        muted::check(runner, &deliveries, &mut findings);
     }
     check_log(runner, &mut findings);
     findings
@@ -108,8 +108,13 @@ fn seconds(runner: &Runner, at: Instant) -> f64 {
 }
 
 impl Runner {
-    /// Returns where a host stands among those that ran at some moment of a span, as they see it.
-    pub(super) fn stand(&self, host: usize, told: &Told<'_>, span: Span) -> timing::Stand {
+    /// Returns a host's placement among the members that may count as alive during a period.
+    pub(super) fn placement(
+        &self,
+        host: usize,
+        deliveries: &Deliveries<'_>,
+        span: Span,
+    ) -> timing::Placement {
         let notices = self.mix.settings.notices;
         let around = span.widened(notices, Duration::ZERO);
         let is_there =
@@ -117,55 +122,60 @@ impl Runner {
         let others = (0..self.members.len()).filter(|other| *other != host).filter(is_there);
         let others: Vec<usize> = others.collect();
         let before = others.iter().filter(|other| **other < host).count();
-        timing::Stand {
+        timing::Placement {
             position: (!others.is_empty()).then_some(before as u32),
             groups: self.mix.groups,
-            answer: told.integration.answer + self.mix.to_receiver * 2,
+            response_time: deliveries.integration.answer + self.mix.to_receiver * 2,
         }
     }
 
-    /// Returns how old what a notification says can be when it arrives: it waits for a place and is
-    /// on its way, and where the receiver had not taken it, it is said again until its flush ends.
-    pub(super) fn age_max(&self, told: &Told<'_>, host: usize, at: Instant) -> Duration {
+    /// Returns the maximum age of a notification's content on arrival. It waits for a slot and for
+    /// the network, and after a failure it is retried until its flush ends.
+    pub(super) fn age_max(
+        &self,
+        deliveries: &Deliveries<'_>,
+        host: usize,
+        at: Instant,
+    ) -> Duration {
         let now = Span { from: at, until: at };
-        let stand = self.stand(host, told, now);
-        let flush = self.mix.settings.timing.flush_max(&stand);
-        let is_repeated = told.index == 0
-            && self.truth.troubles.iter().any(|(when, trouble)| {
-                matches!(trouble, Trouble::Receiver)
+        let placement = self.placement(host, deliveries, now);
+        let flush = self.mix.settings.timing.flush_max(&placement);
+        let is_repeated = deliveries.index == 0
+            && self.truth.disruptions.iter().any(|(when, disruption)| {
+                matches!(disruption, Disruption::Receiver)
                     && when.widened(Duration::ZERO, flush).meets(now)
             });
         if is_repeated {
             flush + timing::SLACK
         } else {
-            timing::queue(&stand) + self.mix.to_receiver + Duration::from_secs(1)
+            timing::queue(&placement) + self.mix.to_receiver + Duration::from_secs(1)
         }
     }
 
-    /// Tells whether nobody knows at a time what was said before: every member that did is down, or
-    /// started from a disk that had not taken it while no other one ran that had heard of it.
-    pub(super) fn is_forgotten(&self, said: &Said, at: Instant) -> bool {
-        let changes = self.starts_and_ends(said.at, at);
-        let has_heard = |host: usize, peer: usize, since: Instant| {
+    /// Returns whether no member knows of a notification at `at`. Every member that knew is down,
+    /// or restarted from a disk without the entry while no informed peer was running.
+    pub(super) fn is_forgotten(&self, sent: &SentStatus, at: Instant) -> bool {
+        let changes = self.starts_and_ends(sent.at, at);
+        let has_learned = |host: usize, peer: usize, since: Instant| {
             let is_end = |(when, host, begins): &&(Instant, usize, bool)| {
                 *when > since && *host == peer && !begins
             };
             let speaks_until = changes.iter().find(is_end).map_or(at, |(when, _, _)| *when);
-            let told = Said { at: since, from: self.fleet.host(peer), ..*said };
-            self.can_know_from(host, &told) <= speaks_until
+            let relayed = SentStatus { at: since, from: self.fleet.host(peer), ..*sent };
+            self.can_know_from(host, &relayed) <= speaks_until
         };
         let mut knows: Vec<bool> = Vec::new();
         let mut is_saved = vec![false; self.members.len()];
         for (host, member) in self.members.iter().enumerate() {
-            let is_up = member.runs.iter().any(|run| run.span.has(said.at));
-            knows.push(is_up && has_heard(host, said.from.0 as usize, said.at));
+            let is_up = member.runs.iter().any(|run| run.span.has(sent.at));
+            knows.push(is_up && has_learned(host, sent.from.0 as usize, sent.at));
         }
-        let mut learned = vec![said.at; self.members.len()];
+        let mut learned = vec![sent.at; self.members.len()];
         for &(when, host, begins) in &changes {
             if begins {
                 let mut peers = knows.iter().enumerate().filter(|(_, knows)| **knows);
-                let is_told = peers.any(|(peer, _)| has_heard(host, peer, when));
-                knows[host] = is_saved[host] || is_told;
+                let is_informed = peers.any(|(peer, _)| has_learned(host, peer, when));
+                knows[host] = is_saved[host] || is_informed;
                 learned[host] = when;
             } else {
                 is_saved[host] |= knows[host] && !self.members[host].may_forget(learned[host]);
@@ -175,7 +185,7 @@ impl Runner {
         !knows.contains(&true)
     }
 
-    /// Returns when programs started and ended between two times, and which.
+    /// Returns the starts (`true`) and stops of all hosts between two times, in order.
     fn starts_and_ends(&self, from: Instant, until: Instant) -> Vec<(Instant, usize, bool)> {
         let runs = self.members.iter().enumerate();
         let runs = runs.flat_map(|(host, member)| member.runs.iter().map(move |run| (host, run)));
@@ -186,28 +196,29 @@ impl Runner {
         both
     }
 
-    /// Returns from when on a host can know what another one said: not before they hear each other,
-    /// and not while the one that said it is down.
-    pub(super) fn can_know_from(&self, host: usize, said: &Said) -> Instant {
-        let by = said.from.0 as usize;
+    /// Returns the time from which a host can know of a peer's notification: not during a partition
+    /// between them, and not while the sender is down.
+    pub(super) fn can_know_from(&self, host: usize, sent: &SentStatus) -> Instant {
+        let by = sent.from.0 as usize;
         if by == host {
-            return said.at;
+            return sent.at;
         }
         let one = self.fleet.host(host);
-        let other = said.from;
-        let is_between = |trouble: &Trouble| match trouble {
-            Trouble::Cut(inside) => inside.contains(&one) != inside.contains(&other),
-            Trouble::Down(id) => *id == other,
+        let other = sent.from;
+        let is_between = |disruption: &Disruption| match disruption {
+            Disruption::Cut(inside) => inside.contains(&one) != inside.contains(&other),
+            Disruption::Down(id) => *id == other,
             _ => false,
         };
         let passes = self.mix.settings.gossip_interval * 5 + Duration::from_secs(3);
-        let mut from = said.at;
-        // One trouble may begin before the other one ends.
+        let mut from = sent.at;
+        // Disruptions can overlap.
         loop {
             let now = Span { from, until: from + passes };
-            let troubles = self.truth.troubles.iter();
-            let troubles = troubles.filter(|(when, what)| is_between(what) && when.meets(now));
-            let ends = troubles.map(|(when, _)| when.until + self.mix.settings.notices);
+            let disruptions = self.truth.disruptions.iter();
+            let disruptions =
+                disruptions.filter(|(when, what)| is_between(what) && when.meets(now));
+            let ends = disruptions.map(|(when, _)| when.until + self.mix.settings.notices);
             match ends.max().filter(|ends| *ends > from) {
                 Some(ends) => from = ends,
                 None => return from,
@@ -215,7 +226,7 @@ impl Runner {
         }
     }
 
-    /// Returns the alert that inhibits another while it fires, by its place.
+    /// Returns the index of the alert that inhibits this one while it fires.
     pub(super) fn source(&self, alert: &Alert) -> Option<usize> {
         let is_target = self.mix.inhibits && alert.name == "Group1";
         let is_source =
@@ -223,36 +234,36 @@ impl Runner {
         self.truth.alerts.iter().position(is_source).filter(|_| is_target)
     }
 
-    /// Returns when silences may mute an alert, and when what inhibits it fires in truth or for a
-    /// host.
+    /// Returns the periods in which a silence may mute an alert, or its inhibiting alert fires at
+    /// any member.
     pub(super) fn mutings(&self, alert: &Alert) -> Vec<Span> {
         let skew = self.truth.skew;
         let silences = self.truth.silences.iter().filter(|silence| silence.name == alert.name);
         let silences = silences.map(|silence| silence.span.widened(Duration::ZERO, skew));
         let source = self.source(alert);
         let sources = self.members.iter().filter_map(|member| Some(member.firing(source?)));
-        // One clock may see it fire for as much longer as another one sees it shorter.
+        // One clock may be behind by as much as another is ahead.
         let sources = sources.flatten().map(|span| span.widened(Duration::ZERO, skew * 2));
         silences.chain(sources).collect()
     }
 }
 
-/// Nothing is logged as an error unless a fault explains it.
+/// Checks that no error is logged unless a fault explains it.
 fn check_log(runner: &Runner, findings: &mut Findings) {
     let is_faulty = |it: &Integration| it.fault.is_some();
     let has_faulty = runner.mix.settings.integrations.iter().any(is_faulty);
     for id in runner.fleet.world.host_ids() {
         let log = runner.fleet.world.log(id);
         for (_, event) in log.iter().filter(|(_, event)| event.level() == Level::Error) {
-            let is_explained = runner.truth.troubles.iter().any(|(_, trouble)| match event {
-                Event::NotifyFailed { .. } => match trouble {
-                    Trouble::Receiver => true,
-                    // Who stands alone and is stopped cuts off what it has not told yet.
-                    Trouble::Down(host) => *host == id,
+            let is_explained = runner.truth.disruptions.iter().any(|(_, disruption)| match event {
+                Event::NotifyFailed { .. } => match disruption {
+                    Disruption::Receiver => true,
+                    // A member without peers cancels its pending notifications when it is stopped.
+                    Disruption::Down(host) => *host == id,
                     _ => false,
                 },
                 Event::MaintenanceFailed { .. } | Event::AppendFailed { .. } => {
-                    matches!(trouble, Trouble::Disk)
+                    matches!(disruption, Disruption::Disk)
                 }
                 _ => false,
             });

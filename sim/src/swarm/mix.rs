@@ -1,25 +1,25 @@
-//! What a seed draws: the size of things, and which faults there are.
+//! The random parameters of a run: its size and its kinds of faults.
 
 use std::time::Duration;
 
 use super::settings::Settings;
-use crate::{chance::Chance, network::Link};
+use crate::{network::Link, rng::Chance};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     /// Packets are late, lost, repeated; streams break.
     Network,
-    /// Hosts are cut from each other, one way or both; or held up.
+    /// Traffic between hosts is dropped or held back, in one direction or both.
     Partitions,
-    /// Programs die or are stopped, or hosts lose power and what was not synced is lost or torn;
-    /// they start again from what is on the disk.
+    /// Processes are killed or stopped, or hosts lose power, which loses or tears unsynced writes.
+    /// They restart from their disks.
     Crashes,
     /// Wall clocks are wrong, drift and step; monotonic ones drift.
     Clocks,
     /// The receiver is slow, fails, refuses or hangs.
     Receivers,
-    /// Disks are slow, so that crashes come before saves, and take nothing for a while.
+    /// Disks are slow, so that crashes precede syncs, and fail writes for a while.
     Disks,
     /// The Prometheus servers restart.
     Prometheus,
@@ -65,7 +65,7 @@ impl Kinds {
     /// No kind.
     pub const NONE: Self = Self(0);
 
-    /// Tells whether a kind is in the set.
+    /// Returns whether a kind is in the set.
     pub const fn has(self, kind: Kind) -> bool {
         self.0 & (1 << kind as u8) != 0
     }
@@ -76,10 +76,10 @@ impl Kinds {
         Self(self.0 | (1 << kind as u8))
     }
 
-    /// Reads `all`, `none` or names separated by commas.
+    /// Parses `all`, `none` or comma-separated names.
     ///
     /// # Errors
-    /// The name that is unknown.
+    /// A name is unknown.
     pub fn read(text: &str) -> Result<Self, String> {
         match text {
             "all" => return Ok(Self::ALL),
@@ -101,12 +101,12 @@ impl std::fmt::Display for Kinds {
     }
 }
 
-/// What a seed has drawn.
+/// The random parameters of a run.
 #[derive(Clone, Debug)]
 pub struct Mix {
     /// Which faults this run has.
     pub kinds: Kinds,
-    /// What packets meet.
+    /// The properties of links between hosts.
     pub link: Link,
     /// How long a request takes to the receiver.
     pub to_receiver: Duration,
@@ -116,7 +116,7 @@ pub struct Mix {
     pub groups: u64,
     /// Instances of each.
     pub instances: u64,
-    /// How long a Prometheus waits before it sends the same again.
+    /// The resend interval of Prometheus.
     pub resend: Duration,
     /// The probability that a post does not arrive.
     pub post_loss: f64,
@@ -132,63 +132,63 @@ const fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
 }
 
-/// The most hosts that a seed draws with the usual settings, and with drawn ones.
+/// The maximum number of hosts with the default settings.
 const NODES_MAX: u64 = 5;
-/// See [`NODES_MAX`].
+/// The maximum number of hosts with random settings.
 const NODES_MAX_DRAWN: u64 = 6;
 
 impl Mix {
-    /// Draws a mix, with so many hosts if that is given. Every allowed kind of fault is there in
-    /// half of the runs.
-    pub fn draw(chance: &mut Chance, allowed: Kinds, nodes: Option<u32>) -> Self {
+    /// Generates a mix, with `nodes` hosts if that is given. Each allowed kind of fault is present
+    /// in half of the runs.
+    pub fn draw(rng: &mut Chance, allowed: Kinds, nodes: Option<u32>) -> Self {
         let mut kinds = Kinds::NONE;
         for kind in Kind::ALL {
-            let is_drawn = chance.happens(0.5);
+            let is_drawn = rng.happens(0.5);
             if is_drawn && allowed.has(kind) {
                 kinds = kinds.with(kind);
             }
         }
         let is_bad = kinds.has(Kind::Network);
         let link = Link {
-            delay: chance.between(Duration::from_micros(100), Duration::from_millis(40)),
+            delay: rng.between(Duration::from_micros(100), Duration::from_millis(40)),
             jitter: if is_bad {
-                chance.between(Duration::from_millis(1), Duration::from_millis(400))
+                rng.between(Duration::from_millis(1), Duration::from_millis(400))
             } else {
                 Duration::from_millis(1)
             },
-            loss: if is_bad { *chance.pick(&[0.0, 0.01, 0.05, 0.15]) } else { 0.0 },
-            repeat: if is_bad { *chance.pick(&[0.0, 0.01, 0.2]) } else { 0.0 },
-            breaks: if is_bad { *chance.pick(&[0.0, 0.01, 0.1]) } else { 0.0 },
+            loss: if is_bad { *rng.pick(&[0.0, 0.01, 0.05, 0.15]) } else { 0.0 },
+            repeat: if is_bad { *rng.pick(&[0.0, 0.01, 0.2]) } else { 0.0 },
+            breaks: if is_bad { *rng.pick(&[0.0, 0.01, 0.1]) } else { 0.0 },
         };
         Self {
             kinds,
             link,
-            to_receiver: chance.between(Duration::from_millis(1), Duration::from_millis(200)),
+            to_receiver: rng.between(Duration::from_millis(1), Duration::from_millis(200)),
             settings: Settings::plain([
-                *chance.pick(&[seconds(5), seconds(10), seconds(30)]),
-                *chance.pick(&[seconds(30), seconds(60), seconds(120), seconds(300)]),
-                *chance.pick(&[seconds(600), seconds(3600), seconds(4 * 3600)]),
+                *rng.pick(&[seconds(5), seconds(10), seconds(30)]),
+                *rng.pick(&[seconds(30), seconds(60), seconds(120), seconds(300)]),
+                *rng.pick(&[seconds(600), seconds(3600), seconds(4 * 3600)]),
             ]),
-            groups: 1 + chance.below(6),
-            instances: 1 + chance.below(4),
-            resend: *chance.pick(&[seconds(30), seconds(60)]),
-            post_loss: if is_bad { *chance.pick(&[0.0, 0.05]) } else { 0.0 },
-            nodes: nodes.unwrap_or(1 + chance.below(NODES_MAX) as u32),
-            inhibits: chance.happens(0.3),
+            groups: 1 + rng.below(6),
+            instances: 1 + rng.below(4),
+            resend: *rng.pick(&[seconds(30), seconds(60)]),
+            post_loss: if is_bad { *rng.pick(&[0.0, 0.05]) } else { 0.0 },
+            nodes: nodes.unwrap_or(1 + rng.below(NODES_MAX) as u32),
+            inhibits: rng.happens(0.3),
             disk_delay: if kinds.has(Kind::Disks) {
-                *chance.pick(&[seconds(0), Duration::from_millis(50), seconds(5)])
+                *rng.pick(&[seconds(0), Duration::from_millis(50), seconds(5)])
             } else {
                 Duration::ZERO
             },
         }
     }
-    /// Draws settings, and how many hosts and groups there are with them; the rest stays.
-    pub fn draw_settings(&mut self, chance: &mut Chance, nodes: Option<u32>) {
-        self.nodes = nodes.unwrap_or(1 + chance.below(NODES_MAX_DRAWN) as u32);
-        if chance.happens(0.03) {
-            self.groups = 150 + chance.below(150);
+    /// Randomizes the settings and the numbers of hosts and groups; the rest is unchanged.
+    pub fn draw_settings(&mut self, rng: &mut Chance, nodes: Option<u32>) {
+        self.nodes = nodes.unwrap_or(1 + rng.below(NODES_MAX_DRAWN) as u32);
+        if rng.happens(0.03) {
+            self.groups = 150 + rng.below(150);
             self.instances = 1;
         }
-        self.settings = Settings::draw(chance, self.nodes, self.groups);
+        self.settings = Settings::draw(rng, self.nodes, self.groups);
     }
 }

@@ -1,4 +1,4 @@
-//! One run: what was drawn happens, then everything heals, then the checkers look.
+//! One swarm run: the faults act, everything heals, and the checkers run.
 
 use std::time::Duration;
 
@@ -6,28 +6,28 @@ use campana_core::time::Instant;
 
 use super::{
     check::{self, Findings},
-    heard::{Member, Word},
+    member::{Member, Update},
     mix::{Kind, Kinds, Mix},
     prometheus::{Post, Prometheus},
     record::Recording,
-    truth::{EVALUATION, Silence, Span, Trouble, Truth},
+    truth::{Disruption, EVALUATION, Silence, Span, Truth},
 };
 use crate::{
-    chance::Chance,
     fleet::{self, Fleet, PAGER},
     heap::Heap,
     host::{HostId, HostSpec},
     network::{Fault, FaultId, Link},
     receivers::Behaviour,
+    rng::Chance,
     rules, timing,
 };
 
 /// How long healed hosts may take to agree.
-const PATIENCE: Duration = Duration::from_secs(600);
+const HEAL_TIMEOUT: Duration = Duration::from_secs(600);
 /// How long a post takes at most.
 const POST_DELAY_MAX: Duration = Duration::from_millis(500);
 
-/// What clocks drift apart at most in a run.
+/// The maximum clock drift during a run.
 const CLOCK_DRIFT_MAX: Duration = Duration::from_secs(3);
 
 /// The first group's alerts mute those of the second.
@@ -38,18 +38,18 @@ inhibit_rules:
   equal: [instance]
 ";
 
-/// What is to be run.
+/// The parameters of a run.
 #[derive(Clone, Copy, Debug)]
 pub struct Plan {
-    /// Where all chance comes from.
+    /// The seed of all randomness.
     pub seed: u64,
-    /// How many hosts there are; otherwise the seed draws it.
+    /// The number of hosts; random if `None`.
     pub nodes: Option<u32>,
-    /// Whether the seed draws flags and configuration, too. Otherwise they are the usual ones.
+    /// Whether flags and configuration are also random, instead of the defaults.
     pub draws_settings: bool,
     /// How long faults act.
     pub duration: Duration,
-    /// Which faults may be drawn.
+    /// The allowed kinds of faults.
     pub faults: Kinds,
     /// Whether the outcome has a timeline.
     pub timeline: bool,
@@ -57,33 +57,33 @@ pub struct Plan {
     pub traces: bool,
 }
 
-/// What a run showed.
+/// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The plan.
     pub plan: Plan,
-    /// What was drawn.
+    /// The random parameters.
     pub mix: Mix,
-    /// The fingerprint of everything that happened.
+    /// The digest of the trace.
     pub digest: u64,
-    /// What the checkers found.
+    /// The results of the checkers.
     pub findings: Findings,
-    /// What happened when, in words.
+    /// The events as readable lines, in order.
     pub timeline: Vec<String>,
-    /// How much time passed in the world.
+    /// The total simulated time.
     pub virtual_time: Duration,
-    /// From the end of the faults until all hosts see each other and know the same.
+    /// The time from the end of the faults until membership and state have converged.
     pub agreed_after: Option<Duration>,
     /// Bytes of gossip per host and second.
     pub bytes_per_second: f64,
 }
 
-/// Returns how long so many nanoseconds are, forwards or back.
+/// Converts the absolute value of a number of nanoseconds to a duration.
 pub(super) const fn ns(ns: i64) -> Duration {
     Duration::from_nanos(ns.unsigned_abs())
 }
 
-/// Something the outside does.
+/// An external event. Its `Debug` form appears in the timeline.
 #[derive(Clone, Debug)]
 pub(super) enum Action {
     Evaluate(usize),
@@ -103,7 +103,7 @@ pub(super) enum Action {
     Silence { host: usize, group: u64, seconds: u64 },
 }
 
-/// A run under way.
+/// A run in progress.
 #[derive(Debug)]
 pub(super) struct Runner {
     pub(super) plan: Plan,
@@ -111,17 +111,17 @@ pub(super) struct Runner {
     pub(super) fleet: Fleet,
     pub(super) truth: Truth,
     pub(super) agenda: Heap<Action>,
-    pub(super) chance: Chance,
+    pub(super) rng: Chance,
     pub(super) problems: Vec<String>,
     timeline: Vec<(Instant, String)>,
     servers: [Prometheus; 2],
     put: Vec<(usize, Vec<FaultId>)>,
-    deaf: Vec<bool>,
-    /// How far every host's clock goes wrong at most, by its number.
+    drops_posts: Vec<bool>,
+    /// The maximum clock error of each host.
     pub(super) wrong: Vec<Duration>,
-    /// What every host heard, by its number.
+    /// The posts and uptime of each host.
     pub(super) members: Vec<Member>,
-    /// Since when nothing goes wrong any more.
+    /// When the cluster converged after healing.
     pub(super) healed_at: Instant,
     /// The inputs that the reference model needs and the other fields lack.
     pub(super) recording: Recording,
@@ -130,19 +130,19 @@ pub(super) struct Runner {
 /// Runs a plan.
 ///
 /// # Errors
-/// That the cluster could not even start.
+/// The cluster does not start.
 pub fn run(plan: Plan) -> Result<Outcome, String> {
     let mut runner = Runner::new(plan)?;
     let safe_until = runner.fleet.world.now() + plan.duration;
     runner.draw(safe_until);
     runner.run_until(safe_until);
     let agreed_after = runner.heal();
-    let live_until = runner.fleet.world.now() + runner.all_told_after();
+    let live_until = runner.fleet.world.now() + runner.drain_time();
     runner.run_until(live_until);
     runner.compare_at_last();
     let findings = check::check(&runner);
     if !findings.problems.is_empty() {
-        // What was left to do says where to look.
+        // The pending work helps to locate the cause.
         for id in runner.fleet.hosts().to_vec() {
             let pending = runner.fleet.world.pending(id);
             runner.note(format!("pending at {id:?}: {pending}"));
@@ -153,8 +153,8 @@ pub fn run(plan: Plan) -> Result<Outcome, String> {
 
 impl Runner {
     fn new(plan: Plan) -> Result<Self, String> {
-        let mut chance = Chance::new(plan.seed, 2);
-        let mut mix = Mix::draw(&mut chance, plan.faults, plan.nodes);
+        let mut rng = Chance::new(plan.seed, 2);
+        let mut mix = Mix::draw(&mut rng, plan.faults, plan.nodes);
         if plan.draws_settings {
             mix.draw_settings(&mut Chance::new(plan.seed, 3), plan.nodes);
         }
@@ -166,9 +166,9 @@ impl Runner {
         let mut clock = || {
             let mut clock = crate::Clock::default();
             if has_clocks {
-                clock.offset_ns = chance.below(40_000_000_000) as i64 - 20_000_000_000;
-                clock.drift_ppm = chance.below(400) as i64 - 200;
-                clock.monotonic_ppm = chance.below(4000) as i64 - 2000;
+                clock.offset_ns = rng.below(40_000_000_000) as i64 - 20_000_000_000;
+                clock.drift_ppm = rng.below(400) as i64 - 200;
+                clock.monotonic_ppm = rng.below(4000) as i64 - 2000;
             }
             clock
         };
@@ -176,7 +176,7 @@ impl Runner {
         let mut fleet = Fleet::unsettled(plan.seed, mix.nodes, |number| {
             let mut spec = HostSpec::new(config.as_str());
             spec.clock = clocks[number as usize];
-            spec.helping = [None, Some(1), Some(3)][plan.seed as usize % 3];
+            spec.batch_size = [None, Some(1), Some(3)][plan.seed as usize % 3];
             spec.flags.clone_from(&mix.settings.flags);
             if plan.traces {
                 spec.flags.push("--log.level=debug".into());
@@ -217,12 +217,12 @@ impl Runner {
             fleet,
             truth: Truth::default(),
             agenda: Heap::default(),
-            chance,
+            rng,
             problems: Vec::new(),
             timeline: Vec::new(),
             servers: Default::default(),
             put: Vec::new(),
-            deaf: vec![false; count],
+            drops_posts: vec![false; count],
             members: vec![Member::new(now); count],
             wrong: clocks.iter().map(|it| ns(it.offset_ns)).collect(),
             healed_at: now,
@@ -230,29 +230,33 @@ impl Runner {
         })
     }
 
-    /// Returns how long it takes at most until everything is told, counted from the moment at which
-    /// nothing goes wrong any more.
-    fn all_told_after(&self) -> Duration {
+    /// Returns the maximum time from healing until all notifications are delivered.
+    fn drain_time(&self) -> Duration {
         let Mix { settings, resend, groups, nodes, .. } = &self.mix;
-        let answers = settings.integrations.iter().map(|integration| integration.answer);
-        let stand = timing::Stand {
+        let response_times = settings.integrations.iter().map(|integration| integration.answer);
+        let placement = timing::Placement {
             position: nodes.checked_sub(2).map(|before| before + 1),
             groups: *groups,
-            answer: answers.max().unwrap_or_default() + self.mix.to_receiver * 2,
+            response_time: response_times.max().unwrap_or_default() + self.mix.to_receiver * 2,
         };
-        // What nobody says any more ends after the time that its sender gave itself.
+        // An alert that is no longer posted expires after its validity period.
         let ends = *resend * 4 + EVALUATION;
         let start = settings.timing.start_max();
         let retry = rules::RETRY_INTERVAL_MAX;
-        start + ends + settings.timing.bound(&stand) + retry + timing::SLACK * 2 + self.truth.skew
+        start
+            + ends
+            + settings.timing.bound(&placement)
+            + retry
+            + timing::SLACK * 2
+            + self.truth.skew
     }
 
-    /// Draws everything that will happen until a time.
+    /// Generates all events up to `until`.
     fn draw(&mut self, until: Instant) {
         let from = self.fleet.world.now();
-        self.truth = Truth::draw(&mut self.chance, &self.mix, from, until);
+        self.truth = Truth::draw(&mut self.rng, &self.mix, from, until);
         for server in 0..2 {
-            let phase = self.chance.between(Duration::from_secs(2), Duration::from_secs(13));
+            let phase = self.rng.between(Duration::from_secs(2), Duration::from_secs(13));
             self.agenda.push(from + phase, Action::Evaluate(server));
         }
         self.draw_faults(from, until);
@@ -261,16 +265,16 @@ impl Runner {
             member.ahead = *wrong + drift;
             self.truth.skew = self.truth.skew.max(member.ahead);
         }
-        for _ in 0..self.chance.below(4) {
-            let at = from + self.chance.between(Duration::ZERO, until.since(from));
-            let host = self.chance.below(u64::from(self.mix.nodes)) as usize;
-            let group = self.chance.below(self.mix.groups);
-            let seconds = 60 + self.chance.below(1200);
+        for _ in 0..self.rng.below(4) {
+            let at = from + self.rng.between(Duration::ZERO, until.since(from));
+            let host = self.rng.below(u64::from(self.mix.nodes)) as usize;
+            let group = self.rng.below(self.mix.groups);
+            let seconds = 60 + self.rng.below(1200);
             self.agenda.push(at, Action::Silence { host, group, seconds });
         }
     }
 
-    /// Lets happen what is on the agenda.
+    /// Executes the agenda up to `until`.
     fn run_until(&mut self, until: Instant) {
         while let Some(at) = self.agenda.next_at().filter(|&at| at <= until) {
             self.fleet.world.run_until(at);
@@ -301,7 +305,7 @@ impl Runner {
                     ids.iter().for_each(|id| world.network.lift(*id));
                 }
             }
-            // By turns the program dies and the power fails.
+            // Depending on the time, a kill is either a process crash or a power loss.
             Action::Kill(host) if world.now().as_nanos().is_multiple_of(2) => {
                 world.kill(hosts[host])
             }
@@ -321,15 +325,15 @@ impl Runner {
             }
             Action::PrometheusDown(server) => self.servers[server].is_down = true,
             Action::PrometheusUp(server) => self.servers[server].restart(),
-            Action::Deafen(host, is_deaf) => self.deaf[host] = is_deaf,
+            Action::Deafen(host, is_dropped) => self.drops_posts[host] = is_dropped,
             Action::Silence { host, group, seconds } => self.silence(host, group, seconds),
         }
     }
 
-    /// Notes what an action does to a program and its disk.
+    /// Records the effect of an action on a member's process and disk.
     fn note_run(&mut self, action: &Action) {
         let now = self.fleet.world.now();
-        // What is not synced is lost with the power, and the disk may be slow.
+        // A power loss discards unsynced writes, and the disk may be slow.
         let unsynced = Duration::from_secs(2) + self.mix.disk_delay * 2;
         match *action {
             Action::Kill(host) | Action::CutPower(host) => self.members[host].ends(now, unsynced),
@@ -350,17 +354,17 @@ impl Runner {
             return;
         }
         for host in 0..self.mix.nodes as usize {
-            if self.chance.happens(self.mix.post_loss) {
+            if self.rng.happens(self.mix.post_loss) {
                 continue;
             }
-            let at = now + self.chance.between(Duration::from_millis(1), POST_DELAY_MAX);
+            let at = now + self.rng.between(Duration::from_millis(1), POST_DELAY_MAX);
             self.agenda.push(at, Action::Post { host, posts: posts.clone() });
         }
     }
 
     fn post(&mut self, host: usize, posts: &[Post]) {
         let id = self.fleet.host(host);
-        if self.deaf[host] || self.fleet.world.node(id).is_none() {
+        if self.drops_posts[host] || self.fleet.world.node(id).is_none() {
             return;
         }
         let times = posts
@@ -379,8 +383,8 @@ impl Runner {
             Ok(response) if fleet::has_taken_alerts(&response) => {
                 self.recording.post(now, host, wall, posts);
                 for post in posts {
-                    let word = Word { at: now, end: post.end, fires: post.fires };
-                    self.members[host].hears(post.alert, word);
+                    let update = Update { at: now, end: post.end, fires: post.fires };
+                    self.members[host].receive(post.alert, update);
                 }
             }
             // Only a member that is shutting down may turn alerts away (rule 8).
@@ -411,16 +415,16 @@ impl Runner {
         let name = format!("Group{group}");
         let by = self.fleet.host(host);
         let asked = self.fleet.world.now();
-        let answer = self.fleet.silence(host, &name, seconds as f64);
-        let promised = match &answer {
+        let result = self.fleet.silence(host, &name, seconds as f64);
+        let acknowledged_at = match &result {
             Err(error) if error == "connection refused" => return,
-            // In force perhaps, but nobody promised.
+            // The silence may be active, but it was not acknowledged.
             Err(_) => None,
             Ok(_) => Some(self.fleet.world.now()),
         };
         let span = Span { from: asked, until: asked + Duration::from_secs(seconds) };
-        self.truth.silences.push(Silence { name, by, promised, span });
-        self.note(match answer {
+        self.truth.silences.push(Silence { name, by, acknowledged_at, span });
+        self.note(match result {
             Ok(id) => format!("{by:?} has made {id}"),
             Err(error) => format!("{by:?} did not promise a silence: {error}"),
         });
@@ -437,7 +441,7 @@ impl Runner {
         world.receivers_mut().behave(PAGER, usual);
         self.recording.heal(world.now());
         self.mix.post_loss = 0.0;
-        self.deaf.fill(false);
+        self.drops_posts.fill(false);
         for host in 0..self.mix.nodes as usize {
             self.act(Action::Disk(host, false));
             self.start(host);
@@ -445,7 +449,7 @@ impl Runner {
         self.servers.iter_mut().for_each(|server| server.is_down = false);
         let began = self.fleet.world.now();
         let count = self.mix.nodes as usize;
-        while self.fleet.world.now().since(began) < PATIENCE {
+        while self.fleet.world.now().since(began) < HEAL_TIMEOUT {
             let sees_all = |(_, members, ready): (_, usize, bool)| members == count && ready;
             let are_there = self.fleet.views().count() == count;
             if are_there && self.fleet.views().all(sees_all) && self.fleet.compare().is_ok() {
@@ -458,13 +462,13 @@ impl Runner {
         let pending = self.fleet.hosts().iter().map(|&id| self.fleet.world.pending(id));
         let pending: Vec<String> = pending.collect();
         self.problems.push(format!(
-            "not healed after {PATIENCE:?}: {views:?}; {:?}; {pending:?}",
+            "not healed after {HEAL_TIMEOUT:?}: {views:?}; {:?}; {pending:?}",
             self.fleet.compare()
         ));
         None
     }
 
-    /// News may be on its way at any moment, so agreement is looked for in several.
+    /// Checks that the hosts agree. Gossip may be in transit at any moment, so it tries repeatedly.
     fn compare_at_last(&mut self) {
         let mut result = Ok(());
         for _ in 0..60 {
@@ -483,8 +487,8 @@ impl Runner {
         self.timeline.push((self.fleet.world.now(), text));
     }
 
-    pub(super) fn trouble(&mut self, from: Instant, until: Instant, trouble: Trouble) {
-        self.truth.troubles.push((Span { from, until }, trouble));
+    pub(super) fn disruption(&mut self, from: Instant, until: Instant, disruption: Disruption) {
+        self.truth.disruptions.push((Span { from, until }, disruption));
     }
 
     fn outcome(self, findings: Findings, agreed_after: Option<Duration>) -> Outcome {

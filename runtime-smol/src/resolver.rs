@@ -1,5 +1,5 @@
-//! The addresses of hosts. They are looked up on threads of their own, so that a name server that
-//! does not answer holds up neither other names nor who reads a file.
+//! DNS resolution. Lookups run on dedicated threads, so that an unresponsive name server blocks
+//! neither other lookups nor file reads.
 
 use std::{
     io,
@@ -10,13 +10,13 @@ use campana_core::limits::SENDERS_MAX;
 use campana_host::pool::Pool;
 use smol::channel;
 
-/// The stack of a thread that waits for the system's resolver.
+/// The stack size of a thread that calls the system resolver.
 const STACK: usize = 256 << 10;
 
-/// Looks up names.
-pub(crate) struct Names(Pool);
+/// A thread pool for DNS lookups.
+pub(crate) struct Resolver(Pool);
 
-impl Names {
+impl Resolver {
     /// Starts the first thread.
     pub(crate) fn new() -> io::Result<Self> {
         Pool::new("names", SENDERS_MAX, STACK).map(Self)
@@ -30,7 +30,7 @@ impl Names {
         let (sender, found) = channel::bounded(1);
         let host = host.to_owned();
         self.0.run(move || {
-            // Whoever asked may have given up.
+            // The caller may have cancelled the lookup.
             sender.try_send((&*host, port).to_socket_addrs().map(Iterator::collect)).ok();
         });
         found.recv().await.map_err(|_| io::Error::other("the DNS lookup was aborted"))?

@@ -1,4 +1,4 @@
-//! Many runs side by side, where a panic is a problem like any other.
+//! Runs many simulations in parallel, and converts panics to errors.
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
@@ -6,12 +6,12 @@ use std::{
     thread,
 };
 
-/// Does work for every number from 0 up to `count`, on `jobs` threads, as long as `goes_on` says so
-/// before each.
-pub fn side_by_side(
+/// Calls `work` for each number in `0..count` on `jobs` threads, until `should_continue` returns
+/// `false`.
+pub fn for_each(
     count: u64,
     jobs: u64,
-    goes_on: impl Fn() -> bool + Sync,
+    should_continue: impl Fn() -> bool + Sync,
     work: impl Fn(u64) + Sync,
 ) {
     let next = AtomicU64::new(0);
@@ -20,7 +20,7 @@ pub fn side_by_side(
             scope.spawn(|| {
                 loop {
                     let number = next.fetch_add(1, Ordering::Relaxed);
-                    if number >= count || !goes_on() {
+                    if number >= count || !should_continue() {
                         return;
                     }
                     work(number);
@@ -30,10 +30,10 @@ pub fn side_by_side(
     });
 }
 
-/// Does something that may fail.
+/// Runs `work` and catches a panic.
 ///
 /// # Errors
-/// Its error, or the text of its panic.
+/// The error of `work`, or the panic message.
 pub fn attempt<T>(work: impl FnOnce() -> Result<T, String>) -> Result<T, String> {
     catch_unwind(AssertUnwindSafe(work)).unwrap_or_else(|panic| {
         let text = panic.downcast_ref::<String>().cloned();
@@ -49,9 +49,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_number_has_its_turn_once() {
+    fn every_number_is_processed_once() {
         let seen = Mutex::new(Vec::new());
-        side_by_side(50, 3, || true, |number| seen.lock().expect("no panic").push(number));
+        for_each(50, 3, || true, |number| seen.lock().expect("no panic").push(number));
         let mut seen = seen.into_inner().expect("no panic");
         seen.sort_unstable();
         assert_eq!(seen, (0..50).collect::<Vec<_>>());

@@ -1,10 +1,10 @@
-//! The gate between the network and tiny_http.
+//! The HTTP front end, which shields tiny_http from the network.
 //!
-//! tiny_http knows no timeouts and no limits, and its accept thread dies when files run out. So it
-//! never meets a client: the gate owns the listeners, reads each request whole under deadlines and
-//! limits, and only then passes it on, built anew, over one of a few inner connections that were
-//! made before the first client came. A request that has a body is answered by the connection's
-//! own thread. Slow clients cost a small thread each and nothing else.
+//! tiny_http has no timeouts or limits, and its accept thread dies when file descriptors run out.
+//! It therefore never sees a client. The front end owns the listeners and reads each request
+//! completely, under deadlines and limits. It then serializes the request again and forwards it
+//! over one of a few inner connections, which are opened at startup. A request with a body is
+//! served on the connection's own thread. A slow client costs one small thread and nothing else.
 
 use std::{
     collections::BTreeMap,
@@ -33,18 +33,18 @@ use tiny_http::StatusCode;
 
 use crate::{
     inner::{Budget, Inner, Share},
-    line::Line,
+    line::ClientStream,
     serve::{STACK, Server},
 };
 
-/// The least that is read at once.
+/// The minimum size of a read.
 const FILL: usize = 4096;
 
-/// How long a new client waits for the room of one that gives way.
+/// How long a new client waits for an evicted connection to close.
 const ROOM_WAIT: Duration = Duration::from_secs(1);
 
-/// The gate, shared by the threads of listeners and connections.
-pub(crate) struct Gate {
+/// The HTTP front end, shared by the listener and connection threads.
+pub(crate) struct FrontEnd {
     inner: Inner,
     server: Arc<Server>,
     budget: Arc<Budget>,
@@ -62,7 +62,7 @@ struct Open {
     connections: BTreeMap<u64, Connection>,
     places: Places<u64>,
     is_closing: bool,
-    complained: Option<Instant>,
+    limit_logged_at: Option<Instant>,
 }
 
 struct Connection {
@@ -71,7 +71,7 @@ struct Connection {
 }
 
 impl Connection {
-    /// Says what it is at. What has arrived and was not read yet begins a request.
+    /// Returns the connection's state for eviction. Unread input counts as a request.
     fn place(&self) -> Place {
         match self.place {
             Place::Idle(_) if has_arrived(&self.stream) => Place::Busy,
@@ -81,29 +81,29 @@ impl Connection {
 }
 
 /// Why a connection ends.
-enum End {
-    /// The client is gone or too slow for an answer.
+enum CloseReason {
+    /// The client has disconnected or is too slow to get a response.
     Gone,
-    /// It is told this first.
+    /// The client is sent this error first.
     Refused(Refusal),
-    /// It is told that its body is too large.
+    /// The client is first sent the error that its body is too large.
     TooLarge,
 }
 
-impl From<io::Error> for End {
+impl From<io::Error> for CloseReason {
     fn from(_: io::Error) -> Self {
         Self::Gone
     }
 }
 
-impl From<Refusal> for End {
+impl From<Refusal> for CloseReason {
     fn from(refusal: Refusal) -> Self {
         Self::Refused(refusal)
     }
 }
 
-impl Gate {
-    /// Makes a gate that lets so many connections in at once.
+impl FrontEnd {
+    /// Creates a front end that allows `connections_max` concurrent connections.
     pub(crate) fn new(
         inner: Inner,
         server: Arc<Server>,
@@ -118,23 +118,23 @@ impl Gate {
 
     /// Starts to accept connections.
     pub(crate) fn open(self: &Arc<Self>, listener: TcpListener) -> io::Result<()> {
-        let gate = self.clone();
-        let accept = move || gate.accept(&listener);
+        let front_end = self.clone();
+        let accept = move || front_end.accept(&listener);
         thread::Builder::new().name("accept".into()).stack_size(STACK).spawn(accept).map(drop)
     }
 
-    /// Stops accepting and has connections end after the request they are at.
+    /// Stops accepting, and closes each connection after its current request.
     pub(crate) fn close(&self) {
         let mut open = self.connections();
         open.is_closing = true;
         let is_idle = |c: &&Connection| matches!(c.place, Place::Idle(_));
         for connection in open.connections.values().filter(is_idle) {
-            // What has arrived can still be read and is answered.
+            // A request that has already arrived can still be read and is served.
             connection.stream.shutdown(Shutdown::Read).ok();
         }
     }
 
-    /// Tells whether no connection is open.
+    /// Returns whether no connection is open.
     pub(crate) fn is_empty(&self) -> bool {
         self.connections().connections.is_empty()
     }
@@ -158,27 +158,27 @@ impl Gate {
                 Ok((stream, _)) => self.admit(Arc::new(stream)),
                 Err(e) if e.kind() == io::ErrorKind::ConnectionAborted => {}
                 Err(_) => {
-                    // No files or memory: one who is idle may free some.
-                    self.complain();
-                    self.dismiss_one(&mut self.connections());
+                    // Out of file descriptors or memory: evicting an idle connection may free some.
+                    self.log_limit();
+                    self.evict_one(&mut self.connections());
                     thread::sleep(ACCEPT_PAUSE);
                 }
             }
         }
     }
 
-    /// Serves a connection on a thread of its own. At the limit another one gives way; if none can,
-    /// the new one is closed.
+    /// Serves a connection on its own thread. At the limit another connection is evicted; if none
+    /// can be, the new one is closed.
     fn admit(self: &Arc<Self>, stream: Arc<TcpStream>) {
         let mut open = self.connections();
         let is_full = |open: &mut Open| open.connections.len() >= self.connections_max;
-        if is_full(&mut open) && self.dismiss_one(&mut open) {
+        if is_full(&mut open) && self.evict_one(&mut open) {
             let waited = self.room.wait_timeout_while(open, ROOM_WAIT, is_full);
             open = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         if open.connections.len() >= self.connections_max {
             drop(open);
-            return self.complain();
+            return self.log_limit();
         }
         open.last += 1;
         let id = open.last;
@@ -186,20 +186,20 @@ impl Gate {
         let connection = Connection { stream: stream.clone(), place };
         open.connections.insert(id, connection);
         drop(open);
-        let gate = self.clone();
+        let front_end = self.clone();
         let serve = move || {
-            let _leave = Leave { gate: &gate, id };
-            gate.serve(id, &stream);
+            let _leave = ConnectionGuard { front_end: &front_end, id };
+            front_end.serve(id, &stream);
         };
         let thread = thread::Builder::new().name("connection".into()).stack_size(STACK);
         if thread.spawn(serve).is_err() {
             self.leave(id);
-            self.complain();
+            self.log_limit();
         }
     }
 
-    /// Has one connection give way. Tells whether there was one that could.
-    fn dismiss_one(&self, open: &mut Open) -> bool {
+    /// Evicts one connection, and returns whether there was a candidate.
+    fn evict_one(&self, open: &mut Open) -> bool {
         let Open { connections, places, .. } = open;
         let look = |id| connections.get(&id).map(Connection::place);
         let chosen = places.choose(self.clock.now().instant, connections.keys().copied(), look);
@@ -214,17 +214,17 @@ impl Gate {
         self.room.notify_all();
     }
 
-    /// Tells the log about a refused connection, but not about each of a flood.
-    fn complain(&self) {
+    /// Logs a refused connection, at most once every ten seconds.
+    fn log_limit(&self) {
         let mut open = self.connections();
-        if open.complained.is_none_or(|at| at.elapsed() > Duration::from_secs(10)) {
-            open.complained = Some(Instant::now());
+        if open.limit_logged_at.is_none_or(|at| at.elapsed() > Duration::from_secs(10)) {
+            open.limit_logged_at = Some(Instant::now());
             drop(open);
             self.log.write(&Event::ConnectionsLimited { limit: self.connections_max as u64 });
         }
     }
 
-    /// Notes what a connection is at, and returns whether it should end.
+    /// Records a connection's state, and returns whether the server is shutting down.
     fn enter(&self, id: u64, place: fn(time::Instant) -> Place) -> bool {
         let mut open = self.connections();
         let is_closing = open.is_closing;
@@ -235,9 +235,9 @@ impl Gate {
     }
 
     fn serve(&self, id: u64, stream: &TcpStream) {
-        // Only a hint to the system; answers arrive without it too.
+        // `TCP_NODELAY` is only an optimization, so errors are ignored.
         stream.set_nodelay(true).ok();
-        let Some(line) = self.greet(id, stream) else { return };
+        let Some(line) = self.accept_tls(id, stream) else { return };
         let mut client = Client { line, read: Vec::new(), deadline: Instant::now() };
         let mut wait = HEADER_WAIT;
         loop {
@@ -253,12 +253,12 @@ impl Gate {
             match self.exchange(id, &mut client) {
                 Ok(true) => wait = IDLE_WAIT,
                 Ok(false) => return client.hang_up(),
-                Err(End::Gone) => return,
-                Err(End::Refused(refusal)) => {
+                Err(CloseReason::Gone) => return,
+                Err(CloseReason::Refused(refusal)) => {
                     client.refuse(refusal).ok();
                     return client.hang_up();
                 }
-                Err(End::TooLarge) => {
+                Err(CloseReason::TooLarge) => {
                     client.respond(&self.server.too_large(), false, true).ok();
                     return client.hang_up();
                 }
@@ -266,9 +266,9 @@ impl Gate {
         }
     }
 
-    /// Agrees on TLS, where it is spoken.
-    fn greet<'a>(&self, id: u64, stream: &'a TcpStream) -> Option<Line<'a>> {
-        let mut line = Line::new(stream, Instant::now() + HEADER_WAIT);
+    /// Performs the TLS handshake, if TLS is configured.
+    fn accept_tls<'a>(&self, id: u64, stream: &'a TcpStream) -> Option<ClientStream<'a>> {
+        let mut line = ClientStream::new(stream, Instant::now() + HEADER_WAIT);
         let Some(web) = self.server.web() else { return Some(line) };
         if web.tls().is_none() {
             return Some(line);
@@ -289,8 +289,8 @@ impl Gate {
         Some(line)
     }
 
-    /// Takes one request through. Tells whether the connection stays open.
-    fn exchange(&self, id: u64, client: &mut Client<'_>) -> Result<bool, End> {
+    /// Serves one request. Returns whether the connection stays open.
+    fn exchange(&self, id: u64, client: &mut Client<'_>) -> Result<bool, CloseReason> {
         client.deadline = Instant::now() + HEADER_WAIT;
         let head = client.head()?;
         self.enter(id, |_| Place::Busy);
@@ -299,7 +299,7 @@ impl Gate {
         let body_max = match frame.with_head(|head| self.server.admit(head)) {
             Ok(body_max) => body_max,
             Err(response) => {
-                // A body that nobody wants is not waited for.
+                // Close the connection instead of reading the body of a rejected request.
                 frame.close |= frame.body != Body::Length(0);
                 client.respond(&response, frame.is_head, frame.close)?;
                 return Ok(!frame.close);
@@ -308,44 +308,49 @@ impl Gate {
         client.deadline = Instant::now() + BODY_WAIT;
         let mut held = Share::new(self.budget.clone());
         let body = client.body(&frame, body_max, &mut held).inspect_err(|end| {
-            if matches!(end, End::TooLarge) {
+            if matches!(end, CloseReason::TooLarge) {
                 frame.with_head(|head| self.server.observe_too_large(head));
             }
         })?;
         let mut inner = self.inner.take().ok_or((503, "too many requests"))?;
-        let long = if frame.body == Body::Length(0) {
+        let streaming = if frame.body == Body::Length(0) {
             inner.send(&frame, id)?;
             frame.close |= self.connections().is_closing;
-            let long = || self.server.take_long(id);
+            let streaming = || self.server.take_streaming(id);
             let share = Share::new(self.budget.clone());
-            inner.relay(&mut client.line, &mut frame, share, long)?
+            inner.relay(&mut client.line, &mut frame, share, streaming)?
         } else {
             frame.close |= self.connections().is_closing;
-            let answer = |frame: &Frame| self.server.serve_here(frame, &body);
-            inner.hold(&mut client.line, &mut frame, answer)?
+            let respond = |frame: &Frame| self.server.serve_here(frame, &body);
+            inner.hold(&mut client.line, &mut frame, respond)?
         };
         drop((body, held));
-        if let Some(mut long) = long {
-            let result = self.go_on(&mut client.line, &mut long.rest, frame.is_old);
-            self.server.finish(&long);
+        if let Some(mut streaming) = streaming {
+            let result = self.stream_rest(&mut client.line, &mut streaming.rest, frame.is_old);
+            self.server.finish(&streaming);
             result?;
         }
         Ok(!frame.close)
     }
 
-    /// Writes what is left of an answer, a piece at a time. A client of old gets it as it is, and
-    /// knows the end by that of the connection.
-    fn go_on(&self, line: &mut Line<'_>, rest: &mut Rest, is_old: bool) -> io::Result<()> {
+    /// Streams the rest of a response in chunks. An HTTP/1.0 client gets no chunked encoding, and
+    /// detects the end by the closing of the connection.
+    fn stream_rest(
+        &self,
+        line: &mut ClientStream<'_>,
+        rest: &mut Rest,
+        is_old: bool,
+    ) -> io::Result<()> {
         let mut held = Share::new(self.budget.clone());
-        let piece = if held.grow(ANSWER_PIECE_BYTES) { ANSWER_PIECE_BYTES } else { 4096 };
-        // The line before a chunk stands in front of it when its length is known.
+        let chunk = if held.grow(ANSWER_PIECE_BYTES) { ANSWER_PIECE_BYTES } else { 4096 };
+        // Space for the chunk-size line, which is filled in once the size is known.
         const ROOM: usize = 16;
-        let mut out = Vec::with_capacity(piece + (8 << 10));
+        let mut out = Vec::with_capacity(chunk + (8 << 10));
         loop {
             out.clear();
             out.extend_from_slice(&[0; ROOM]);
-            let written = caught(|| rest.write(&mut out, ROOM + piece));
-            let goes_on = written.map_err(|err| {
+            let written = caught(|| rest.write(&mut out, ROOM + chunk));
+            let has_more = written.map_err(|err| {
                 self.log.write(&Event::WorkPanicked { err: err.clone() });
                 io::Error::other(err)
             })?;
@@ -354,66 +359,66 @@ impl Gate {
                 let before = format!("\r\n{:x}\r\n", out.len() - ROOM);
                 begin = ROOM - before.len();
                 out[begin..ROOM].copy_from_slice(before.as_bytes());
-                out.extend_from_slice(if goes_on { b"" } else { b"\r\n0\r\n\r\n" });
+                out.extend_from_slice(if has_more { b"" } else { b"\r\n0\r\n\r\n" });
             }
             line.write_all(&out[begin..])?;
-            // Whatever was woken meanwhile on this core would wait for milliseconds.
+            // Otherwise, threads that were woken on this core would wait for milliseconds.
             thread::yield_now();
-            if !goes_on {
+            if !has_more {
                 return line.flush();
             }
         }
     }
 }
 
-/// Takes a connection off the list, however its thread ends.
-struct Leave<'a> {
-    gate: &'a Gate,
+/// Unregisters a connection when its thread ends, even after a panic.
+struct ConnectionGuard<'a> {
+    front_end: &'a FrontEnd,
     id: u64,
 }
 
-impl Drop for Leave<'_> {
+impl Drop for ConnectionGuard<'_> {
     fn drop(&mut self) {
-        // What nobody took, since the answer did not get that far.
-        drop(self.gate.server.take_long(self.id));
-        self.gate.leave(self.id);
+        // Discard a streamed response that was never picked up because the request failed.
+        drop(self.front_end.server.take_streaming(self.id));
+        self.front_end.leave(self.id);
     }
 }
 
-/// Tells whether something has arrived that nobody has read yet. Does not wait for it.
+/// Returns whether the socket has unread data, without blocking.
 fn has_arrived(stream: &TcpStream) -> bool {
     let look = RecvFlags::PEEK | RecvFlags::DONTWAIT;
     recv(stream, &mut [0; 1], look).is_ok_and(|(n, _)| n > 0)
 }
 
-/// What was read of a request, of which more must come.
-fn some(read: io::Result<usize>) -> Result<usize, End> {
+/// Checks a read in the middle of a request, where EOF and timeouts end the connection.
+fn require_data(read: io::Result<usize>) -> Result<usize, CloseReason> {
     match read {
-        Ok(0) => Err(End::Gone),
+        Ok(0) => Err(CloseReason::Gone),
         Ok(n) => Ok(n),
         Err(e) if matches!(e.kind(), io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock) => {
-            Err(End::Refused((408, "the request took too long")))
+            Err(CloseReason::Refused((408, "the request took too long")))
         }
-        Err(_) => Err(End::Gone),
+        Err(_) => Err(CloseReason::Gone),
     }
 }
 
 /// The client's side of a connection.
 struct Client<'a> {
-    line: Line<'a>,
+    line: ClientStream<'a>,
     /// Bytes that were read and not yet used.
     read: Vec<u8>,
     deadline: Instant,
 }
 
 impl Client<'_> {
-    /// Waits for a request, at the latest until the deadline.
+    /// Waits for a request until the deadline.
     fn wait(&mut self) -> io::Result<()> {
         self.line.set_due(self.deadline);
         self.line.wait()
     }
 
-    /// Reads what has arrived, at the latest by the deadline. 0 is the end of the stream.
+    /// Reads available data, waiting until the deadline at most. Returns 0 at EOF.
     fn fill(&mut self) -> io::Result<usize> {
         self.line.set_due(self.deadline);
         let used = self.read.len();
@@ -423,13 +428,13 @@ impl Client<'_> {
         n
     }
 
-    /// Reads more of a request, which must come.
-    fn need(&mut self) -> Result<(), End> {
+    /// Reads more of an incomplete request; EOF is an error.
+    fn need(&mut self) -> Result<(), CloseReason> {
         let read = self.fill();
-        some(read).map(drop)
+        require_data(read).map(drop)
     }
 
-    fn head(&mut self) -> Result<Vec<u8>, End> {
+    fn head(&mut self) -> Result<Vec<u8>, CloseReason> {
         let mut seen = 0;
         loop {
             if let Some(end) = frame::head_end(&self.read, seen)? {
@@ -438,24 +443,29 @@ impl Client<'_> {
             }
             seen = self.read.len();
             if seen > HEADER_BYTES_MAX {
-                return Err(End::Refused((431, "the request headers are too large")));
+                return Err(CloseReason::Refused((431, "the request headers are too large")));
             }
             self.need()?;
         }
     }
 
-    fn body(&mut self, frame: &Frame, max: usize, held: &mut Share) -> Result<Vec<u8>, End> {
+    fn body(
+        &mut self,
+        frame: &Frame,
+        max: usize,
+        held: &mut Share,
+    ) -> Result<Vec<u8>, CloseReason> {
         let mut body = Vec::new();
         match frame.body {
             Body::Length(length) => {
                 let length = bounded(max, length)?;
                 if length > 0 {
-                    self.invite(frame)?;
+                    self.send_continue(frame)?;
                     self.take_into(&mut body, length, held)?;
                 }
             }
             Body::Chunked => {
-                self.invite(frame)?;
+                self.send_continue(frame)?;
                 loop {
                     let length = frame::chunk_length(&self.line()?)?;
                     if length == 0 {
@@ -464,10 +474,10 @@ impl Client<'_> {
                     let length = bounded(max - body.len(), length)?;
                     self.take_into(&mut body, length, held)?;
                     if !self.line()?.is_empty() {
-                        return Err(End::Refused((400, "malformed chunk")));
+                        return Err(CloseReason::Refused((400, "malformed chunk")));
                     }
                 }
-                // Trailers mean nothing here.
+                // Trailers are ignored.
                 let mut bytes = 0;
                 loop {
                     let line = self.line()?;
@@ -476,7 +486,7 @@ impl Client<'_> {
                         break;
                     }
                     if bytes > HEADER_BYTES_MAX {
-                        return Err(End::Refused((431, "the trailers are too large")));
+                        return Err(CloseReason::Refused((431, "the trailers are too large")));
                     }
                 }
             }
@@ -484,8 +494,8 @@ impl Client<'_> {
         Ok(body)
     }
 
-    /// Asks for the body if the client waits for that.
-    fn invite(&mut self, frame: &Frame) -> io::Result<()> {
+    /// Sends `100 Continue` if the client waits for it.
+    fn send_continue(&mut self, frame: &Frame) -> io::Result<()> {
         if frame.expects && self.read.is_empty() {
             self.line.set_due(Instant::now() + HEADER_WAIT);
             self.line.write_all(b"HTTP/1.1 100 Continue\r\n\r\n")?;
@@ -494,42 +504,48 @@ impl Client<'_> {
         Ok(())
     }
 
-    fn take_into(&mut self, out: &mut Vec<u8>, n: usize, held: &mut Share) -> Result<(), End> {
+    fn take_into(
+        &mut self,
+        out: &mut Vec<u8>,
+        n: usize,
+        held: &mut Share,
+    ) -> Result<(), CloseReason> {
         let end = out.len() + n;
         let mut arrived = self.read.len().min(n);
         out.extend_from_slice(&self.read[..arrived]);
         self.read.drain(..arrived);
         loop {
-            // Memory is taken as bytes arrive, not as they are announced.
+            // Charge the budget for received bytes, not for announced ones.
             if !held.grow(arrived) {
-                return Err(End::Refused((503, "too many large requests")));
+                return Err(CloseReason::Refused((503, "too many large requests")));
             }
             let used = out.len();
             if used == end {
                 return Ok(());
             }
-            // Room for a few times of that: who sends little costs little.
+            // Grow in proportion to the received bytes, so that a client who sends little costs
+            // little.
             out.resize(end.min(used + FILL.max(4 * used)), 0);
             self.line.set_due(self.deadline);
             let read = self.line.read(&mut out[used..]);
             out.truncate(used + read.as_ref().map_or(0, |n| *n));
-            arrived = some(read)?;
+            arrived = require_data(read)?;
         }
     }
 
-    /// Takes a line of a chunked body, without its end.
-    fn line(&mut self) -> Result<Vec<u8>, End> {
+    /// Reads a line of a chunked body, without its CRLF.
+    fn line(&mut self) -> Result<Vec<u8>, CloseReason> {
         loop {
             if let Some(end) = self.read.iter().position(|&b| b == b'\n') {
                 let mut line: Vec<u8> = self.read.drain(..=end).collect();
                 if !line.ends_with(b"\r\n") {
-                    return Err(End::Refused((400, "malformed chunk")));
+                    return Err(CloseReason::Refused((400, "malformed chunk")));
                 }
                 line.truncate(end - 1);
                 return Ok(line);
             }
             if self.read.len() > HEADER_BYTES_MAX {
-                return Err(End::Refused((400, "malformed chunk")));
+                return Err(CloseReason::Refused((400, "malformed chunk")));
             }
             self.need()?;
         }
@@ -542,7 +558,7 @@ impl Client<'_> {
         self.respond(&Response { status, headers, body, ..Response::default() }, false, true)
     }
 
-    /// Answers what never gets to tiny_http.
+    /// Writes a response directly, bypassing tiny_http.
     fn respond(&mut self, response: &Response, is_head: bool, close: bool) -> io::Result<()> {
         let status = StatusCode(response.status);
         let mut out = format!("HTTP/1.1 {} {}\r\n", status.0, status.default_reason_phrase());
@@ -561,8 +577,8 @@ impl Client<'_> {
         self.line.flush()
     }
 
-    /// Ends a connection so that the client sees the answer: closing a socket with unread bytes
-    /// would break it off.
+    /// Drains and closes the connection. Closing a socket with unread data sends RST, which could
+    /// discard the response.
     fn hang_up(mut self) {
         self.line.end();
         self.deadline = Instant::now() + REFUSED_BODY_WAIT;
@@ -572,9 +588,9 @@ impl Client<'_> {
     }
 }
 
-/// Checks that a body may have so many bytes more.
-fn bounded(room: usize, more: u64) -> Result<usize, End> {
-    usize::try_from(more).ok().filter(|more| *more <= room).ok_or(End::TooLarge)
+/// Checks that `more` bytes fit into the remaining body limit.
+fn bounded(room: usize, more: u64) -> Result<usize, CloseReason> {
+    usize::try_from(more).ok().filter(|more| *more <= room).ok_or(CloseReason::TooLarge)
 }
 
 #[cfg(test)]
@@ -588,50 +604,51 @@ mod tests {
     use super::*;
     use crate::{inner::INNER_MAX, node::Mailbox};
 
-    /// Starts a gate before a site whose node is gone, and returns where it listens.
-    fn start(connections_max: usize) -> (Arc<Gate>, std::net::SocketAddr) {
+    /// Starts a front end without a node, and returns it with its address.
+    fn start(connections_max: usize) -> (Arc<FrontEnd>, std::net::SocketAddr) {
         let log = Log { level: Level::Error, format: Format::Logfmt };
         let external = ExternalUrl { text: "http://x".into(), route_prefix: "/".into() };
         let site = Site::new(&Options::default(), &external, 1);
         let server = Arc::new(Server::new(site, Mailbox::new().0, log, None));
         let (inner, requests) = Inner::start(&[]).expect("a server");
         server.start(requests).expect("threads");
-        let gate = Arc::new(Gate::new(inner, server, connections_max, Clock::start(), log));
+        let front_end =
+            Arc::new(FrontEnd::new(inner, server, connections_max, Clock::start(), log));
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let address = listener.local_addr().expect("bound");
-        gate.open(listener).expect("a thread");
-        (gate, address)
+        front_end.open(listener).expect("a thread");
+        (front_end, address)
     }
 
-    /// Sends bytes, ends the stream, and returns all that comes back.
+    /// Sends bytes, shuts down the write side, and returns everything received.
     fn send(address: std::net::SocketAddr, bytes: &[u8]) -> String {
         let mut stream = TcpStream::connect(address).expect("accepted");
         stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a time");
         stream.write_all(bytes).ok();
         stream.shutdown(Shutdown::Write).ok();
-        let mut answer = Vec::new();
-        stream.read_to_end(&mut answer).ok();
-        String::from_utf8_lossy(&answer).into_owned()
+        let mut response = Vec::new();
+        stream.read_to_end(&mut response).ok();
+        String::from_utf8_lossy(&response).into_owned()
     }
 
     #[test]
     fn requests_follow_each_other_on_one_connection() {
-        let (gate, address) = start(8);
+        let (front_end, address) = start(8);
         let get = "GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n";
         let body = "GET /-/healthy HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n\
                     3\r\nabc\r\n0\r\nTrailer: x\r\n\r\n";
-        let answer = send(address, [get, body, get].concat().as_bytes());
-        assert_eq!(answer.matches("HTTP/1.1 200 OK").count(), 3, "{answer}");
+        let response = send(address, [get, body, get].concat().as_bytes());
+        assert_eq!(response.matches("HTTP/1.1 200 OK").count(), 3, "{response}");
         let both = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\
                     Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n";
-        let answer = send(address, [both, get].concat().as_bytes());
-        assert!(answer.starts_with("HTTP/1.1 400") && answer.matches("HTTP/").count() == 1);
-        assert_eq!(gate.inner.free_len(), INNER_MAX);
+        let response = send(address, [both, get].concat().as_bytes());
+        assert!(response.starts_with("HTTP/1.1 400") && response.matches("HTTP/").count() == 1);
+        assert_eq!(front_end.inner.free_len(), INNER_MAX);
     }
 
     #[test]
-    fn nothing_that_passes_breaks_an_inner_connection() {
-        let (gate, address) = start(8);
+    fn no_forwarded_request_breaks_an_inner_connection() {
+        let (front_end, address) = start(8);
         let odd = [
             "A!#$ * HTTP/1.1\r\nHost:\r\nX:\r\nY: :\t:\r\n\r\n",
             "CONNECT h:1 HTTP/1.1\r\nHost: h\r\n\r\n",
@@ -643,37 +660,37 @@ mod tests {
         let mut draw = 1u64;
         for round in 0..400 {
             let mut bytes = odd[round % odd.len()].as_bytes().to_vec();
-            // The first rounds send them as they are, the others with a few bytes changed.
+            // The first rounds send the requests unchanged, later ones with a few mutated bytes.
             for _ in 0..round / 100 {
                 draw = draw.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
                 let at = (draw >> 33) as usize % bytes.len();
                 bytes[at] = (draw >> 25) as u8;
             }
             bytes.extend_from_slice(&[b'b'; 2000][..round % 2 * 2000]);
-            let answer = send(address, &bytes);
-            assert!(answer.is_empty() || answer.starts_with("HTTP/1.1 "), "{answer}");
+            let response = send(address, &bytes);
+            assert!(response.is_empty() || response.starts_with("HTTP/1.1 "), "{response}");
         }
-        assert_eq!(gate.inner.free_len(), INNER_MAX);
+        assert_eq!(front_end.inner.free_len(), INNER_MAX);
     }
 
     #[test]
-    fn the_longest_idle_connection_gives_way() {
-        let (gate, address) = start(2);
+    fn the_longest_idle_connection_is_evicted() {
+        let (front_end, address) = start(2);
         let idle: Vec<_> = (0..2)
             .map(|n| {
                 let stream = TcpStream::connect(address).expect("accepted");
-                let arrived = |gate: &Gate| gate.len() == n + 1;
-                while !arrived(&gate) {
+                let arrived = |front_end: &FrontEnd| front_end.len() == n + 1;
+                while !arrived(&front_end) {
                     thread::sleep(Duration::from_millis(1));
                 }
                 thread::sleep(Duration::from_millis(20));
                 stream
             })
             .collect();
-        let answer = send(address, b"GET /-/healthy HTTP/1.0\r\n\r\n");
-        assert!(answer.starts_with("HTTP/1.1 200"), "{answer}");
+        let response = send(address, b"GET /-/healthy HTTP/1.0\r\n\r\n");
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
         assert_eq!((&idle[0]).read(&mut [0]).ok(), Some(0), "the first was closed");
-        gate.close();
-        assert_eq!((&idle[1]).read(&mut [0]).ok(), Some(0), "the end closes all");
+        front_end.close();
+        assert_eq!((&idle[1]).read(&mut [0]).ok(), Some(0), "shutdown closes all connections");
     }
 }
