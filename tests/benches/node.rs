@@ -1,4 +1,4 @@
-//! What the owner of a node spends on an input, and what the parts below it cost.
+//! Benchmarks of a node's event loop per input, and of the components below it.
 
 use std::{
     hint::black_box,
@@ -15,10 +15,10 @@ use campana_core::{
 use campana_counts::load::{self, CONFIG, FLUSH_ONCE, Host};
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 
-/// Alerts of one POST: what Prometheus sends at once.
+/// The number of alerts per POST, as in Prometheus.
 const POST: usize = 64;
 
-/// A POST of known alerts, out of few and out of many, in the order they came first and in another.
+/// A POST of existing alerts, with a small and a large state, in insertion order and out of order.
 fn refresh(c: &mut Criterion) {
     let mut group = c.benchmark_group("refresh");
     group.throughput(Throughput::Elements(POST as u64));
@@ -46,7 +46,7 @@ fn refresh(c: &mut Criterion) {
     group.finish();
 }
 
-/// A POST of alerts nobody has seen, into groups that exist and into new ones.
+/// A POST of new alerts, into existing groups and into new ones.
 fn new_alert(c: &mut Criterion) {
     let mut group = c.benchmark_group("new alert");
     group.throughput(Throughput::Elements(POST as u64));
@@ -70,7 +70,7 @@ fn new_alert(c: &mut Criterion) {
     group.finish();
 }
 
-/// A new alert from its POST to the end of the pipeline, beside silences that do not match it.
+/// A new alert from its POST to the end of the pipeline, with silences that do not match it.
 fn silences(c: &mut Criterion) {
     let mut group = c.benchmark_group("silences");
     for count in [0, 100, 10_000] {
@@ -84,7 +84,7 @@ fn silences(c: &mut Criterion) {
                     let batch = load::batch([(posted, posted)]);
                     let post = timed(|| host.post(batch));
                     host.pass(Duration::from_secs(30));
-                    post + host.settle().owner
+                    post + host.settle().event_loop
                 })
             });
         });
@@ -112,7 +112,7 @@ fn silences(c: &mut Criterion) {
     group.finish();
 }
 
-/// Alerts through 500 routes beside each other.
+/// Routing alerts through 500 sibling routes.
 fn routing(c: &mut Criterion) {
     let options = Options::default();
     let text = load::many_routes(500);
@@ -133,7 +133,7 @@ fn routing(c: &mut Criterion) {
     group.finish();
 }
 
-/// The flushes of a group of 1,000 alerts: the first, and one that has nothing new to say.
+/// The flushes of a group of 1,000 alerts: the first, and one without changes.
 fn flush(c: &mut Criterion) {
     let mut group = c.benchmark_group("flush of 1000 alerts");
     let fresh = || {
@@ -142,7 +142,7 @@ fn flush(c: &mut Criterion) {
         host
     };
     group.bench_function("first, owner", |b| {
-        b.iter_custom(|rounds| typical(rounds, || fresh().settle().owner));
+        b.iter_custom(|rounds| typical(rounds, || fresh().settle().event_loop));
     });
     group.bench_function("first, workers", |b| {
         b.iter_custom(|rounds| typical(rounds, || fresh().settle().workers));
@@ -155,14 +155,14 @@ fn flush(c: &mut Criterion) {
             typical(rounds, || {
                 flushes += 1;
                 if flushes % 16 == 0 {
-                    // Before it repeats.
+                    // Start over before `repeat_interval` elapses.
                     host = fresh();
                     host.settle();
                 }
                 host.pass(Duration::from_secs(301));
                 let effort = host.settle();
                 assert_eq!(effort.sent, 0);
-                effort.owner
+                effort.event_loop
             })
         });
     });
@@ -183,7 +183,7 @@ fn burst(c: &mut Criterion) {
             typical(rounds, || {
                 let effort = fresh().settle();
                 assert_eq!(effort.sent, 64);
-                effort.owner
+                effort.event_loop
             })
         });
     });
@@ -195,14 +195,14 @@ fn burst(c: &mut Criterion) {
                 host.pass(Duration::from_secs(301));
                 let effort = host.settle();
                 assert_eq!(effort.sent, 0);
-                effort.owner
+                effort.event_loop
             })
         });
     });
     group.finish();
 }
 
-/// A POST from its JSON to the batch, off the owner's thread.
+/// Decoding the JSON of a POST into a batch, which happens off the event loop.
 fn decode(c: &mut Criterion) {
     let options = Options::default();
     let url = resolve_external_url(&options, "localhost", 9093).expect("the default is valid");
@@ -221,14 +221,14 @@ fn decode(c: &mut Criterion) {
     group.finish();
 }
 
-/// A view of many alerts for one reader.
+/// Taking a snapshot of many alerts for one reader.
 fn view(c: &mut Criterion) {
     let host = Host::with_alerts(CONFIG, 1000, 100);
     c.bench_function("view of 100000 alerts", |b| b.iter(|| host.0.node.view()));
 }
 
-/// Returns the median of the rounds, times their number: on a machine that does other things too,
-/// some rounds are broken off in the middle.
+/// Returns the median round time multiplied by the number of rounds, because some rounds are
+/// preempted on a shared machine.
 fn typical(rounds: u64, mut run: impl FnMut() -> Duration) -> Duration {
     let mut spans: Vec<Duration> = (0..rounds).map(|_| run()).collect();
     spans.sort_unstable();

@@ -1,4 +1,4 @@
-// When something is wrong: each says what happened and keeps what was typed.
+// Failures: the web UI reports each one and keeps the user's input.
 
 import { assert, inspect, open, see, text, until } from "./lib.mjs";
 import { expireSilence, postSilence } from "./seed.mjs";
@@ -6,7 +6,7 @@ import { expireSilence, postSilence } from "./seed.mjs";
 const EXPECTED = [/Failed to load resource/, /login\.example/, /icon\.svg/, /answer: [45]\d\d/, /net::ERR_/];
 const LOGIN = "<!doctype html><title>Login</title><form><input name=password></form>";
 
-// The ways in which a server or a proxy can fail, with what the reader is told.
+// The ways in which a server or a proxy can fail, each with the expected message.
 const FAULTS = [
   ["a dead server", (route) => route.abort("connectionrefused"), "The server is unreachable"],
   [
@@ -46,23 +46,23 @@ async function isKept(page) {
 }
 
 export const faults = {
-  "a server that is dead, failing or behind an expired session is named, and typing is kept": async ({
+  "an unreachable server, a server error or an expired session is reported, and input is kept": async ({
     browser,
     url,
   }) => {
-    for (const [what, answer, told] of FAULTS) {
+    for (const [what, handler, message] of FAULTS) {
       const { page, close } = await open(browser, { allow: EXPECTED });
       await draft(page, url);
-      await page.route("**/*", answer);
+      await page.route("**/*", handler);
       await page.click("#send");
-      await see(page, told);
+      await see(page, message);
       await isKept(page);
       if (what === "a 500") await inspect(page);
       await page.unrouteAll();
       await page.click("#send");
       await page.waitForURL(/\/silences\/[0-9a-f-]{36}$/);
       await see(page, "typed with care");
-      await page.route("**/*", answer);
+      await page.route("**/*", handler);
       await page.click("[data-end]");
       await see(page, /Action failed|No response since/).catch((error) => {
         throw new Error(`${what}: ${error.message}`);
@@ -74,14 +74,14 @@ export const faults = {
     }
   },
 
-  "a page that cannot be refreshed says so and comes back": async ({ browser, url }) => {
-    for (const [, answer, told] of FAULTS) {
+  "a failed refresh is reported, and the page recovers": async ({ browser, url }) => {
+    for (const [, handler, message] of FAULTS) {
       const { page, close } = await open(browser, { allow: EXPECTED, memory: { refresh: "1" } });
       await page.goto(url + "/");
-      await page.route("**/*", answer);
+      await page.route("**/*", handler);
       await see(page, /No response since .*The data shown may be out of date\./);
-      await see(page, told);
-      if (told.includes("unreachable")) await inspect(page);
+      await see(page, message);
+      if (message.includes("unreachable")) await inspect(page);
       assert.ok((await page.locator("li.row").count()) > 0, "what was there stays");
       await page.unrouteAll();
       await until(page, () => document.querySelector("#notice")?.textContent === "");
@@ -94,7 +94,7 @@ export const faults = {
     const { page, close } = await open(browser, { allow: EXPECTED });
     await page.goto(`${url}/silences/${id}/edit`);
     await page.fill("#comment", "typed with care");
-    // As if it had been forgotten: the server knows no such id.
+    // Simulate a garbage-collected silence with an id that the server does not know.
     await page.evaluate(() => {
       document.getElementById("silence").dataset.id = "00000000-0000-4000-8000-000000000000";
     });
@@ -106,10 +106,10 @@ export const faults = {
     await see(page, "typed with care");
     await expireSilence(url, page.url().split("/").pop());
     await expireSilence(url, id);
-    // Ended elsewhere: ending it again is no error, and the page shows what is.
+    // Expiring a silence that was expired elsewhere is not an error, and the page shows its state.
     await page.click("[data-end]");
     await page.locator(".verdict:has-text('Expired')").waitFor();
-    // Unknown altogether.
+    // A silence that never existed.
     await page.goto(`${url}/silences/00000000-0000-4000-8000-000000000000`);
     await see(page, "Silence not found");
     await page.goto(`${url}/silences/00000000-0000-4000-8000-000000000000/edit`);
@@ -126,7 +126,7 @@ export const faults = {
     await close();
   },
 
-  "a mistake is told where it is made, and nothing is lost": async ({ browser, url }) => {
+  "invalid input is reported at its field, and is kept": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/");
     await page.locator("#filter").pressSequentially('instance=~"("');
@@ -160,7 +160,7 @@ export const faults = {
     await close();
   },
 
-  "a clock that differs by an hour is told, and the server's counts": async ({ browser, url }) => {
+  "clock skew of an hour is reported, and server time is used": async ({ browser, url }) => {
     for (const [hours, word] of [
       [1, "ahead of"],
       [-1, "behind"],

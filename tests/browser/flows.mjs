@@ -1,4 +1,4 @@
-// What people do with alerts, and with links from elsewhere.
+// User flows for alerts and for external links.
 
 import { assert, inspect, open, see, text, until } from "./lib.mjs";
 import { postAlerts } from "./seed.mjs";
@@ -11,10 +11,10 @@ const names = (page) => page.locator("li.row .name").allInnerTexts();
 const tab = (page, name) => text(page, `#tabs a:has-text("${name}") b`);
 
 export const flows = {
-  "a problem is one row with what is wrong, since when, and who was told": async ({ browser, url }) => {
+  "a problem row shows its summary, age and notified receivers": async ({ browser, url }) => {
     const { page, close } = await open(browser, { memory: { refresh: "1" } });
     await page.goto(url + "/");
-    // The worst first, of those the newest.
+    // Sorted by severity, then newest first.
     const expected = [
       "NodeDown",
       "HighErrorRate",
@@ -45,7 +45,7 @@ export const flows = {
     await close();
   },
 
-  "tabs count and show what is silenced, inhibited and muted": async ({ browser, url }) => {
+  "tabs count and list silenced, inhibited and muted alerts": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(`${url}/?filter=${encode('alertname!~"Hostile|AAA|Form.*"')}`);
     assert.deepEqual(
@@ -63,7 +63,7 @@ export const flows = {
     await page.goto(`${url}/?filter=${encode('alertname="NodeDown"')}&state=muted`);
     await see(page, "No alerts match the search.");
     await inspect(page);
-    // Other combinations, which earlier addresses have, are a condition that can be removed.
+    // Other state combinations, as in older URLs, become a filter that can be removed.
     await page.goto(`${url}/?silenced=true&inhibited=true&filter=${encode('alertname!~"Hostile|AAA|Form.*"')}`);
     await see(page, "active, silenced, inhibited");
     await page.click("[aria-label='Remove the state filter']");
@@ -80,7 +80,7 @@ export const flows = {
     await page.waitForURL(/q=postgres/);
     assert.deepEqual(await names(page), ["DiskWillFill"]);
     assert.equal(await page.inputValue("#filter"), "postgres db-1");
-    // Conditions become chips; the words stay.
+    // Matchers become chips; the search words stay in the field.
     await page.fill("#filter", "down cluster=us-east older than 1m");
     await page.keyboard.press("Enter");
     await page.locator(".chip:has-text('@age>1m')").waitFor();
@@ -90,7 +90,7 @@ export const flows = {
     await inspect(page);
     await page.click("#search .remove >> nth=0");
     await page.waitForURL((at) => at.searchParams.getAll("filter").length === 1);
-    // A chip is changed in the field, and Backspace in the empty field takes the last one back.
+    // A chip is edited in the field, and Backspace in the empty field moves the last chip into it.
     await page.goto(`${url}/?filter=${encode('severity="critical"')}&filter=${encode('team!="web"')}`);
     assert.equal((await names(page)).length, 2);
     await page.click("#search .chip .edit >> nth=0");
@@ -135,7 +135,7 @@ export const flows = {
     await close();
   },
 
-  "the view chooses receiver, rows and order": async ({ browser, url }) => {
+  "the view menu selects receiver, rows and sort order": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(`${url}/?filter=${encode('alertname!~"Hostile|AAA|Form.*"')}`);
     await page.click("summary:text-is('View')");
@@ -165,7 +165,7 @@ export const flows = {
     await close();
   },
 
-  "somebody takes a problem, and others see it": async ({ browser, url }) => {
+  "a problem is acknowledged, and other users see it": async ({ browser, url }) => {
     await postAlerts(url, [{ labels: { alertname: "FormTake", cluster: "a" } }]);
     const { page, close } = await open(browser);
     await page.goto(`${url}/?q=FormTake`);
@@ -176,7 +176,7 @@ export const flows = {
     await page.click("dialog .main");
     await see(page, /acknowledged by anna/);
     await see(page, "Acknowledged. Other users can see this");
-    // It mutes nothing, and is no silence for people.
+    // An acknowledgement mutes nothing, and is not listed as a silence.
     assert.equal(await tab(page, "Firing"), "1");
     assert.equal(await tab(page, "Silenced"), "0");
     await page.click("[data-alert] a");
@@ -188,7 +188,7 @@ export const flows = {
     await close();
   },
 
-  "several problems are silenced at once, and it can be taken back": async ({ browser, url }) => {
+  "several problems are silenced at once, with undo": async ({ browser, url }) => {
     await postAlerts(
       url,
       [1, 2, 3].map((n) => ({ labels: { alertname: `FormBulk${n}`, cluster: "a" } })),
@@ -209,13 +209,13 @@ export const flows = {
     assert.equal(Math.round((new Date(made[0].endsAt) - new Date(made[0].startsAt)) / 60000), 60);
     await page.click("#notice >> text=Undo");
     await until(page, () => document.querySelector("#tabs b")?.textContent === "3");
-    // Their conditions fill the form.
+    // The matchers of the selected rows fill the form.
     await page.check("li.row:has-text('FormBulk1') > input");
     await page.check("li.row:has-text('FormBulk3') > input");
     await page.click(".bulk button[type=submit]");
     await see(page, "Silences 2 alerts now");
     assert.equal(await page.locator("#must fieldset").count(), 2);
-    // One alert alone.
+    // A single alert.
     await page.goto(`${url}/?q=FormBulk2`);
     await page.click("[data-alert] [data-hush]");
     await see(page, "Silenced for one hour.");
@@ -224,7 +224,7 @@ export const flows = {
     await close();
   },
 
-  "one alert tells what it is, who was told, what happened and what comes": async ({ browser, url, fingerprint }) => {
+  "the alert page shows details, notifications, timeline and next steps": async ({ browser, url, fingerprint }) => {
     const { page, close } = await open(browser);
     await page.goto(`${url}/alerts/${fingerprint}`);
     assert.equal(await text(page, "h1"), "/var/lib/postgres on db-1.eu is full in 3 hours");
@@ -260,7 +260,7 @@ export const flows = {
     await closeOther();
   },
 
-  "an alert that is over is found in history": async ({ browser, url }) => {
+  "a resolved alert is found in history": async ({ browser, url }) => {
     const labels = { alertname: "FormOver", cluster: "a" };
     await postAlerts(url, [{ labels, annotations: { summary: "Soon over" } }]);
     const [{ fingerprint }] = await (await fetch(`${url}/api/v2/alerts?filter=alertname="FormOver"`)).json();
@@ -271,7 +271,7 @@ export const flows = {
     await close();
   },
 
-  "pages refresh in place, and new problems wait while somebody reads": async ({ browser, url, name }) => {
+  "pages refresh in place, and new problems appear on request": async ({ browser, url, name }) => {
     const { page, close } = await open(browser, { memory: { refresh: "1" } });
     await page.goto(`${url}/?filter=${encode('alertname!="Hostile"')}`);
     const [title, sign] = [await page.title(), await page.getAttribute("link[rel=icon]", "href")];
@@ -300,11 +300,11 @@ export const flows = {
     await close();
   },
 
-  "ten thousand alerts come in pages": async ({ browser, big }) => {
+  "ten thousand alerts are paginated": async ({ browser, big }) => {
     const { page, close } = await open(browser);
     const loaded = [];
-    page.on("response", (answer) => {
-      if (answer.status() === 200) loaded.push(answer.body().catch(() => ""));
+    page.on("response", (response) => {
+      if (response.status() === 200) loaded.push(response.body().catch(() => ""));
     });
     await page.goto(big + "/");
     assert.equal(await tab(page, "All"), "61");
@@ -323,7 +323,7 @@ export const flows = {
     await page.click("a[rel=next]");
     await see(page, "Page 2 of 247");
     await page.click("text=All problems");
-    // A row whose alerts were left out brings them when it is opened.
+    // A row whose alerts were omitted loads them when it is expanded.
     const left = page.locator("li.row:has([data-more]):not(:has([data-alert]))").first();
     if (await left.count()) {
       const key = await left.getAttribute("data-key");
@@ -333,7 +333,7 @@ export const flows = {
     await close();
   },
 
-  "old links in all spellings lead to the same pages": async ({ browser, url, silences }) => {
+  "Alertmanager links in every encoding lead to the same pages": async ({ browser, url, silences }) => {
     const { page, close } = await open(browser);
     const to = async (link, path, check) => {
       await page.goto("about:blank", { waitUntil: "commit" });
@@ -389,7 +389,7 @@ export const flows = {
     await close();
   },
 
-  "every page has the strict content policy, and the description of the API is served": async ({
+  "every page has a strict content security policy, and the OpenAPI file is served": async ({
     url,
     fingerprint,
     silences,
@@ -416,7 +416,7 @@ export const flows = {
       assert.ok(described.includes(path), path);
   },
 
-  "settings are kept, and times follow the zone": async ({ browser, url, fingerprint }) => {
+  "settings persist, and times follow the time zone": async ({ browser, url, fingerprint }) => {
     const { page, close } = await open(browser, { timezoneId: "Asia/Kolkata" });
     await page.goto(`${url}/alerts/${fingerprint}`);
     const time = page.locator(".verdict time");
@@ -425,9 +425,9 @@ export const flows = {
     assert.ok(shown.endsWith(kolkata), `${shown} is ${kolkata} there`);
     assert.match(await time.getAttribute("title"), / UTC$/);
     await see(page, /Times in (Kolkata|Calcutta)/);
-    // The server writes them so too, for what the script does not see.
-    const answer = await page.request.get(`${url}/alerts/${fingerprint}`);
-    assert.ok((await answer.text()).includes("Times in UTC+05:30"));
+    // The server renders times in the same zone, for content that the script does not rewrite.
+    const response = await page.request.get(`${url}/alerts/${fingerprint}`);
+    assert.ok((await response.text()).includes("Times in UTC+05:30"));
     await page.goto(url + "/settings");
     await page.selectOption("#zone", "utc");
     await page.selectOption("#firstDayOfWeek", "Sunday");

@@ -1,4 +1,4 @@
-// The browser, pages that fail on anything strange, and what tests say about them.
+// Test helpers: the browser, pages that fail on any unexpected error, and assertions.
 
 import assert from "node:assert/strict";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -19,8 +19,8 @@ const FLAGS = [
   // A host name that, unlike a loopback address, is not a secure context.
   "--host-resolver-rules=MAP campana.test 127.0.0.1",
 ];
-// A busy machine can be slow, and pages of one host may share a process with others that work.
-const PATIENCE = Number(process.env.CAMPANA_BROWSER_PATIENCE ?? 60000);
+// A busy machine can be slow, and pages of one host may share a process with other busy pages.
+const TIMEOUT = Number(process.env.CAMPANA_BROWSER_PATIENCE ?? 60000);
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 const SCREENSHOTS = process.env.CAMPANA_SCREENSHOTS;
 if (SCREENSHOTS) mkdirSync(SCREENSHOTS, { recursive: true });
@@ -28,7 +28,7 @@ if (SCREENSHOTS) mkdirSync(SCREENSHOTS, { recursive: true });
 const WIDE = { width: 1200, height: 900 };
 const NARROW = { width: 375, height: 740 };
 
-// How people look at the pages. Every flow is played in the first three.
+// The theme and viewport variants. Every flow runs in the first three.
 export const LOOKS = {
   light: { colorScheme: "light", viewport: WIDE },
   dark: { colorScheme: "dark", viewport: WIDE },
@@ -38,26 +38,27 @@ export const LOOKS = {
   "noscript-narrow": { colorScheme: "dark", viewport: NARROW, javaScriptEnabled: false },
 };
 
-// Opens one browser for all tests, with a folder of its own that is gone afterwards.
+// Launches one browser for all tests, with a temporary home directory.
 export async function launch(executablePath) {
-  const folder = mkdtempSync(join(tmpdir(), "campana-browser-"));
-  const browser = await chromium.launch({ executablePath, args: FLAGS, env: { ...process.env, HOME: folder } });
+  const directory = mkdtempSync(join(tmpdir(), "campana-browser-"));
+  const browser = await chromium.launch({ executablePath, args: FLAGS, env: { ...process.env, HOME: directory } });
   const close = async () => {
     await browser.close();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   };
   return { browser, close };
 }
 
-// A tab in the look that is being tested. It remembers everything strange: errors of scripts and on the console, which includes
-// violations of the content policy, requests that failed, and answers that are errors. `allow` lists
-// what a test expects of that.
+// Opens a tab in the variant under test. It records script errors, console errors (including
+// content security policy violations), failed requests and error responses. `allow` lists those
+// that a test expects.
 export async function open({ browser, look }, options = {}) {
   const { allow = [], memory = {}, height, ...rest } = options;
   const viewport = { ...look.viewport, ...(height && { height }) };
   const context = await browser.newContext({ ...look, viewport, ...rest });
-  context.setDefaultTimeout(PATIENCE);
-  // What a reader chose before; without it pages do not refresh by themselves while tests look.
+  context.setDefaultTimeout(TIMEOUT);
+  // Stored user settings. Auto-refresh is off by default, so that pages do not change during a
+  // test.
   const entries = Object.entries({ refresh: "0", ...memory });
   await context.addInitScript((entries) => {
     try {
@@ -68,16 +69,16 @@ export async function open({ browser, look }, options = {}) {
   }, entries);
   const page = await context.newPage();
   if (look.javaScriptEnabled === false) page.twin = () => twin(browser, look, context, page);
-  const strange = [];
+  const errors = [];
   const note = (text) => {
-    if (!allow.some((allowed) => allowed.test(text))) strange.push(text);
+    if (!allow.some((allowed) => allowed.test(text))) errors.push(text);
   };
   page.on("console", (message) => {
     if (["error", "warning"].includes(message.type())) note(`console: ${message.text()}`);
   });
   page.on("pageerror", (error) => note(`script: ${error.message}`));
   page.on("requestfailed", (request) => {
-    // Leaving a page ends what it was asking for.
+    // Navigating away aborts the page's requests.
     const why = request.failure()?.errorText ?? "";
     if (why !== "net::ERR_ABORTED") note(`request: ${request.url()} ${why}`);
   });
@@ -86,13 +87,13 @@ export async function open({ browser, look }, options = {}) {
   });
   const close = async () => {
     await context.close();
-    assert.deepEqual(strange, [], "nothing strange happens on the page");
+    assert.deepEqual(errors, [], "the page has no unexpected errors");
   };
-  return { page, context, close, strange };
+  return { page, context, close, errors };
 }
 
-// axe-core waits by the timers of the page, which stand still where scripts are off. So it looks at a
-// twin: the same address, with the scripts taken out.
+// axe-core needs the page's timers, which do not run without JavaScript. So it checks a twin: the
+// same URL with JavaScript enabled and the scripts removed.
 async function twin(browser, look, context, page) {
   context.twin ??= await (async () => {
     const made = await browser.newContext({ ...look, javaScriptEnabled: true });
@@ -105,8 +106,8 @@ async function twin(browser, look, context, page) {
   return context.twin;
 }
 
-// What axe-core judges by: elements, their attributes without numbers and ids, where there is text, and
-// what is pointed at.
+// The page structure that axe-core's result depends on: elements, their attributes without numbers
+// and ids, the presence of text, and hover and focus.
 const shape = () =>
   [...document.querySelectorAll("*")]
     .map((element) => {
@@ -118,11 +119,12 @@ const shape = () =>
       return [element.tagName, ...attributes, hasText, element.matches(":hover, :focus")].join(" ");
     })
     .join("\n");
-// Both programs serve the same pages, and axe-core takes longer than most tests: it looks at each once.
-const judged = new Map();
+// Both servers serve the same pages, and axe-core is slower than most tests, so each page is
+// checked once.
+const audits = new Map();
 
 // Fails when axe-core finds something serious.
-async function judge(page) {
+async function audit(page) {
   if (!(await page.evaluate(() => Boolean(window.axe)))) await page.evaluate(AXE + ";0");
   const violations = await page.evaluate(async () => {
     const found = await window.axe.run(document, { resultTypes: ["violations"] });
@@ -145,22 +147,22 @@ export async function inspect(page) {
   assert.ok(wide <= 0, `the page is ${wide} px wider than its window`);
   assert.equal(await page.evaluate(() => window.owned), undefined, "no text of an alert runs as a script");
   if (page.twin) page = await page.twin();
-  // What is fading in has not its contrast yet.
+  // An element that is still fading in does not have its final contrast.
   await page.evaluate(() => Promise.all(document.getAnimations().map((it) => it.finished)));
   const look = await page.evaluate(() => [innerWidth, matchMedia("(prefers-color-scheme: dark)").matches].join());
   const seen = look + (await page.evaluate(shape));
-  if (!judged.has(seen)) judged.set(seen, judge(page));
-  await judged.get(seen);
+  if (!audits.has(seen)) audits.set(seen, audit(page));
+  await audits.get(seen);
 }
 
 export async function screenshot(page, name) {
   if (SCREENSHOTS) await page.screenshot({ path: join(SCREENSHOTS, `${name}.png`), fullPage: true });
 }
 
-// Waits until a function of the page says yes.
+// Waits until a function evaluated in the page returns true.
 export const until = (page, test, argument) => page.waitForFunction(test, argument);
 
-// Waits until a text can be seen.
+// Waits until a text is visible.
 export const see = (page, text) => page.getByText(text).first().waitFor();
 
 export const text = (page, selector) => page.locator(selector).first().innerText();

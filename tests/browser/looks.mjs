@@ -1,9 +1,9 @@
-// Every page as people see it: colours, widths, without scripts, under a prefix.
+// The appearance of every page: themes, widths, without JavaScript, and under a path prefix.
 
 import { assert, inspect, open, screenshot, see } from "./lib.mjs";
 import { HOSTILE } from "./seed.mjs";
 
-// Name, path, and a text that must be there.
+// The name and path of each page, and a text that it must contain.
 export function pages({ fingerprint, silences }) {
   const form = encodeURIComponent('{cluster="us-east"}');
   return [
@@ -25,7 +25,7 @@ export function pages({ fingerprint, silences }) {
   ];
 }
 
-// Looks at every page, and keeps a picture of each.
+// Checks every page, and saves a screenshot of each.
 export async function lookAt(page, world) {
   for (const [name, path, sign] of pages(world)) {
     try {
@@ -46,7 +46,7 @@ export const looks = {
     await close();
   },
 
-  "the reader's own choice of colours wins": async (world) => {
+  "the selected theme overrides the system theme": async (world) => {
     const { page, close } = await open(world.browser, { colorScheme: "light", memory: { theme: "dark" } });
     await page.goto(world.url + "/");
     const paper = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
@@ -85,7 +85,7 @@ export const looks = {
     await close();
   },
 
-  "hostile texts stay texts": async (world) => {
+  "hostile strings are rendered as plain text": async (world) => {
     const { page, close } = await open(world.browser);
     const at = `${world.url}/?open=all&filter=${encodeURIComponent(`alertname="${HOSTILE}"`)}`;
     await page.goto(at);
@@ -97,7 +97,7 @@ export const looks = {
     assert.equal(await page.locator("main script, main img, main iframe").count(), 0);
     const length = (await page.content()).length;
     assert.ok(length < 60000, `long values are shortened in lists: ${length} bytes`);
-    // The page of an alert shows everything, and no letter stands on another line.
+    // The alert page shows values in full, and no character spills onto another line.
     await page.click("[data-alert]:has-text('line one') a");
     await see(page, "a\"b\\c,d}{=~!'`");
     await page.goto(at);
@@ -105,7 +105,7 @@ export const looks = {
     await page.waitForURL(/\/alerts\//);
     assert.ok((await page.innerText("main")).includes("x".repeat(10000)));
     await inspect(page);
-    // A silence holds a value of 10 kB whole, and one with line feeds and tabs as it is.
+    // A silence preserves a 10 kB value, and a value with line feeds and tabs.
     await page.click("[data-hush]");
     await page.fill("dialog input", "hostile");
     await page.click("dialog .main");

@@ -1,21 +1,21 @@
-// What people do where scripts are off: links and forms do it all, except making and ending silences.
+// User flows without JavaScript. Links and forms do everything except create and expire silences.
 
 import { assert, inspect, open, see } from "./lib.mjs";
 import { lookAt } from "./looks.mjs";
 
-// Does something, and waits for the page that it leads to.
+// Performs an action, and waits for the resulting page to load.
 async function leads(page, act) {
   await Promise.all([page.waitForEvent("load"), act()]);
 }
 
 export const noscript = {
-  "every page can be read without scripts": async (world) => {
+  "every page is readable without JavaScript": async (world) => {
     const { page, close } = await open(world.browser);
     await lookAt(page, world);
     await close();
   },
 
-  "no button stands there that needs a script": async ({ browser, url, silences, fingerprint }) => {
+  "no visible button needs JavaScript": async ({ browser, url, silences, fingerprint }) => {
     const { page, close } = await open(browser);
     for (const path of [
       "/?open=all",
@@ -65,7 +65,7 @@ export const noscript = {
     await page.goto(url + "/");
     await leads(page, () => page.click("#tabs a:has-text('Silenced')"));
     await see(page, "by maria");
-    // Rows open and several are chosen without a script; their conditions fill the form.
+    // Rows can be expanded and selected without JavaScript, and their matchers fill the form.
     await page.goto(url + "/");
     await page.click("li.row:has-text('LinkFlapping') summary");
     await page.locator("[data-alert]:has-text('sw-2')").waitFor();
@@ -76,7 +76,7 @@ export const noscript = {
     await close();
   },
 
-  "long lists turn their pages by links": async ({ browser, big }) => {
+  "long lists are paginated with links": async ({ browser, big }) => {
     const { page, close } = await open(browser);
     await page.goto(big + "/");
     await see(page, "Page 1 of 3");
@@ -90,7 +90,7 @@ export const noscript = {
     await close();
   },
 
-  "silences are found, and conditions tried, with the command that makes one": async ({ browser, url }) => {
+  "silences are searched, and matchers previewed with a campanactl command": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/silences");
     await leads(page, () => page.click("#tabs a:has-text('Pending')"));
@@ -113,7 +113,7 @@ export const noscript = {
     await close();
   },
 
-  "another configuration is compared by a plain form": async ({ browser, url }) => {
+  "what-if works with a plain form": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     // Outside a secure context the browser sends no Sec-Fetch-Site, so the server goes by Origin.
     await page.goto(url.replace("127.0.0.1", "campana.test") + "/what-if");
@@ -125,7 +125,7 @@ export const noscript = {
     await close();
   },
 
-  "labels are tried on the routing tree": async ({ browser, url }) => {
+  "labels are tested against the routing tree": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/status");
     await page.fill("#labels", "team=db severity=warning");

@@ -1,4 +1,4 @@
-// History, What if, and the status.
+// The history, what-if and status pages.
 
 import { assert, inspect, open, see, text, until } from "./lib.mjs";
 
@@ -6,18 +6,18 @@ const encode = encodeURIComponent;
 const CHANGED = "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n";
 
 export const past = {
-  "history shows what fired when, who was told and what was silent": async ({ browser, url }) => {
+  "history shows firing periods, notifications and silenced periods": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/history");
     const lane = (name) => page.locator(`li.lane:has(.name:has-text("${name}"))`);
     await lane("LinkFlapping").waitFor();
-    assert.ok((await lane("NodeDown").locator("use.m").count()) >= 1, "a mark for who was told");
+    assert.ok((await lane("NodeDown").locator("use.m").count()) >= 1, "a mark for each notification");
     await lane("BackupMissing").locator("rect.hush").first().waitFor({ state: "attached" });
     assert.match(await text(page, ".sums"), /Notifications/);
     assert.match(await text(page, "[aria-labelledby=noise] table"), /NodeDown/);
     await see(page, "No history from");
     await inspect(page);
-    // The key leads to what one receiver was told.
+    // The legend links to the notifications of one receiver.
     await page.click(".key a:has-text('platform')");
     await page.locator(".chip:has-text('platform')").waitFor();
     assert.equal(await lane("HighLatency").count(), 0);
@@ -37,7 +37,7 @@ export const past = {
     await close();
   },
 
-  "another configuration is compared with the last days": async ({ browser, url, look }) => {
+  "what-if compares another configuration with recent history": async ({ browser, url, look }) => {
     const { page, close } = await open(browser, { allow: [/400/] });
     await page.goto(url + "/what-if");
     await page.fill("#config", "route: {}");
@@ -59,7 +59,7 @@ export const past = {
     await close();
   },
 
-  "the status says how everything is, and tries labels": async ({ browser, url }) => {
+  "the status page shows health and tests label sets": async ({ browser, url }) => {
     const { page, close } = await open(browser);
     await page.goto(url + "/status");
     assert.equal(await text(page, "h1"), "Receiver database is failing");
@@ -87,7 +87,7 @@ export const past = {
     await close();
   },
 
-  "the status shows the members and whether they agree": async ({ browser, clustered }) => {
+  "the status page shows the members and whether they are in sync": async ({ browser, clustered }) => {
     const { page, close } = await open(browser, { memory: { refresh: "1" } });
     await page.goto(clustered + "/status");
     await page.locator("#members h2 span:text-is('in sync')").waitFor();

@@ -1,9 +1,9 @@
 // Runs all tests on every server that CAMPANA_BROWSER_SERVERS names, in one browser.
 //
 // The variable holds JSON: [{"name", "look", "url", "prefixed", "big", "clustered"}]. `url` is a
-// server of its own for each program and look; the others may be shared: one under a prefix, one for
-// very many alerts, and one that has a peer.
-// The argument is a regular expression for `PROGRAM LOOK: TITLE` of the tests to run.
+// dedicated server for each binary and variant (`look`). The others may be shared: one under a path
+// prefix, one with very many alerts, and one with a peer. The argument is a regular expression that
+// selects tests by `BINARY VARIANT: TITLE`.
 
 import { faults } from "./faults.mjs";
 import { flows } from "./flows.mjs";
@@ -14,7 +14,7 @@ import { past } from "./past.mjs";
 import { bulk, seed } from "./seed.mjs";
 import { silencing } from "./silencing.mjs";
 
-// Which tests are played in a look: all flows in the first three, the pages in every one.
+// The tests of each variant: all flows in the first three, and the page checks in all.
 const scripted = { ...flows, ...silencing, ...past, ...faults, ...looks };
 const TESTS = {
   light: scripted,
@@ -24,10 +24,10 @@ const TESTS = {
   noscript,
   "noscript-narrow": noscript,
 };
-// How many servers are played at a time: a test waits more than it works. The six that play all flows
-// come first, and none of them waits for another.
-const HANDS = 8;
-const HANGS = 300000;
+// The number of servers tested concurrently; tests mostly wait. The six that run all flows come
+// first, so that none of them waits for another.
+const CONCURRENCY = 8;
+const TEST_TIMEOUT = 300000;
 
 const wanted = new RegExp(process.argv[2] ?? "");
 const servers = JSON.parse(process.env.CAMPANA_BROWSER_SERVERS);
@@ -38,11 +38,11 @@ const failures = [];
 const once = new Map();
 const shared = (key, make) => once.get(key) ?? once.set(key, make()).get(key);
 
-// Fails what hangs.
-async function inTime(work) {
+// Fails a test that hangs.
+async function withTimeout(work) {
   let timer;
   const late = new Promise((_, reject) => {
-    timer = setTimeout(() => reject(new Error("it hangs")), HANGS);
+    timer = setTimeout(() => reject(new Error("it hangs")), TEST_TIMEOUT);
   });
   try {
     await Promise.race([work, late]);
@@ -77,23 +77,23 @@ async function play({ name, look, url, prefixed, big, clustered }) {
     const began = Date.now();
     played += 1;
     const attempt = async () => {
-      await inTime(test(world));
+      await withTimeout(test(world));
       console.log(`ok      ${where(title)} (${((Date.now() - began) / 1000).toFixed(1)} s)`);
     };
     try {
       await attempt();
     } catch (error) {
-      // A busy machine can be too slow for the browser's patience once. Everything else fails again.
+      // Retry once after a timeout, which a busy machine can cause. A real failure will repeat.
       const isLate = error.name === "TimeoutError" && !process.env.CAMPANA_BROWSER_ONCE;
-      const tell = (error) => `FAILED  ${where(title)}\n${String(error.stack).replace(/^/gm, "        ")}`;
-      console.log(isLate ? `${tell(error)}\nAGAIN   ${where(title)}` : tell(error));
+      const describe = (error) => `FAILED  ${where(title)}\n${String(error.stack).replace(/^/gm, "        ")}`;
+      console.log(isLate ? `${describe(error)}\nAGAIN   ${where(title)}` : describe(error));
       const last = isLate
         ? await attempt().then(
             () => null,
             (error) => error,
           )
         : error;
-      if (last) failures.push(tell(last));
+      if (last) failures.push(describe(last));
     }
   }
 }
@@ -102,14 +102,14 @@ const began = Date.now();
 const left = [...servers];
 try {
   await Promise.all(
-    Array.from({ length: HANDS }, async () => {
+    Array.from({ length: CONCURRENCY }, async () => {
       while (left.length) await play(left.shift());
     }),
   );
 } finally {
   await close();
 }
-// Once more at the end, where they are found.
+// Repeat the failures at the end, where they are easy to find.
 for (const failure of failures) console.log(failure);
 console.log(`${played} tests, ${failures.length} failed, in ${((Date.now() - began) / 1000).toFixed(0)} s`);
 process.exitCode = failures.length || !played ? 1 : 0;

@@ -1,15 +1,15 @@
-// Fills a server with alerts and silences as people know them, and with hostile ones.
+// Fills a server with realistic and hostile alerts and silences.
 
 const minutes = (count) => new Date(Date.now() + count * 60000).toISOString();
 
 async function post(url, path, body) {
-  const answer = await fetch(url + path, {
+  const response = await fetch(url + path, {
     method: "POST",
     headers: { "Content-Type": "application/json" },
     body: JSON.stringify(body),
   });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(`${path}: ${answer.status} ${text}`);
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${path}: ${response.status} ${text}`);
   return text && JSON.parse(text);
 }
 
@@ -180,7 +180,7 @@ export const hostile = () => [
   },
 ];
 
-// Posts everything; comes to the ids of the silences.
+// Posts all alerts and silences, and returns the ids of the silences.
 export async function seed(url) {
   await postAlerts(url, realistic());
   await postAlerts(url, hostile());

@@ -1,4 +1,4 @@
-// What people do with silences.
+// User flows for silences.
 
 import { assert, inspect, open, see, text, until } from "./lib.mjs";
 import { expireSilence, postAlerts, postSilence } from "./seed.mjs";
@@ -16,14 +16,14 @@ const span = (page) =>
 const made = (page) => page.waitForURL(/\/silences\/[0-9a-f-]{36}$/).then(() => page.url().split("/").pop());
 
 export const silencing = {
-  "a silence is made from an alert, loosened, changed, ended and made anew": async ({ browser, url }) => {
+  "a silence is created from an alert, edited, expired and recreated": async ({ browser, url }) => {
     await postAlerts(url, alerts("FormLife", 3));
     const [{ fingerprint }] = await (
       await fetch(`${url}/api/v2/alerts?filter=alertname="FormLife"&filter=number="1"`)
     ).json();
     const { page, close } = await open(browser);
     await page.goto(`${url}/silences/new?alert=${fingerprint}`);
-    // What its group shares is a condition; the others can be put back.
+    // The group's common labels become matchers; the other labels can be added back.
     await see(page, "Silences 3 alerts now");
     await page.click(".chip.off:has-text('number')");
     await see(page, "Silences 1 alert now");
@@ -74,7 +74,7 @@ export const silencing = {
     await close();
   },
 
-  "an end is chosen in words, as a span, or by the browser's own fields": async ({ browser, url }) => {
+  "the end time is set by a preset, a duration or the date fields": async ({ browser, url }) => {
     const { page, close } = await open(browser, { timezoneId: "Europe/Berlin" });
     await page.goto(`${url}/silences/new?filter=${encode('alertname="Terse"')}`);
     assert.equal(await span(page), 2 * HOUR);
@@ -126,7 +126,7 @@ export const silencing = {
     await close();
   },
 
-  "other alerts become a silence of their own": async ({ browser, url }) => {
+  "each matcher set becomes its own silence": async ({ browser, url }) => {
     await postAlerts(url, alerts("FormSets", 3));
     const { page, close } = await open(browser, { memory: { defaultCreator: "sets" } });
     await page.goto(`${url}/silences/new?filter=${encode('{alertname="FormSets", number="0"}')}`);
@@ -147,7 +147,7 @@ export const silencing = {
     await close();
   },
 
-  "the list searches, extends and ends, one or many": async ({ browser, url }) => {
+  "the silence list searches, extends and expires, also in bulk": async ({ browser, url }) => {
     for (let i = 0; i < 3; i += 1)
       await postSilence(url, [["job", `many-${i}`]], { createdBy: "crowd", comment: `One of many ${i}` });
     const { page, close } = await open(browser);

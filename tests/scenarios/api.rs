@@ -1,4 +1,4 @@
-//! What readers see, and what writers are told.
+//! The responses of the HTTP API to reads and writes.
 
 use campana_tests::scenario::{Scenario, alert, at, eq, firing, silence};
 use serde_json::{Value, json};
@@ -8,14 +8,14 @@ pub(crate) fn all() -> Vec<Scenario> {
         alerts_are_listed_and_filtered,
         groups_are_listed,
         a_silenced_alert_is_suppressed,
-        an_ended_alert_is_no_longer_listed,
-        the_status_tells_who_this_is,
+        a_resolved_alert_is_no_longer_listed,
+        the_status_has_version_and_configuration,
         receivers_are_listed_even_unused,
-        a_post_with_bad_alerts_takes_the_good_ones,
-        a_post_that_is_not_understood_is_refused,
+        a_post_with_invalid_alerts_accepts_the_valid_ones,
+        a_malformed_post_is_rejected,
         bad_silences_are_refused,
         bad_filters_are_refused,
-        health_readiness_and_what_is_gone,
+        health_readiness_and_removed_endpoints,
     ]
 }
 
@@ -93,7 +93,7 @@ fn a_silenced_alert_is_suppressed(s: Scenario) -> Scenario {
         .get("/api/v2/alerts/groups?silenced=false", json!([]))
 }
 
-fn an_ended_alert_is_no_longer_listed(s: Scenario) -> Scenario {
+fn a_resolved_alert_is_no_longer_listed(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A").label("team", "db")])
@@ -104,7 +104,7 @@ fn an_ended_alert_is_no_longer_listed(s: Scenario) -> Scenario {
         .get("/api/v2/alerts", json!([]))
 }
 
-fn the_status_tells_who_this_is(s: Scenario) -> Scenario {
+fn the_status_has_version_and_configuration(s: Scenario) -> Scenario {
     s.config(CONFIG).at(0.0).get(
         "/api/v2/status",
         json!({
@@ -122,7 +122,7 @@ fn receivers_are_listed_even_unused(s: Scenario) -> Scenario {
         .get("/api/v2/receivers", json!([{"name": "team"}, {"name": "db"}, {"name": "unused"}]))
 }
 
-fn a_post_with_bad_alerts_takes_the_good_ones(s: Scenario) -> Scenario {
+fn a_post_with_invalid_alerts_accepts_the_valid_ones(s: Scenario) -> Scenario {
     let body = r#"[{"labels": {"alertname": "Good", "team": "db"}}, {"labels": {}},
         {"labels": {"alertname": "Bad"}, "startsAt": "2026-01-02T00:00:00Z",
          "endsAt": "2026-01-01T00:00:00Z"}]"#;
@@ -132,7 +132,7 @@ fn a_post_with_bad_alerts_takes_the_good_ones(s: Scenario) -> Scenario {
         .get("/api/v2/alerts", json!([{"labels": {"alertname": "Good"}}]))
 }
 
-fn a_post_that_is_not_understood_is_refused(s: Scenario) -> Scenario {
+fn a_malformed_post_is_rejected(s: Scenario) -> Scenario {
     let post = |s: Scenario, body: &str, status| {
         s.request("POST", "/api/v2/alerts", body, status, Value::Null)
     };
@@ -200,7 +200,7 @@ fn bad_filters_are_refused(s: Scenario) -> Scenario {
         .request("GET", "/api/v2/silences?filter=%7Ba%3Db%7D", "", 400, json!("*"))
 }
 
-fn health_readiness_and_what_is_gone(s: Scenario) -> Scenario {
+fn health_readiness_and_removed_endpoints(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .request("GET", "/-/healthy", "", 200, Value::Null)

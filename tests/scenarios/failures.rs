@@ -1,4 +1,4 @@
-//! Receivers that do not take what they are sent.
+//! Receivers that fail or reject notifications.
 
 use campana_tests::scenario::{
     Behaviour::{Answers, AnswersAfter, AsksToWait, Hangs, Refuses},
@@ -9,18 +9,18 @@ use std::time::Duration;
 
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        a_server_error_is_tried_again,
+        a_server_error_is_retried,
         a_client_error_waits_for_the_next_tick,
-        the_wait_that_a_receiver_asks_for_is_kept,
-        a_receiver_that_hangs_is_given_up_and_tried_again,
-        a_refused_connection_is_tried_again,
+        retry_after_is_honoured,
+        a_hanging_receiver_times_out_and_is_retried,
+        a_refused_connection_is_retried,
         a_flush_ends_at_its_deadline_and_the_next_begins,
-        only_the_integration_that_failed_is_tried_again,
-        a_slow_receiver_is_told_once,
+        only_the_failed_integration_is_retried,
+        a_slow_receiver_is_notified_once,
         an_alert_that_resolves_while_its_receiver_fails_stays_owed,
-        an_end_waits_for_its_receiver,
-        a_receiver_dies_and_comes_back,
-        who_stands_in_is_told_of_the_end,
+        a_resolved_notification_is_retried,
+        a_receiver_fails_and_recovers,
+        the_fallback_receiver_is_notified_of_the_resolution,
     ]
 }
 
@@ -31,7 +31,7 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
-fn a_server_error_is_tried_again(s: Scenario) -> Scenario {
+fn a_server_error_is_retried(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .sink("default", Answers(500))
         .at(0.0)
@@ -58,7 +58,7 @@ fn a_client_error_waits_for_the_next_tick(s: Scenario) -> Scenario {
         .until(7.5)
 }
 
-fn the_wait_that_a_receiver_asks_for_is_kept(s: Scenario) -> Scenario {
+fn retry_after_is_honoured(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .may_log_errors()
         .sink("default", AsksToWait(503, 2))
@@ -75,7 +75,7 @@ fn the_wait_that_a_receiver_asks_for_is_kept(s: Scenario) -> Scenario {
         .until(5.5)
 }
 
-fn a_receiver_that_hangs_is_given_up_and_tried_again(s: Scenario) -> Scenario {
+fn a_hanging_receiver_times_out_and_is_retried(s: Scenario) -> Scenario {
     s.config(CONFIG.replace("url:", "timeout: 1s, url:"))
         .sink("default", Hangs)
         .at(0.0)
@@ -91,7 +91,7 @@ fn a_receiver_that_hangs_is_given_up_and_tried_again(s: Scenario) -> Scenario {
         .until(5.5)
 }
 
-fn a_refused_connection_is_tried_again(s: Scenario) -> Scenario {
+fn a_refused_connection_is_retried(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .sink("default", Refuses)
         .at(0.0)
@@ -121,7 +121,7 @@ fn a_flush_ends_at_its_deadline_and_the_next_begins(s: Scenario) -> Scenario {
         .until(16.0)
 }
 
-fn only_the_integration_that_failed_is_tried_again(s: Scenario) -> Scenario {
+fn only_the_failed_integration_is_retried(s: Scenario) -> Scenario {
     s.config(
         "
 route: {receiver: team, group_wait: 1s, group_interval: 2s}
@@ -150,7 +150,7 @@ receivers:
     .until(7.5)
 }
 
-fn a_slow_receiver_is_told_once(s: Scenario) -> Scenario {
+fn a_slow_receiver_is_notified_once(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .sink("default", AnswersAfter(Duration::from_millis(2500)))
         .at(0.0)
@@ -181,7 +181,7 @@ fn an_alert_that_resolves_while_its_receiver_fails_stays_owed(s: Scenario) -> Sc
         .until(5.5)
 }
 
-fn an_end_waits_for_its_receiver(s: Scenario) -> Scenario {
+fn a_resolved_notification_is_retried(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .may_log_errors()
         .at(0.0)
@@ -197,7 +197,7 @@ fn an_end_waits_for_its_receiver(s: Scenario) -> Scenario {
         .until(7.5)
 }
 
-const WITH_STAND_IN: &str = "
+const WITH_FALLBACK: &str = "
 route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2s}
 receivers:
 - name: team
@@ -207,10 +207,10 @@ receivers:
   webhook_configs: [{url: '{{sink:deputy}}'}]
 ";
 
-fn a_receiver_dies_and_comes_back(s: Scenario) -> Scenario {
+fn a_receiver_fails_and_recovers(s: Scenario) -> Scenario {
     let health = "/api/v2/receivers/health";
-    s.config(WITH_STAND_IN)
-        .skipped_on_oracle("it has no stand-ins")
+    s.config(WITH_FALLBACK)
+        .skipped_on_oracle("it has no fallback receivers")
         .may_log_errors()
         .at(0.0)
         .post([alert("A")])
@@ -218,7 +218,7 @@ fn a_receiver_dies_and_comes_back(s: Scenario) -> Scenario {
         .at(2.0)
         .sink("default", Refuses)
         .post([alert("B"), alert("C")])
-        // One message for both, which says why it comes.
+        // The fallback receiver gets one message for both alerts, with the reason.
         .expect(
             "deputy",
             between(6.0, 8.5),
@@ -242,9 +242,9 @@ fn a_receiver_dies_and_comes_back(s: Scenario) -> Scenario {
         .until(18.0)
 }
 
-fn who_stands_in_is_told_of_the_end(s: Scenario) -> Scenario {
+fn the_fallback_receiver_is_notified_of_the_resolution(s: Scenario) -> Scenario {
     let replaced = ["A team was not reached"];
-    s.config(WITH_STAND_IN)
+    s.config(WITH_FALLBACK)
         .simulated_only("it takes minutes")
         .may_log_errors()
         .sink("default", Refuses)

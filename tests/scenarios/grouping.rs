@@ -1,4 +1,4 @@
-//! How alerts come together.
+//! Grouping of alerts.
 
 use campana_tests::scenario::{Scenario, alert, at, firing};
 use serde_json::json;
@@ -11,7 +11,7 @@ pub(crate) fn all() -> Vec<Scenario> {
         no_group_by_is_one_group,
         an_absent_group_label_is_left_out,
         a_new_alert_waits_for_the_next_tick,
-        a_notification_tells_what_its_alerts_share,
+        a_notification_has_common_labels_and_annotations,
     ]
 }
 
@@ -90,7 +90,7 @@ fn a_new_alert_waits_for_the_next_tick(s: Scenario) -> Scenario {
         .until(5.5)
 }
 
-fn a_notification_tells_what_its_alerts_share(s: Scenario) -> Scenario {
+fn a_notification_has_common_labels_and_annotations(s: Scenario) -> Scenario {
     s.config(config("group_by: [alertname],"))
         .at(0.0)
         .post([

@@ -6,13 +6,13 @@ use serde_json::json;
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
         a_source_mutes_its_targets_with_equal_labels,
-        the_target_is_told_when_its_source_has_ended,
+        the_target_is_notified_when_its_source_resolves,
         a_missing_label_equals_an_empty_one,
         no_alert_inhibits_itself,
         a_plain_source_inhibits_an_alert_of_both_sides,
         a_plain_source_is_not_hidden_by_a_later_one_of_both_sides,
         one_of_two_sources_is_enough,
-        a_muted_end_is_never_told,
+        an_inhibited_resolution_is_not_notified,
         a_silenced_source_still_inhibits,
         rules_are_not_chained,
     ]
@@ -52,7 +52,7 @@ fn a_source_mutes_its_targets_with_equal_labels(s: Scenario) -> Scenario {
         .until(3.5)
 }
 
-fn the_target_is_told_when_its_source_has_ended(s: Scenario) -> Scenario {
+fn the_target_is_notified_when_its_source_resolves(s: Scenario) -> Scenario {
     s.config(config(DOWN_MUTES_SLOW))
         .at(0.0)
         .post([alert("Down").label("host", "a"), alert("Slow").label("host", "a")])
@@ -130,7 +130,7 @@ fn one_of_two_sources_is_enough(s: Scenario) -> Scenario {
         .until(3.6)
 }
 
-fn a_muted_end_is_never_told(s: Scenario) -> Scenario {
+fn an_inhibited_resolution_is_not_notified(s: Scenario) -> Scenario {
     s.config(config(DOWN_MUTES_SLOW))
         .at(0.0)
         .post([alert("Slow").label("host", "a")])

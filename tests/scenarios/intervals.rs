@@ -1,4 +1,4 @@
-//! Muting by the clock. What is "always" and "never" is said with years, as no clock can be set.
+//! Time intervals. Year ranges express "always" and "never", because the clock cannot be set.
 
 use campana_tests::scenario::{Scenario, alert, at, firing};
 use serde_json::json;
@@ -6,12 +6,12 @@ use serde_json::json;
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
         a_mute_interval_mutes,
-        outside_its_mute_interval_a_route_speaks,
-        outside_its_active_interval_a_route_is_quiet,
-        inside_one_of_its_active_intervals_a_route_speaks,
+        outside_its_mute_interval_a_route_notifies,
+        outside_its_active_interval_a_route_is_muted,
+        inside_one_of_its_active_intervals_a_route_notifies,
         intervals_are_not_inherited,
-        a_group_names_what_mutes_it,
-        a_reload_opens_the_interval,
+        a_group_lists_the_intervals_that_mute_it,
+        a_reload_that_unmutes_a_route_notifies,
     ]
 }
 
@@ -44,21 +44,21 @@ fn a_mute_interval_mutes(s: Scenario) -> Scenario {
         .until(3.5)
 }
 
-fn outside_its_mute_interval_a_route_speaks(s: Scenario) -> Scenario {
+fn outside_its_mute_interval_a_route_notifies(s: Scenario) -> Scenario {
     s.config(config("mute_time_intervals: [never]"))
         .at(0.0)
         .post([alert("A").label("team", "x")])
         .expect("default", at(1.0), firing(["A x"]))
 }
 
-fn outside_its_active_interval_a_route_is_quiet(s: Scenario) -> Scenario {
+fn outside_its_active_interval_a_route_is_muted(s: Scenario) -> Scenario {
     s.config(config("active_time_intervals: [never]"))
         .at(0.0)
         .post([alert("A").label("team", "x")])
         .until(3.5)
 }
 
-fn inside_one_of_its_active_intervals_a_route_speaks(s: Scenario) -> Scenario {
+fn inside_one_of_its_active_intervals_a_route_notifies(s: Scenario) -> Scenario {
     s.config(config("active_time_intervals: [never, always]"))
         .at(0.0)
         .post([alert("A").label("team", "x")])
@@ -79,7 +79,7 @@ fn intervals_are_not_inherited(s: Scenario) -> Scenario {
         .expect("default", at(1.0), firing(["A page x"]))
 }
 
-fn a_group_names_what_mutes_it(s: Scenario) -> Scenario {
+fn a_group_lists_the_intervals_that_mute_it(s: Scenario) -> Scenario {
     s.config(config("mute_time_intervals: [always, all day, never]"))
         .at(0.0)
         .post([alert("A").label("team", "x")])
@@ -96,7 +96,7 @@ fn a_group_names_what_mutes_it(s: Scenario) -> Scenario {
         .get("/api/v2/alerts", json!([{"status": {"state": "active", "mutedBy": []}}]))
 }
 
-fn a_reload_opens_the_interval(s: Scenario) -> Scenario {
+fn a_reload_that_unmutes_a_route_notifies(s: Scenario) -> Scenario {
     s.config(config("mute_time_intervals: [always]"))
         .at(0.0)
         .post([alert("A").label("team", "x")])

@@ -1,13 +1,13 @@
-//! Bounds that the operator sets.
+//! Configurable limits.
 
 use campana_tests::scenario::{Scenario, alert, at, eq, firing, resolved, silence};
 use serde_json::{Value, json};
 
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        max_alerts_cuts_what_is_told,
-        an_alert_name_has_so_many_alerts,
-        so_many_silences_and_no_more,
+        max_alerts_truncates_the_notification,
+        alerts_per_name_are_limited,
+        the_number_of_silences_is_limited,
         a_silence_may_not_be_too_large,
     ]
 }
@@ -17,7 +17,7 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}', max_alerts: 1}]}]
 ";
 
-fn max_alerts_cuts_what_is_told(s: Scenario) -> Scenario {
+fn max_alerts_truncates_the_notification(s: Scenario) -> Scenario {
     let all = [alert("A").label("i", "1"), alert("A").label("i", "2"), alert("A").label("i", "3")];
     s.config(CONFIG)
         .at(0.0)
@@ -28,7 +28,7 @@ fn max_alerts_cuts_what_is_told(s: Scenario) -> Scenario {
         .expect("default", at(3.0), resolved(["A 1"]).body(json!({"truncatedAlerts": 2})))
 }
 
-fn an_alert_name_has_so_many_alerts(s: Scenario) -> Scenario {
+fn alerts_per_name_are_limited(s: Scenario) -> Scenario {
     s.config(CONFIG.replace(", max_alerts: 1", ""))
         .flag("--alerts.per-alertname-limit=1")
         .at(0.0)
@@ -44,7 +44,7 @@ fn an_alert_name_has_so_many_alerts(s: Scenario) -> Scenario {
         .expect("default", at(3.0), firing(["A 2"]).resolved(["A 1"]))
 }
 
-fn so_many_silences_and_no_more(s: Scenario) -> Scenario {
+fn the_number_of_silences_is_limited(s: Scenario) -> Scenario {
     let body = r#"{"matchers":[{"name":"a","value":"b","isRegex":false}],"createdBy":"x",
         "startsAt":"2099-01-01T00:00:00Z","endsAt":"2099-01-02T00:00:00Z","comment":"c"}"#;
     let error = json!("exceeded maximum number of silences: 1 (limit: 1)");

@@ -1,9 +1,9 @@
 //! Every scenario on every driver, as one test each: `sim::name`, `campana::name`,
 //! `campana-std::name`, `oracle::name`.
 //!
-//! Arguments are as for other tests: parts of names, `--exact`, `--list`; `--test-threads=N` says
-//! how many play at once, which mostly sleep. The oracle needs the environment variable
-//! `CAMPANA_PEERS`, the folder of the real programs.
+//! The arguments are those of libtest: name filters, `--exact` and `--list`. `--test-threads=N`
+//! sets the number of concurrent scenarios, which mostly sleep. The oracle needs the environment
+//! variable `CAMPANA_PEERS`, the directory of the real Alertmanager.
 #![allow(clippy::print_stdout, reason = "it reports as test programs do")]
 
 mod api;
@@ -35,7 +35,7 @@ macro_rules! list {
 }
 use list;
 
-/// Enough to overlap the sleeping, few enough for two cores to stay in time.
+/// Enough threads to overlap the waits, and few enough for two cores to keep up.
 const THREADS: usize = 24;
 const DRIVERS: [&str; 4] = ["sim", "campana", "campana-std", "oracle"];
 
@@ -57,7 +57,7 @@ fn all() -> Vec<Scenario> {
     files.into_iter().flatten().collect()
 }
 
-/// Plays a scenario on a driver.
+/// Runs a scenario on a driver.
 fn play(driver: &str, scenario: &Scenario) -> Outcome {
     let is_oracle = driver == "oracle";
     let skipped = match driver {

@@ -1,4 +1,4 @@
-//! Changing the configuration of a running program.
+//! Configuration reloads.
 
 use campana_tests::scenario::{Scenario, alert, at, eq, firing, resolved, silence};
 
@@ -6,14 +6,14 @@ pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
         a_reload_of_the_same_file_changes_nothing,
         a_reload_keeps_the_ticks,
-        a_group_that_waits_goes_on_waiting,
-        a_new_receiver_is_told_at_once,
+        a_reload_preserves_group_wait,
+        a_new_receiver_is_notified_at_once,
         a_new_grouping_makes_new_groups,
-        an_invalid_file_leaves_the_old_one_in_force,
+        an_invalid_file_leaves_the_old_configuration_active,
         silences_outlive_a_reload,
         new_inhibition_rules_see_old_alerts,
-        an_end_after_a_reload_is_told,
-        a_shorter_interval_counts_at_once,
+        a_resolution_after_a_reload_is_notified,
+        a_shorter_interval_applies_at_once,
     ]
 }
 
@@ -24,8 +24,8 @@ receivers:
 - {name: other, webhook_configs: [{url: '{{sink:other}}'}]}
 ";
 
-const ANEW: &str = "it makes every group anew at a reload, flushes old ones at once and counts the \
-                    interval from there";
+const RECREATES_GROUPS: &str = "it recreates every group at a reload, flushes old ones at once and \
+                                counts the interval from there";
 
 fn a_reload_of_the_same_file_changes_nothing(s: Scenario) -> Scenario {
     s.config(CONFIG)
@@ -50,10 +50,10 @@ fn a_reload_keeps_the_ticks(s: Scenario) -> Scenario {
         .ours()
         .expect("default", at(3.7), firing(["A 1", "A 2"]))
         .oracle()
-        .differs_on_oracle(ANEW)
+        .differs_on_oracle(RECREATES_GROUPS)
 }
 
-fn a_group_that_waits_goes_on_waiting(s: Scenario) -> Scenario {
+fn a_reload_preserves_group_wait(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -63,10 +63,10 @@ fn a_group_that_waits_goes_on_waiting(s: Scenario) -> Scenario {
         .ours()
         .expect("default", at(1.6), firing(["A"]))
         .oracle()
-        .differs_on_oracle(ANEW)
+        .differs_on_oracle(RECREATES_GROUPS)
 }
 
-fn a_new_receiver_is_told_at_once(s: Scenario) -> Scenario {
+fn a_new_receiver_is_notified_at_once(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -88,7 +88,7 @@ fn a_new_grouping_makes_new_groups(s: Scenario) -> Scenario {
         .expect("default", at(1.6), firing(["A x", "B x"]).group_labels([("team", "x")]))
 }
 
-fn an_invalid_file_leaves_the_old_one_in_force(s: Scenario) -> Scenario {
+fn an_invalid_file_leaves_the_old_configuration_active(s: Scenario) -> Scenario {
     let sample = "alertmanager_config_last_reload_successful";
     s.config(CONFIG)
         .may_log_errors()
@@ -129,7 +129,7 @@ fn new_inhibition_rules_see_old_alerts(s: Scenario) -> Scenario {
         .until(4.5)
 }
 
-fn an_end_after_a_reload_is_told(s: Scenario) -> Scenario {
+fn a_resolution_after_a_reload_is_notified(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -142,11 +142,11 @@ fn an_end_after_a_reload_is_told(s: Scenario) -> Scenario {
         .ours()
         .expect("default", at(3.6), resolved(["A"]))
         .oracle()
-        .differs_on_oracle(ANEW)
+        .differs_on_oracle(RECREATES_GROUPS)
         .until(4.5)
 }
 
-fn a_shorter_interval_counts_at_once(s: Scenario) -> Scenario {
+fn a_shorter_interval_applies_at_once(s: Scenario) -> Scenario {
     s.config(CONFIG.replace("group_interval: 2s", "group_interval: 1m"))
         .at(0.0)
         .post([alert("A").label("i", "1")])

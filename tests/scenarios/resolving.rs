@@ -1,19 +1,19 @@
-//! How alerts end.
+//! Resolution of alerts.
 
 use campana_tests::scenario::{Scenario, alert, at, firing, resolved};
 use serde_json::json;
 
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        the_end_is_told_with_the_next_tick,
-        some_end_and_then_all,
-        what_ends_before_the_first_tick_was_nothing,
-        an_announced_end_comes_by_itself,
-        silence_of_the_client_is_the_end_after_resolve_timeout,
-        a_refresh_puts_off_resolve_timeout,
-        what_fires_again_after_its_end_is_new,
-        what_fires_again_between_two_ticks_is_not_news,
-        the_end_is_not_told_without_send_resolved,
+        a_resolution_is_notified_at_the_next_flush,
+        some_alerts_resolve_and_then_all,
+        an_alert_resolved_before_the_first_flush_is_not_notified,
+        an_alert_resolves_at_its_end_time,
+        an_alert_without_refreshes_resolves_after_resolve_timeout,
+        a_refresh_restarts_resolve_timeout,
+        refiring_after_a_resolution_is_a_first_notification,
+        refiring_between_two_flushes_is_not_notified,
+        a_resolution_is_not_notified_without_send_resolved,
     ]
 }
 
@@ -22,19 +22,19 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
-fn the_end_is_told_with_the_next_tick(s: Scenario) -> Scenario {
-    let told = resolved(["A"]).reason("all alerts resolved");
+fn a_resolution_is_notified_at_the_next_flush(s: Scenario) -> Scenario {
+    let notified = resolved(["A"]).reason("all alerts resolved");
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
         .at(1.6)
         .resolve([alert("A")])
-        .expect("default", at(3.0), told.body(json!({"status": "resolved"})))
+        .expect("default", at(3.0), notified.body(json!({"status": "resolved"})))
         .until(5.5)
 }
 
-fn some_end_and_then_all(s: Scenario) -> Scenario {
+fn some_alerts_resolve_and_then_all(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A").label("i", "1"), alert("A").label("i", "2")])
@@ -52,11 +52,11 @@ fn some_end_and_then_all(s: Scenario) -> Scenario {
         .until(7.5)
 }
 
-fn what_ends_before_the_first_tick_was_nothing(s: Scenario) -> Scenario {
+fn an_alert_resolved_before_the_first_flush_is_not_notified(s: Scenario) -> Scenario {
     s.config(CONFIG).at(0.0).post([alert("A")]).at(0.4).resolve([alert("A")]).until(3.5)
 }
 
-fn an_announced_end_comes_by_itself(s: Scenario) -> Scenario {
+fn an_alert_resolves_at_its_end_time(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A").ends(1.8)])
@@ -64,7 +64,7 @@ fn an_announced_end_comes_by_itself(s: Scenario) -> Scenario {
         .expect("default", at(3.0), resolved(["A"]))
 }
 
-fn silence_of_the_client_is_the_end_after_resolve_timeout(s: Scenario) -> Scenario {
+fn an_alert_without_refreshes_resolves_after_resolve_timeout(s: Scenario) -> Scenario {
     s.config(format!("global: {{resolve_timeout: 2s}}\n{CONFIG}"))
         .at(0.0)
         .post([alert("A")])
@@ -72,7 +72,7 @@ fn silence_of_the_client_is_the_end_after_resolve_timeout(s: Scenario) -> Scenar
         .expect("default", at(3.0), resolved(["A"]))
 }
 
-fn a_refresh_puts_off_resolve_timeout(s: Scenario) -> Scenario {
+fn a_refresh_restarts_resolve_timeout(s: Scenario) -> Scenario {
     s.config(format!("global: {{resolve_timeout: 2s}}\n{CONFIG}"))
         .at(0.0)
         .post([alert("A")])
@@ -82,7 +82,7 @@ fn a_refresh_puts_off_resolve_timeout(s: Scenario) -> Scenario {
         .expect("default", at(5.0), resolved(["A"]))
 }
 
-fn what_fires_again_after_its_end_is_new(s: Scenario) -> Scenario {
+fn refiring_after_a_resolution_is_a_first_notification(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -96,7 +96,7 @@ fn what_fires_again_after_its_end_is_new(s: Scenario) -> Scenario {
         .until(7.0)
 }
 
-fn what_fires_again_between_two_ticks_is_not_news(s: Scenario) -> Scenario {
+fn refiring_between_two_flushes_is_not_notified(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -108,7 +108,7 @@ fn what_fires_again_between_two_ticks_is_not_news(s: Scenario) -> Scenario {
         .until(5.5)
 }
 
-fn the_end_is_not_told_without_send_resolved(s: Scenario) -> Scenario {
+fn a_resolution_is_not_notified_without_send_resolved(s: Scenario) -> Scenario {
     s.config(CONFIG.replace("url:", "send_resolved: false, url:"))
         .at(0.0)
         .post([alert("A").label("i", "1"), alert("A").label("i", "2")])

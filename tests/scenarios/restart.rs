@@ -1,15 +1,15 @@
-//! What outlives the process.
+//! State that survives a restart.
 
 use campana_tests::scenario::{Scenario, alert, at, between, eq, firing, resolved, silence};
 use serde_json::json;
 
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        what_was_told_is_not_told_again_after_a_restart,
+        a_restart_sends_no_duplicate,
         silences_outlive_a_restart,
         alerts_outlive_a_restart,
-        an_end_after_a_restart_is_told,
-        a_killed_program_has_its_last_checkpoint,
+        a_resolution_after_a_restart_is_notified,
+        a_killed_server_restores_its_last_checkpoint,
         a_repeat_counts_from_before_the_restart,
     ]
 }
@@ -19,7 +19,7 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
-fn what_was_told_is_not_told_again_after_a_restart(s: Scenario) -> Scenario {
+fn a_restart_sends_no_duplicate(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -56,7 +56,7 @@ fn alerts_outlive_a_restart(s: Scenario) -> Scenario {
         .until(5.0)
 }
 
-fn an_end_after_a_restart_is_told(s: Scenario) -> Scenario {
+fn a_resolution_after_a_restart_is_notified(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -69,7 +69,7 @@ fn an_end_after_a_restart_is_told(s: Scenario) -> Scenario {
         .until(7.0)
 }
 
-fn a_killed_program_has_its_last_checkpoint(s: Scenario) -> Scenario {
+fn a_killed_server_restores_its_last_checkpoint(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .flag("--data.maintenance-interval=300ms")
         .at(0.0)

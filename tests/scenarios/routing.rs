@@ -1,4 +1,4 @@
-//! Who is told.
+//! Routing of alerts to receivers.
 
 use campana_tests::scenario::{Scenario, alert, at, firing};
 use serde_json::json;
@@ -10,10 +10,10 @@ pub(crate) fn all() -> Vec<Scenario> {
         a_child_inherits_what_it_does_not_set,
         a_child_may_be_slower_than_its_parent,
         the_old_match_and_match_re_work,
-        a_negative_matcher_takes_what_lacks_the_label,
+        a_negative_matcher_matches_a_missing_label,
         an_expression_must_match_the_whole_value,
-        a_grandchild_goes_before_its_parent,
-        every_integration_of_a_receiver_is_told,
+        a_matching_grandchild_overrides_its_parent,
+        every_integration_of_a_receiver_is_notified,
         the_same_alert_in_two_groups_resolves_in_both,
     ]
 }
@@ -108,7 +108,7 @@ fn the_old_match_and_match_re_work(s: Scenario) -> Scenario {
     .expect("root", at(1.0), firing(["A z"]))
 }
 
-fn a_negative_matcher_takes_what_lacks_the_label(s: Scenario) -> Scenario {
+fn a_negative_matcher_matches_a_missing_label(s: Scenario) -> Scenario {
     s.config(config("  - {receiver: a, matchers: ['severity!=info', 'team!~\"x.*\"']}"))
         .at(0.0)
         .post([
@@ -129,7 +129,7 @@ fn an_expression_must_match_the_whole_value(s: Scenario) -> Scenario {
         .expect("root", at(1.0), firing(["A xx"]))
 }
 
-fn a_grandchild_goes_before_its_parent(s: Scenario) -> Scenario {
+fn a_matching_grandchild_overrides_its_parent(s: Scenario) -> Scenario {
     s.config(config(
         "  - receiver: a
     matchers: [team=x]
@@ -153,7 +153,7 @@ fn a_grandchild_goes_before_its_parent(s: Scenario) -> Scenario {
     .expect("a", at(1.0), firing(["A info x"]).group_labels([("alertname", "A")]))
 }
 
-fn every_integration_of_a_receiver_is_told(s: Scenario) -> Scenario {
+fn every_integration_of_a_receiver_is_notified(s: Scenario) -> Scenario {
     s.config(
         "
 route: {receiver: team, group_wait: 1s, group_interval: 2s}

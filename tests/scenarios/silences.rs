@@ -1,4 +1,4 @@
-//! Muting by hand.
+//! Silences.
 
 use campana_tests::scenario::{Scenario, alert, at, eq, firing, resolved, silence};
 use serde_json::json;
@@ -6,14 +6,14 @@ use serde_json::json;
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
         a_silence_mutes_until_it_is_expired,
-        a_silence_ends_by_itself,
+        a_silence_expires_at_its_end_time,
         a_pending_silence_mutes_from_its_start,
         a_changed_silence_mutes_something_else,
-        every_silence_must_end,
+        an_alert_is_muted_until_all_its_silences_expire,
         a_silence_matches_by_expression_and_negation,
-        what_fires_again_after_a_silenced_end_is_told,
-        a_silence_for_a_group_in_the_middle,
-        a_silence_says_how_it_is,
+        refiring_after_a_silenced_resolution_is_notified,
+        a_silence_mutes_part_of_a_notified_group,
+        the_api_reports_the_state_of_a_silence,
     ]
 }
 
@@ -33,7 +33,7 @@ fn a_silence_mutes_until_it_is_expired(s: Scenario) -> Scenario {
         .expect("default", at(3.0), firing(["A"]).reason("first notification"))
 }
 
-fn a_silence_ends_by_itself(s: Scenario) -> Scenario {
+fn a_silence_expires_at_its_end_time(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .silence(silence("quiet", [eq("alertname", "A")]).ends(1.8))
@@ -74,7 +74,7 @@ fn a_changed_silence_mutes_something_else(s: Scenario) -> Scenario {
         )
 }
 
-fn every_silence_must_end(s: Scenario) -> Scenario {
+fn an_alert_is_muted_until_all_its_silences_expire(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .silence(silence("one", [eq("alertname", "A")]))
@@ -103,7 +103,7 @@ fn a_silence_matches_by_expression_and_negation(s: Scenario) -> Scenario {
         .expect("default", at(1.0), firing(["A 2 x", "A 12"]))
 }
 
-fn what_fires_again_after_a_silenced_end_is_told(s: Scenario) -> Scenario {
+fn refiring_after_a_silenced_resolution_is_notified(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A")])
@@ -122,7 +122,7 @@ fn what_fires_again_after_a_silenced_end_is_told(s: Scenario) -> Scenario {
         .until(7.2)
 }
 
-fn a_silence_for_a_group_in_the_middle(s: Scenario) -> Scenario {
+fn a_silence_mutes_part_of_a_notified_group(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .post([alert("A").label("i", "1"), alert("A").label("i", "2")])
@@ -137,7 +137,7 @@ fn a_silence_for_a_group_in_the_middle(s: Scenario) -> Scenario {
         .expect("default", at(5.0), firing(["A 1"]).reason("first notification"))
 }
 
-fn a_silence_says_how_it_is(s: Scenario) -> Scenario {
+fn the_api_reports_the_state_of_a_silence(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .at(0.0)
         .silence(silence("quiet", [eq("alertname", "A")]))

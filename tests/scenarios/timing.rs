@@ -1,17 +1,17 @@
-//! When a group speaks, and when it says the same again.
+//! The timing of first and repeated notifications.
 
 use campana_tests::scenario::{Scenario, alert, at, between, firing};
 
 pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        an_old_alert_is_told_at_once,
-        an_old_alert_does_not_hasten_a_young_group,
+        an_old_alert_is_notified_at_once,
+        an_old_alert_does_not_shorten_a_running_group_wait,
         a_group_wait_of_zero_is_no_wait,
-        nothing_is_told_before_the_start_delay,
-        a_refresh_says_nothing,
+        nothing_is_sent_before_the_start_delay,
+        a_refresh_sends_no_notification,
         a_repeat_comes_with_the_first_tick_after_its_interval,
         a_repeat_at_the_interval_itself_is_too_early,
-        news_put_off_the_repeat,
+        a_new_alert_postpones_the_repeat,
     ]
 }
 
@@ -24,7 +24,7 @@ receivers: [{{name: team, webhook_configs: [{{url: '{{{{sink}}}}'}}]}}]
     )
 }
 
-fn an_old_alert_is_told_at_once(s: Scenario) -> Scenario {
+fn an_old_alert_is_notified_at_once(s: Scenario) -> Scenario {
     s.config(config("group_wait: 2s, group_interval: 2s"))
         .at(0.5)
         .post([alert("A").starts(-60.0)])
@@ -34,7 +34,7 @@ fn an_old_alert_is_told_at_once(s: Scenario) -> Scenario {
         .expect("default", at(2.5), firing(["A", "A 1"]))
 }
 
-fn an_old_alert_does_not_hasten_a_young_group(s: Scenario) -> Scenario {
+fn an_old_alert_does_not_shorten_a_running_group_wait(s: Scenario) -> Scenario {
     s.config(config("group_wait: 1500ms, group_interval: 2s"))
         .at(0.0)
         .post([alert("A").label("i", "1")])
@@ -51,7 +51,7 @@ fn a_group_wait_of_zero_is_no_wait(s: Scenario) -> Scenario {
     )
 }
 
-fn nothing_is_told_before_the_start_delay(s: Scenario) -> Scenario {
+fn nothing_is_sent_before_the_start_delay(s: Scenario) -> Scenario {
     s.config(config("group_wait: 500ms, group_interval: 1s"))
         .flag("--dispatch.start-delay=2s")
         .at(0.0)
@@ -65,7 +65,7 @@ fn nothing_is_told_before_the_start_delay(s: Scenario) -> Scenario {
         .expect("default", at(3.1), firing(["C"]))
 }
 
-fn a_refresh_says_nothing(s: Scenario) -> Scenario {
+fn a_refresh_sends_no_notification(s: Scenario) -> Scenario {
     s.config(config("group_wait: 1s, group_interval: 1s, repeat_interval: 1h"))
         .at(0.0)
         .post([alert("A").annotation("value", "1")])
@@ -97,7 +97,7 @@ fn a_repeat_at_the_interval_itself_is_too_early(s: Scenario) -> Scenario {
         .simulated_only("a tick that is late by more than its request took decides otherwise")
 }
 
-fn news_put_off_the_repeat(s: Scenario) -> Scenario {
+fn a_new_alert_postpones_the_repeat(s: Scenario) -> Scenario {
     s.config(config("group_wait: 1s, group_interval: 1s, repeat_interval: 2500ms"))
         .at(0.0)
         .post([alert("A").label("i", "1")])

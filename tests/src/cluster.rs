@@ -1,5 +1,4 @@
-//! Clusters of real processes on loopback: members with receivers of their own, and a relay that
-//! can cut the way between two of them.
+//! Clusters of real processes on loopback, in which each member has its own webhook receiver.
 #![allow(clippy::print_stderr, reason = "a failed or skipped test says what it saw")]
 
 use std::{
@@ -22,54 +21,55 @@ use crate::{
     sink::Sink,
 };
 
-/// A cluster settles after at least four looks, two seconds apart; the machine may be loaded.
-pub const SETTLING: Duration = Duration::from_secs(40);
-/// Gossip reaches a few members within some ticks of 200 ms.
-pub const SPREADING: Duration = Duration::from_secs(2);
-/// The head start of each member before the next one notifies.
+/// The timeout for settling, which takes at least four polls two seconds apart. It allows for a
+/// loaded machine.
+pub const SETTLE_TIMEOUT: Duration = Duration::from_secs(40);
+/// The timeout for gossip to reach a few members, which takes several intervals of 200 ms.
+pub const GOSSIP_TIMEOUT: Duration = Duration::from_secs(2);
+/// The notification delay per position in the cluster.
 pub const PEER_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Ports that members get.
+/// The range of ports that are assigned to members.
 const PORTS: Range<u16> = 12_000..32_000;
 
-/// What a failed wait shows of each member's log and notifications.
+/// The maximum number of log lines and notifications per member that a failed wait prints.
 const SHOWN_MAX: usize = 400;
 
-/// One group for each alert name, told soon and again when it changes.
+/// A configuration with one group per alert name and short group timers.
 pub const CONFIG: &str = "
 route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2s}
 receivers:
 - {name: team, webhook_configs: [{url: '{{sink}}'}]}
 ";
 
-/// How a member starts.
+/// The settings that a member starts with.
 #[derive(Clone, Copy, Debug)]
 pub struct Setup<'a> {
-    /// The program.
+    /// The server binary.
     pub executable: &'a Path,
-    /// Its name among its peers.
+    /// The peer name.
     pub name: &'a str,
-    /// Where it listens for gossip.
+    /// The gossip listen address.
     pub gossip: SocketAddr,
-    /// Its configuration; `{{sink}}` stands for its receiver.
+    /// The configuration; `{{sink}}` is replaced with the URL of the member's receiver.
     pub config: &'a str,
-    /// The level of its log.
+    /// The log level.
     pub log: &'a str,
 }
 
-/// One instance, with a receiver of its own that stands for the same team.
+/// A cluster member with its own webhook sink. All sinks represent the same receiver.
 #[derive(Debug)]
 pub struct Member {
-    /// Its name among its peers.
+    /// The peer name.
     pub name: String,
     /// The process.
     pub program: Program,
-    /// Where it listens for gossip.
+    /// The gossip listen address.
     pub gossip: SocketAddr,
-    /// What it tells its notifications.
+    /// The sink that receives this member's notifications.
     pub sink: Sink,
     flags: Vec<String>,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl Member {
@@ -80,19 +80,19 @@ impl Member {
         Self::start_as(setup, peers, flags)
     }
 
-    /// Starts a member that joins its peers. Flags that are given stand in the place of its own.
+    /// Starts a member that joins its peers. The given flags override the default ones.
     ///
     /// # Panics
-    /// When it does not come up.
+    /// If the member does not start.
     pub fn start_as(setup: Setup<'_>, peers: &[&Self], flags: &[&str]) -> Self {
         let Setup { executable, name, gossip, .. } = setup;
-        let folder = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a directory");
         let sink = Sink::open().expect("a free port");
-        let config = folder.path().join("config.yml");
+        let config = directory.path().join("config.yml");
         fs::write(&config, setup.config.replace("{{sink}}", &sink.url())).expect("it is ours");
         let mut all = vec![
             format!("--config.file={}", config.display()),
-            format!("--storage.path={}", folder.path().join("data").display()),
+            format!("--storage.path={}", directory.path().join("data").display()),
             "--web.listen-address=127.0.0.1:0".into(),
             format!("--log.level={}", setup.log),
             format!("--cluster.listen-address={gossip}"),
@@ -100,37 +100,37 @@ impl Member {
             format!("--cluster.peer-timeout={}s", PEER_TIMEOUT.as_secs()),
         ];
         if !executable.ends_with("alertmanager") {
-            // Old alerts are told at once, as by Alertmanager.
+            // Notify old alerts immediately, as Alertmanager does.
             all.extend(EXACT.iter().map(|&flag| flag.to_owned()));
         }
         all.retain(|own| !flags.iter().any(|given| flag_name(given) == flag_name(own)));
         all.extend(peers.iter().map(|peer| format!("--cluster.peer={}", peer.gossip)));
         all.extend(flags.iter().map(|&flag| flag.to_owned()));
         let program = spawn(executable, &all);
-        Self { name: name.into(), program, gossip, sink, flags: all, _folder: folder }
+        Self { name: name.into(), program, gossip, sink, flags: all, _directory: directory }
     }
 
-    /// Ends it as an operator would, and starts another program in its place: same name, same
-    /// addresses of gossip, same data.
+    /// Stops the member with SIGTERM, and starts another binary with the same name, gossip address
+    /// and data.
     ///
     /// # Panics
-    /// When the one does not end or the other does not come up.
+    /// If the old process does not exit or the new one does not start.
     pub fn replace(&mut self, executable: &Path) {
         self.program.signal(Signal::TERM);
         assert_eq!(self.program.wait(), Ok(0), "{}", self.name);
         self.program = spawn(executable, &self.flags);
     }
 
-    /// Returns what it answers to a GET; null for what is no JSON.
+    /// Returns the response body of a GET request, or null if it is not JSON.
     ///
     /// # Panics
-    /// When it does not answer.
+    /// If the member does not respond.
     pub fn json(&self, path: &str) -> Value {
-        let answer = self.program.request("GET", path, b"").expect("it answers");
-        serde_json::from_slice(&answer.body).unwrap_or(Value::Null)
+        let response = self.program.request("GET", path, b"").expect("a response");
+        serde_json::from_slice(&response.body).unwrap_or(Value::Null)
     }
 
-    /// Returns the names of the peers it sees once it is ready.
+    /// Returns the names of the peers that the member lists, or none until it is ready.
     pub fn peers(&self) -> Vec<String> {
         let cluster = &self.json("/api/v2/status")["cluster"];
         if cluster["status"] != "ready" {
@@ -143,7 +143,7 @@ impl Member {
     /// Silences an alert name and returns the silence's id.
     ///
     /// # Panics
-    /// When it is refused.
+    /// If the silence is rejected.
     pub fn silence(&self, value: &str) -> String {
         self.silence_because(value, "why")
     }
@@ -151,30 +151,31 @@ impl Member {
     /// Silences an alert name with a comment and returns the silence's id.
     ///
     /// # Panics
-    /// When it is refused.
+    /// If the silence is rejected.
     pub fn silence_because(&self, value: &str, comment: &str) -> String {
         let body = json!({
             "matchers": [{"name": "alertname", "value": value, "isRegex": false}],
             "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2099-01-01T00:00:00Z",
             "createdBy": "me", "comment": comment,
         });
-        let answer = self.program.request("POST", "/api/v2/silences", body.to_string().as_bytes());
-        let answer = answer.expect("it answers");
-        assert_eq!(answer.status, 200, "{}", answer.text());
-        let id: Value = serde_json::from_slice(&answer.body).expect("JSON");
+        let response =
+            self.program.request("POST", "/api/v2/silences", body.to_string().as_bytes());
+        let response = response.expect("a response");
+        assert_eq!(response.status, 200, "{}", response.text());
+        let id: Value = serde_json::from_slice(&response.body).expect("JSON");
         id["silenceID"].as_str().expect("an id").to_owned()
     }
 
-    /// Ends a silence.
+    /// Expires a silence.
     ///
     /// # Panics
-    /// When it is refused.
+    /// If the request is rejected.
     pub fn expire(&self, id: &str) {
-        let answer = self.program.request("DELETE", &format!("/api/v2/silence/{id}"), b"");
-        assert_eq!(answer.expect("it answers").status, 200);
+        let response = self.program.request("DELETE", &format!("/api/v2/silence/{id}"), b"");
+        assert_eq!(response.expect("a response").status, 200);
     }
 
-    /// Returns the state of a silence; empty when it is not known.
+    /// Returns the state of a silence, or an empty string if the silence is unknown.
     pub fn state_of(&self, id: &str) -> String {
         let silence = self.json(&format!("/api/v2/silence/{id}"));
         silence["status"]["state"].as_str().unwrap_or_default().to_owned()
@@ -183,7 +184,7 @@ impl Member {
     /// Posts one alert.
     ///
     /// # Panics
-    /// When it is refused.
+    /// If the alert is rejected.
     pub fn post(&self, alert: &str, ends: Option<&str>) {
         let labels = json!({"alertname": alert});
         let body = match ends {
@@ -192,30 +193,30 @@ impl Member {
             }
             None => json!([{"labels": labels, "startsAt": "2020-01-01T00:00:00Z"}]),
         };
-        let answer = self.program.request("POST", "/api/v2/alerts", body.to_string().as_bytes());
-        assert_eq!(answer.expect("it answers").status, 200);
+        let response = self.program.request("POST", "/api/v2/alerts", body.to_string().as_bytes());
+        assert_eq!(response.expect("a response").status, 200);
     }
 
-    /// Returns what its receiver was told: `status alertname`.
+    /// Returns the notifications that the member sent, each as `status alertname`.
     ///
     /// # Panics
-    /// When that was no JSON.
-    pub fn told(&self) -> Vec<String> {
+    /// If a notification is not JSON.
+    pub fn notifications(&self) -> Vec<String> {
         let received = self.sink.received();
-        let told = received.iter().map(|request| {
+        let notified = received.iter().map(|request| {
             let body: Value = serde_json::from_slice(&request.body).expect("JSON");
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
             format!("{} {}", text(&body["status"]), text(&body["groupLabels"]["alertname"]))
         });
-        told.collect()
+        notified.collect()
     }
 }
 
-/// Returns an address that is free for packets and for streams. It is below those that the system
-/// gives to clients, one of which could take it before the member starts, and is given once.
+/// Returns an address that is free for both UDP and TCP. Each port is returned only once, and is
+/// below the ephemeral range, where a client could take it before the member starts.
 ///
 /// # Panics
-/// When there is none.
+/// If no port is free.
 pub fn free_address() -> SocketAddr {
     static NEXT: AtomicU32 = AtomicU32::new(0);
     let first = process::id().wrapping_mul(101);
@@ -229,44 +230,48 @@ pub fn free_address() -> SocketAddr {
     pairs.next().expect("a free port")
 }
 
-/// Waits until something is so.
+/// Waits until a condition holds.
 ///
 /// # Panics
-/// When it is not so in time, after printing what the members saw.
+/// On timeout, after printing the status, notifications and log of each member.
 #[track_caller]
-pub fn wait(what: &str, members: &[&Member], patience: Duration, is_so: impl Fn() -> bool) {
-    let end = Instant::now() + patience;
-    while !is_so() {
+pub fn wait(what: &str, members: &[&Member], timeout: Duration, holds: impl Fn() -> bool) {
+    let end = Instant::now() + timeout;
+    while !holds() {
         if Instant::now() >= end {
             for member in members {
                 let seen = member.json("/api/v2/status")["cluster"].clone();
-                let told = member.told();
+                let notified = member.notifications();
                 let log = member.program.log();
-                eprintln!("{}: {seen}\n{:?}", member.name, &told[..told.len().min(SHOWN_MAX)]);
+                eprintln!(
+                    "{}: {seen}\n{:?}",
+                    member.name,
+                    &notified[..notified.len().min(SHOWN_MAX)]
+                );
                 eprintln!("{}\n", log[log.len().saturating_sub(SHOWN_MAX)..].join("\n"));
             }
-            panic!("not in {patience:?}: {what}");
+            panic!("timed out after {timeout:?}: {what}");
         }
         thread::sleep(Duration::from_millis(50));
     }
 }
 
-/// Waits until all members are ready and see exactly each other.
+/// Waits until all members are ready and list exactly each other as peers.
 ///
 /// # Panics
-/// When that takes too long.
+/// On timeout.
 #[track_caller]
 pub fn wait_ready(members: &[&Member]) {
     let mut names: Vec<&str> = members.iter().map(|member| &*member.name).collect();
     names.sort_unstable();
     for member in members {
-        wait(&format!("{names:?} seen by {}", member.name), members, SETTLING, || {
+        wait(&format!("{names:?} seen by {}", member.name), members, SETTLE_TIMEOUT, || {
             member.peers() == names
         });
     }
 }
 
-/// Returns what stands before the value of a flag.
+/// Returns the part of a flag before the `=`.
 fn flag_name(flag: &str) -> &str {
     flag.split_once('=').map_or(flag, |(name, _)| name)
 }
@@ -277,8 +282,8 @@ fn spawn(executable: &Path, flags: &[String]) -> Program {
     Program::spawn(command, "msg=\"Listening on\"").expect("it runs")
 }
 
-/// Returns Alertmanager, if it is there; says so if not.
-pub fn original(name: &str) -> Option<PathBuf> {
+/// Returns the path of Alertmanager, or prints a skip notice if it is not available.
+pub fn alertmanager(name: &str) -> Option<PathBuf> {
     let found = peer("alertmanager");
     if found.is_none() {
         eprintln!("skipped for {name}: {PEERS} names no folder with alertmanager");

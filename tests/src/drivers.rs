@@ -1,4 +1,4 @@
-//! The drivers: each gives a scenario something to play on.
+//! Drivers, which run scenarios against real processes.
 
 pub mod process;
 pub mod program;
@@ -7,21 +7,22 @@ use std::{env, path::PathBuf};
 
 pub use self::program::{Program, built_program};
 
-/// Names the folder of the real `alertmanager`, `amtool` and `prometheus`.
+/// The environment variable that names the directory of the real `alertmanager`, `amtool` and
+/// `prometheus`.
 pub const PEERS: &str = "CAMPANA_PEERS";
 
-/// The flags with which campana keeps to Alertmanager's timing exactly, so that one scenario holds
-/// for both; what it does better by default has tests of its own.
+/// The flags that make campana follow Alertmanager's timing exactly, so that one scenario holds for
+/// both. The improved default timing has its own tests.
 pub const EXACT: [&str; 2] = ["--dispatch.warm-up=0s", "--no-dispatch.flush-on-unmute"];
 
-/// Returns one of the real programs, if they are there.
+/// Returns the path of a binary in the [`PEERS`] directory, if it exists.
 pub fn peer(name: &str) -> Option<PathBuf> {
     let path = PathBuf::from(env::var_os(PEERS)?).join(name);
     path.is_file().then_some(path)
 }
 
-/// Makes tests of functions that take a program's path: each once for `campana`, in a module of
-/// that name, and once for `campana-std`. The caller imports [`built_program`].
+/// Generates two tests for each function that takes the path of a binary: one in the module
+/// `campana` and one in `campana_std`. The caller imports [`built_program`].
 #[macro_export]
 macro_rules! on_both {
     ($($name:ident),* $(,)?) => {

@@ -1,5 +1,4 @@
-//! A program with its files and its receivers, which is ended, started again and told to load
-//! other configurations.
+//! A server with its files and receivers, which tests can stop, restart and reload.
 
 use std::{
     collections::BTreeMap,
@@ -18,39 +17,39 @@ use tempfile::TempDir;
 
 use crate::{drivers::Program, sink::Sink};
 
-/// How often a wait looks.
+/// The polling interval of waits.
 const POLL: Duration = Duration::from_millis(20);
-/// How many lines of its log a failure shows.
+/// The maximum number of log lines that a failure prints.
 const LOG_SHOWN_MAX: usize = 200;
 
-/// A program on a host of its own.
+/// A server process with its own directory and webhook sinks.
 #[derive(Debug)]
 pub struct Host {
     executable: PathBuf,
     flags: Vec<String>,
-    /// Ends before its receivers do.
+    /// Declared before the sinks so that it is dropped first.
     program: Program,
-    folder: TempDir,
+    directory: TempDir,
     sinks: BTreeMap<String, Sink>,
     earlier_log: Vec<String>,
     started: Instant,
 }
 
 impl Host {
-    /// Starts a program and waits until it listens. `{{sink}}` and `{{sink:name}}` in its
-    /// configuration stand for the URLs of its receivers.
+    /// Starts a server and waits until it listens. `{{sink}}` and `{{sink:name}}` in the
+    /// configuration are replaced with the URLs of webhook sinks.
     ///
     /// # Errors
-    /// Why it did not come up, with its log.
+    /// The reason why the server did not start, with its log.
     pub fn start(executable: &Path, config: &str, flags: &[String]) -> Result<Self, String> {
-        let folder = tempfile::tempdir().map_err(|error| error.to_string())?;
+        let directory = tempfile::tempdir().map_err(|error| error.to_string())?;
         let mut sinks = BTreeMap::new();
-        write_config(folder.path(), &mut sinks, config)?;
-        let program = spawn(executable, folder.path(), flags)?;
+        write_config(directory.path(), &mut sinks, config)?;
+        let program = spawn(executable, directory.path(), flags)?;
         Ok(Self {
             executable: executable.to_owned(),
             flags: flags.to_vec(),
-            folder,
+            directory,
             sinks,
             program,
             earlier_log: Vec::new(),
@@ -58,17 +57,17 @@ impl Host {
         })
     }
 
-    /// Returns the program of this moment.
+    /// Returns the current process.
     pub fn program(&self) -> &Program {
         &self.program
     }
 
-    /// Returns when it was started first.
+    /// Returns the time of the first start.
     pub fn started(&self) -> Instant {
         self.started
     }
 
-    /// Returns the wall clock.
+    /// Returns the wall clock time.
     pub fn wall(&self) -> Timestamp {
         let since = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is after 1970");
         Timestamp::from_parts(since.as_secs() as i64, since.subsec_nanos())
@@ -81,27 +80,27 @@ impl Host {
         log
     }
 
-    /// Changes how a receiver answers from now on.
+    /// Changes how a sink responds from now on.
     ///
     /// # Errors
-    /// That no port can be had for one that is new.
+    /// If the sink is new and no port is free.
     pub fn behave(&mut self, sink: &str, behaviour: Behaviour) -> Result<(), String> {
         open_sink(&mut self.sinks, sink)?.behave(behaviour);
         Ok(())
     }
 
-    /// Replaces the configuration file, which is not loaded by that.
+    /// Replaces the configuration file without reloading it.
     ///
     /// # Errors
-    /// That it cannot be written.
+    /// If the file cannot be written.
     pub fn write_config(&mut self, text: &str) -> Result<(), String> {
-        write_config(self.folder.path(), &mut self.sinks, text)
+        write_config(self.directory.path(), &mut self.sinks, text)
     }
 
-    /// Ends it as a service manager does.
+    /// Stops the server with SIGTERM.
     ///
     /// # Errors
-    /// That it does not end in order.
+    /// If the server does not exit cleanly.
     pub fn stop(&mut self) -> Result<(), String> {
         match self.program.stop()? {
             0 => Ok(()),
@@ -109,22 +108,22 @@ impl Host {
         }
     }
 
-    /// Ends it without a warning.
+    /// Kills the server with SIGKILL.
     pub fn kill(&mut self) {
         self.program.kill();
     }
 
-    /// Starts it again, after it was ended, with the same flags and data.
+    /// Restarts the stopped server with the same flags and data.
     ///
     /// # Errors
     /// As [`Self::start`].
     pub fn start_again(&mut self) -> Result<(), String> {
         self.earlier_log.extend(self.program.log());
-        self.program = spawn(&self.executable, self.folder.path(), &self.flags)?;
+        self.program = spawn(&self.executable, self.directory.path(), &self.flags)?;
         Ok(())
     }
 
-    /// Returns what the receivers got, in order.
+    /// Returns the requests that all sinks received, in order.
     pub fn notices(&self) -> Vec<Notice> {
         let mut notices = Vec::new();
         for (name, sink) in &self.sinks {
@@ -139,59 +138,59 @@ impl Host {
         notices
     }
 
-    /// Returns what a receiver was told, one text for each notification, as [`alerts_of`] has it.
-    pub fn told(&self, sink: &str) -> Vec<String> {
+    /// Returns the notifications that a sink received, each formatted by [`alerts_of`].
+    pub fn notifications(&self, sink: &str) -> Vec<String> {
         let notices = self.notices().into_iter().filter(|notice| notice.sink == sink);
         notices.map(|notice| alerts_of(&notice.body)).collect()
     }
 
-    /// Posts alerts, which must be taken.
+    /// Posts alerts.
     ///
     /// # Panics
-    /// When they are not.
+    /// If the alerts are rejected.
     #[track_caller]
     pub fn post(&self, alerts: &[AlertSpec]) {
         let wall = self.wall();
         let body: Value = alerts.iter().map(|alert| alert.json(wall)).collect();
-        self.ask("/api/v2/alerts", &body.to_string());
+        self.send("/api/v2/alerts", &body.to_string());
     }
 
-    /// Changes the configuration file and has it loaded.
+    /// Replaces the configuration file and reloads it.
     ///
     /// # Panics
-    /// When it is refused.
+    /// If the reload fails.
     #[track_caller]
     pub fn reload(&mut self, text: &str) {
-        self.write_config(text).expect("the folder is ours");
-        self.ask("/-/reload", "");
+        self.write_config(text).expect("the directory is writable");
+        self.send("/-/reload", "");
     }
 
-    /// Waits until a receiver has been told exactly this, in this order.
+    /// Waits until a sink has received exactly these notifications, in this order.
     ///
     /// # Panics
-    /// When it is not so in time.
+    /// On timeout.
     #[track_caller]
-    pub fn wait_told(&self, sink: &str, expected: &[&str], patience: Duration) {
-        let end = Instant::now() + patience;
-        while self.told(sink) != expected {
+    pub fn wait_notified(&self, sink: &str, expected: &[&str], timeout: Duration) {
+        let end = Instant::now() + timeout;
+        while self.notifications(sink) != expected {
             if Instant::now() >= end {
                 let shown = self.shown();
-                panic!("{sink} is not told {expected:?} in {patience:?}, but:\n{shown}");
+                panic!("{sink} did not receive {expected:?} in {timeout:?}, but:\n{shown}");
             }
             thread::sleep(POLL);
         }
     }
 
-    /// Sees to it for a while that a receiver is told nothing but this.
+    /// Asserts that a sink's notifications remain exactly `expected` for a duration.
     ///
     /// # Panics
-    /// When it is.
+    /// If they differ.
     #[track_caller]
-    pub fn stays_told(&self, sink: &str, expected: &[&str], span: Duration) {
+    pub fn assert_notifications_stay(&self, sink: &str, expected: &[&str], span: Duration) {
         let end = Instant::now() + span;
         loop {
-            if self.told(sink) != expected {
-                panic!("{sink} is told other things than {expected:?}:\n{}", self.shown());
+            if self.notifications(sink) != expected {
+                panic!("{sink} received something other than {expected:?}:\n{}", self.shown());
             }
             if Instant::now() >= end {
                 return;
@@ -200,37 +199,37 @@ impl Host {
         }
     }
 
-    /// Returns what its receivers got and the end of its log, for people.
+    /// Formats the received notifications and the tail of the log for a failure message.
     pub fn shown(&self) -> String {
         let mut text = String::new();
         for Notice { at, sink, body, status } in self.notices() {
             writeln!(text, "{at:9.3}  {sink}: {} -> {status}", alerts_of(&body))
-                .expect("strings take everything");
+                .expect("writing to a string cannot fail");
         }
         let log = self.log();
         text + &log[log.len().saturating_sub(LOG_SHOWN_MAX)..].join("\n")
     }
 
     #[track_caller]
-    fn ask(&self, path: &str, body: &str) {
-        let answer = self.program.request("POST", path, body.as_bytes()).expect("it answers");
-        assert_eq!(answer.status, 200, "{path}: {}", answer.text());
+    fn send(&self, path: &str, body: &str) {
+        let response = self.program.request("POST", path, body.as_bytes()).expect("a response");
+        assert_eq!(response.status, 200, "{path}: {}", response.text());
     }
 }
 
-fn spawn(executable: &Path, folder: &Path, flags: &[String]) -> Result<Program, String> {
+fn spawn(executable: &Path, directory: &Path, flags: &[String]) -> Result<Program, String> {
     let mut command = Command::new(executable);
     command
-        .arg(format!("--config.file={}", folder.join("config.yml").display()))
-        .arg(format!("--storage.path={}", folder.join("data").display()))
+        .arg(format!("--config.file={}", directory.join("config.yml").display()))
+        .arg(format!("--storage.path={}", directory.join("data").display()))
         .arg("--web.listen-address=127.0.0.1:0")
         .args(flags);
     Program::spawn(command, "msg=\"Listening on\"")
 }
 
-/// Writes a configuration, with receivers for all of its placeholders.
+/// Writes a configuration, and opens a sink for each of its placeholders.
 fn write_config(
-    folder: &Path,
+    directory: &Path,
     sinks: &mut BTreeMap<String, Sink>,
     text: &str,
 ) -> Result<(), String> {
@@ -238,7 +237,7 @@ fn write_config(
         open_sink(sinks, &name)?;
     }
     let text = Scenario::render(text, |name| sinks[name].url());
-    fs::write(folder.join("config.yml"), text).map_err(|error| error.to_string())
+    fs::write(directory.join("config.yml"), text).map_err(|error| error.to_string())
 }
 
 fn open_sink<'a>(sinks: &'a mut BTreeMap<String, Sink>, name: &str) -> Result<&'a Sink, String> {

@@ -1,4 +1,4 @@
-//! A small HTTP client: one request a connection, for tests.
+//! A minimal HTTP client for tests, with one request per connection.
 
 use std::{
     io::{self, Read, Write},
@@ -6,12 +6,12 @@ use std::{
     time::Duration,
 };
 
-/// How long an answer may take.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for connecting, writing and reading.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// What a server answered.
+/// An HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct Response {
     /// The status code.
     pub status: u16,
     /// The head: status line and headers.
@@ -20,7 +20,7 @@ pub struct Answer {
     pub body: Vec<u8>,
 }
 
-impl Answer {
+impl Response {
     /// Returns the body as text.
     pub fn text(&self) -> String {
         String::from_utf8_lossy(&self.body).into_owned()
@@ -38,8 +38,8 @@ impl Answer {
 /// Makes one request; a body is sent as JSON.
 ///
 /// # Errors
-/// What went wrong with the connection, or that the answer is not HTTP.
-pub fn request(to: SocketAddr, method: &str, path: &str, body: &[u8]) -> io::Result<Answer> {
+/// If the connection fails or the response is not HTTP.
+pub fn request(to: SocketAddr, method: &str, path: &str, body: &[u8]) -> io::Result<Response> {
     let mut text = format!("{method} {path} HTTP/1.1\r\nHost: {to}\r\nConnection: close\r\n");
     if !body.is_empty() || method == "POST" {
         text += &format!("Content-Type: application/json\r\nContent-Length: {}\r\n", body.len());
@@ -49,23 +49,23 @@ pub fn request(to: SocketAddr, method: &str, path: &str, body: &[u8]) -> io::Res
     raw(to, &bytes)
 }
 
-/// Sends bytes as they are and reads one answer.
+/// Sends raw bytes and reads one response.
 ///
 /// # Errors
 /// As [`request`].
-pub fn raw(to: SocketAddr, bytes: &[u8]) -> io::Result<Answer> {
-    let mut stream = TcpStream::connect_timeout(&to, PATIENCE)?;
-    stream.set_read_timeout(Some(PATIENCE))?;
-    stream.set_write_timeout(Some(PATIENCE))?;
-    talk(&mut stream, bytes)
+pub fn raw(to: SocketAddr, bytes: &[u8]) -> io::Result<Response> {
+    let mut stream = TcpStream::connect_timeout(&to, TIMEOUT)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
+    round_trip(&mut stream, bytes)
 }
 
-/// Sends bytes over a connection and reads one answer, up to the end of the stream.
+/// Sends bytes over an open connection and reads one response, until EOF.
 ///
 /// # Errors
 /// As [`request`].
-pub fn talk(stream: &mut (impl Read + Write), bytes: &[u8]) -> io::Result<Answer> {
-    // A server may answer and close before it has read everything; its answer still counts.
+pub fn round_trip(stream: &mut (impl Read + Write), bytes: &[u8]) -> io::Result<Response> {
+    // A server may respond and close before it has read the whole request. That response is valid.
     let written = stream.write_all(bytes).and_then(|()| stream.flush());
     let mut all = Vec::new();
     match (stream.read_to_end(&mut all), written) {
@@ -76,19 +76,19 @@ pub fn talk(stream: &mut (impl Read + Write), bytes: &[u8]) -> io::Result<Answer
     parse(&all)
 }
 
-fn parse(all: &[u8]) -> io::Result<Answer> {
+fn parse(all: &[u8]) -> io::Result<Response> {
     let bad = || {
         let text = String::from_utf8_lossy(&all[..all.len().min(200)]).into_owned();
-        io::Error::new(io::ErrorKind::InvalidData, format!("not an HTTP answer: {text:?}"))
+        io::Error::new(io::ErrorKind::InvalidData, format!("not an HTTP response: {text:?}"))
     };
     let end = all.windows(4).position(|four| four == b"\r\n\r\n").ok_or_else(bad)?;
     let head = String::from_utf8_lossy(&all[..end]).into_owned();
     let status = head.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(bad)?;
-    let mut answer = Answer { status, head, body: all[end + 4..].to_vec() };
-    if answer.header("transfer-encoding") == Some("chunked") {
-        answer.body = dechunk(&answer.body).ok_or_else(bad)?;
+    let mut response = Response { status, head, body: all[end + 4..].to_vec() };
+    if response.header("transfer-encoding") == Some("chunked") {
+        response.body = dechunk(&response.body).ok_or_else(bad)?;
     }
-    Ok(answer)
+    Ok(response)
 }
 
 fn dechunk(mut rest: &[u8]) -> Option<Vec<u8>> {
@@ -112,11 +112,11 @@ mod tests {
 
     #[test]
     fn chunks_are_joined() {
-        let answer = parse(
+        let response = parse(
             b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2;x=y\r\nde\r\n0\r\n\r\n",
         );
-        let answer = answer.expect("a good answer");
-        assert_eq!((answer.status, answer.text().as_str()), (200, "abcde"));
+        let response = response.expect("a valid response");
+        assert_eq!((response.status, response.text().as_str()), (200, "abcde"));
         assert!(parse(b"nonsense").is_err());
     }
 }

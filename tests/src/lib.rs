@@ -1,11 +1,12 @@
-//! Tests of the whole product: one scenario language and the drivers that play it.
+//! End-to-end tests: one scenario language and the drivers that run it.
 //!
-//! The same [`Scenario`](campana_sim::scenario::Scenario) is played in the simulator on virtual
-//! time, against both programs, and against the real Alertmanager (see [`drivers`]), which keeps
-//! the scenarios honest: what we expect of ourselves is what Alertmanager does, or the scenario
-//! says why not.
+//! The same [`Scenario`](campana_sim::scenario::Scenario) runs in the simulator on virtual time,
+//! against both server binaries, and against the real Alertmanager (see [`drivers`]). This
+//! validates the scenarios: campana is expected to behave like Alertmanager, unless the scenario
+//! gives a reason for the difference.
 
 pub mod cluster;
+pub mod dedup_check;
 pub mod drivers;
 pub mod host;
 pub mod http;
@@ -15,6 +16,5 @@ pub mod relay;
 pub mod runner;
 pub mod shim;
 pub mod sink;
-pub mod walk;
 
 pub use campana_sim::scenario;

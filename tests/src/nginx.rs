@@ -11,13 +11,13 @@ use std::{
 
 use crate::drivers::Program;
 
-/// Where Debian installs it.
+/// The path of nginx on Debian.
 pub const EXECUTABLE: &str = "/usr/sbin/nginx";
 
 /// Starts nginx at `address`, with its files in `directory`. Every path outside `prefix` is a 404.
 ///
 /// # Errors
-/// It does not start.
+/// If nginx does not start.
 pub fn start(
     directory: &Path,
     address: SocketAddr,

@@ -1,10 +1,10 @@
-//! Answers to questions about single decisions: how a template renders, what a matcher matches,
-//! what an integration would send.
+//! Evaluates single decisions of core: how a template renders, whether a matcher matches, which
+//! requests an integration would send.
 //!
-//! A question is a JSON object with an `op`; the answer repeats its `id` and says `ok`, and on
-//! failure `error` and, for what is done in stages, `stage`. Everything is answered by the code
-//! that the server runs. Recorded answers of Alertmanager have the same form, so the two can be
-//! compared; see `tests/tests/processes/conformance.rs`.
+//! A request is a JSON object with an `op`. The response echoes its `id` and has `ok`; a failure
+//! also has `error` and, for multi-stage operations, `stage`. Every request is evaluated by the
+//! code that the server runs. Alertmanager's recorded responses have the same format, so the two
+//! can be compared; see `tests/tests/processes/conformance.rs`.
 
 mod config;
 mod data;
@@ -23,17 +23,17 @@ use campana_core::{
 };
 use serde_json::{Map, Value as Json};
 
-/// What is answered: the results by name.
+/// The fields of a response.
 type Fields = Map<String, Json>;
 
-/// Why there is no answer.
+/// A failed request.
 #[derive(Debug, Default)]
 struct Failure {
-    /// How far it came, for what is done in stages.
+    /// The stage that failed, for multi-stage operations.
     stage: &'static str,
-    /// What is wrong.
+    /// The error message.
     error: String,
-    /// What is answered all the same.
+    /// Fields that are returned despite the failure.
     fields: Fields,
 }
 
@@ -54,16 +54,16 @@ impl Failure {
 
 type Answer = Result<Fields, Failure>;
 
-/// Answers one question; both are JSON objects.
-pub fn answer(question: &[u8]) -> String {
+/// Evaluates one request and returns the response. Both are JSON objects.
+pub fn answer(request: &[u8]) -> String {
     let mut answer = Fields::new();
-    let result = match parse(question) {
+    let result = match parse(request) {
         Err(error) => Err(Failure::new(format!("the question is no JSON object: {error}"))),
-        Ok(question) => {
-            if let Some(id) = question.0.get("id") {
+        Ok(request) => {
+            if let Some(id) = request.0.get("id") {
                 answer.insert("id".into(), id.clone());
             }
-            let run = panic::catch_unwind(AssertUnwindSafe(|| question.answer()));
+            let run = panic::catch_unwind(AssertUnwindSafe(|| request.answer()));
             run.unwrap_or_else(|_| Err(Failure::new("internal error: the question broke core")))
         }
     };
@@ -81,7 +81,7 @@ pub fn answer(question: &[u8]) -> String {
     one_line(&Json::Object(answer).to_string())
 }
 
-/// Escapes what some readers take for the end of a line. It only stands in texts.
+/// Escapes characters that some readers treat as line breaks. They occur only inside strings.
 fn one_line(json: &str) -> String {
     let mut line = String::with_capacity(json.len());
     for c in json.chars() {
@@ -95,15 +95,15 @@ fn one_line(json: &str) -> String {
     line
 }
 
-fn parse(line: &[u8]) -> Result<Question, String> {
+fn parse(line: &[u8]) -> Result<ProbeRequest, String> {
     let object = serde_json::from_str(&lossy(line)).map_err(|error| error.to_string())?;
-    Ok(Question(object))
+    Ok(ProbeRequest(object))
 }
 
-/// A question's fields.
-struct Question(Map<String, Json>);
+/// The fields of a request.
+struct ProbeRequest(Map<String, Json>);
 
-impl Question {
+impl ProbeRequest {
     fn answer(&self) -> Answer {
         match &*self.text("op")? {
             "template" => text::template(self),
@@ -126,12 +126,12 @@ impl Question {
         self.get(key).is_some() || self.0.contains_key(&format!("{key}_b64"))
     }
 
-    /// Returns a field that is there and not null.
+    /// Returns a field unless it is missing or null.
     fn get(&self, key: &str) -> Option<&Json> {
         self.0.get(key).filter(|value| !value.is_null())
     }
 
-    /// Returns a text in the form in which it was sent; empty if it is missing.
+    /// Returns the bytes of a string field or of its `_b64` form, or none if both are missing.
     fn bytes(&self, key: &str) -> Result<Vec<u8>, Failure> {
         if let Some(coded) = self.get(&format!("{key}_b64")) {
             let coded = coded.as_str().unwrap_or_default();
@@ -180,7 +180,7 @@ impl Question {
         }
     }
 
-    /// Returns the time that the question is asked for: `now`, or the present.
+    /// Returns the evaluation time: the field `now`, or the current time.
     fn now(&self) -> Result<Timestamp, Failure> {
         if self.has("now") {
             return Ok(time(&self.text("now")?)?.at);
@@ -195,7 +195,7 @@ fn time(text: &str) -> Result<Stamp, Failure> {
     rfc3339::parse_rfc3339(text).map_err(Failure::new)
 }
 
-/// Reads bytes as text; each byte that belongs to no character becomes U+FFFD, as in Go.
+/// Decodes UTF-8, replacing each invalid byte with U+FFFD as Go does.
 fn lossy(mut bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len());
     while let Err(error) = std::str::from_utf8(bytes) {
@@ -208,7 +208,7 @@ fn lossy(mut bytes: &[u8]) -> String {
     text
 }
 
-/// Makes fields of pairs.
+/// Builds response fields from key-value pairs.
 fn fields<const N: usize>(pairs: [(&str, Json); N]) -> Fields {
     pairs.into_iter().map(|(key, value)| (key.to_owned(), value)).collect()
 }
@@ -218,7 +218,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_line_has_an_answer() {
+    fn every_line_gets_a_response() {
         assert!(answer(b"nonsense").contains("no JSON object"));
         assert!(answer(b"[]").contains("\"ok\":false"));
         assert_eq!(

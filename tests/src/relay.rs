@@ -1,7 +1,7 @@
-//! A relay of gossip: packets and streams go through it to one member, until it is cut for some.
+//! A gossip relay, which forwards UDP packets and TCP streams to one member and can block peers.
 //!
-//! The member advertises the relay's address, so that its peers write there. It does what network
-//! namespaces with a cable between them would do, without the rights to make them.
+//! The member advertises the relay's address, so its peers connect to the relay. This simulates
+//! network partitions without the privileges that network namespaces need.
 
 use std::{
     fs, io,
@@ -16,10 +16,10 @@ use std::{
 
 use crate::cluster::{Member, free_address};
 
-/// How often its threads look whether it is closed.
+/// How often the relay's threads check whether it is closed.
 const POLL: Duration = Duration::from_millis(20);
 
-/// The way to one member. Dropping it closes it.
+/// A relay in front of one member, which closes on drop.
 #[derive(Debug)]
 pub struct Relay {
     /// Where peers reach the member.
@@ -33,23 +33,23 @@ struct State {
     member: SocketAddr,
     is_closed: AtomicBool,
     streams: Mutex<Vec<TcpStream>>,
-    strangers: Mutex<Vec<Stranger>>,
+    blocked: Mutex<Vec<BlockedPeer>>,
 }
 
-/// A member for which the way is cut.
+/// A member whose traffic is blocked.
 #[derive(Clone, Copy, Debug)]
-struct Stranger {
-    /// Where its packets come from.
+struct BlockedPeer {
+    /// The source address of its packets.
     gossip: SocketAddr,
-    /// Whose streams are its own: they come from any port.
+    /// Its process id, which identifies its streams because they come from arbitrary ports.
     process: u32,
 }
 
 impl Relay {
-    /// Opens the way to a member.
+    /// Opens a relay to a member.
     ///
     /// # Errors
-    /// When no port can be had.
+    /// If no port is free.
     pub fn open(member: SocketAddr) -> io::Result<Self> {
         let address = free_address();
         let packets = UdpSocket::bind(address)?;
@@ -61,7 +61,7 @@ impl Relay {
             member,
             is_closed: AtomicBool::new(false),
             streams: Mutex::new(Vec::new()),
-            strangers: Mutex::new(Vec::new()),
+            blocked: Mutex::new(Vec::new()),
         });
         let shared = state.clone();
         thread::spawn(move || pass_packets(&packets, &shared));
@@ -70,13 +70,13 @@ impl Relay {
         Ok(Self { address, state })
     }
 
-    /// Cuts the way for these members, and heals it for all others. Their packets are lost, and all
-    /// streams are broken.
-    pub fn cut_for(&self, members: &[&Member]) {
-        let strangers = members
+    /// Blocks these members and unblocks all others. Packets from blocked members are dropped, and
+    /// all open streams are closed.
+    pub fn block(&self, members: &[&Member]) {
+        let blocked = members
             .iter()
-            .map(|member| Stranger { gossip: member.gossip, process: member.program.id() });
-        *self.state.strangers() = strangers.collect();
+            .map(|member| BlockedPeer { gossip: member.gossip, process: member.program.id() });
+        *self.state.blocked() = blocked.collect();
         self.state.break_streams();
     }
 }
@@ -93,28 +93,29 @@ impl State {
         self.streams.lock().expect("no thread panics with the lock held")
     }
 
-    fn strangers(&self) -> MutexGuard<'_, Vec<Stranger>> {
-        self.strangers.lock().expect("no thread panics with the lock held")
+    fn blocked(&self) -> MutexGuard<'_, Vec<BlockedPeer>> {
+        self.blocked.lock().expect("no thread panics with the lock held")
     }
 
     fn lets_packets_pass(&self, from: SocketAddr) -> bool {
-        from != self.member && self.strangers().iter().all(|stranger| stranger.gossip != from)
+        from != self.member && self.blocked().iter().all(|peer| peer.gossip != from)
     }
 
     fn lets_stream_pass(&self, from: SocketAddr) -> bool {
-        let strangers = self.strangers().clone();
-        if strangers.is_empty() {
+        let blocked = self.blocked().clone();
+        if blocked.is_empty() {
             return true;
         }
         let Some(socket) = socket_of(from, self.address) else { return false };
-        let is_strange = strangers.iter().any(|stranger| has_socket(stranger.process, &socket));
-        // Whoever closed it meanwhile could not be found, and may be a stranger.
-        !is_strange && socket_of(from, self.address) == Some(socket)
+        let is_blocked = blocked.iter().any(|peer| has_socket(peer.process, &socket));
+        // A socket that was closed in the meantime has no owner, and may have been a blocked
+        // peer's.
+        !is_blocked && socket_of(from, self.address) == Some(socket)
     }
 
     fn break_streams(&self) {
         for stream in self.streams().drain(..) {
-            // It may have ended already, which is as well.
+            // The stream may already be closed.
             let _ = stream.shutdown(Shutdown::Both);
         }
     }
@@ -135,7 +136,7 @@ fn accept(listener: &TcpListener, state: &State) {
     while !state.is_closed.load(SeqCst) {
         match listener.accept() {
             Ok((stream, from)) if state.lets_stream_pass(from) => {
-                // A member that does not listen breaks the stream.
+                // If the member is not listening, the stream is closed.
                 let _ = join(stream, from, state);
             }
             Ok(_) => {}
@@ -144,9 +145,9 @@ fn accept(listener: &TcpListener, state: &State) {
     }
 }
 
-/// Returns the name by which `/proc` knows the socket that is connected from an address to another;
-/// `None` when no process has it open. Both ends count: on a busy machine several processes use the
-/// same port towards different places.
+/// Returns the `/proc` name of the socket that connects two addresses, or `None` if no process has
+/// it open. Both addresses must match: on a busy machine, several processes use the same source
+/// port for different destinations.
 fn socket_of(from: SocketAddr, to: SocketAddr) -> Option<String> {
     let ends = [printed(from)?, printed(to)?];
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
@@ -156,7 +157,7 @@ fn socket_of(from: SocketAddr, to: SocketAddr) -> Option<String> {
     Some(format!("socket:[{inode}]"))
 }
 
-/// Returns an address as `/proc/net/tcp` has it: as the number that the kernel has in memory.
+/// Formats an address as in `/proc/net/tcp`, with the IP address in native byte order.
 fn printed(address: SocketAddr) -> Option<String> {
     let SocketAddr::V4(v4) = address else { return None };
     let ip = u32::from_ne_bytes(v4.ip().octets());
@@ -174,7 +175,7 @@ fn join(peer: TcpStream, from: SocketAddr, state: &State) -> io::Result<()> {
     let member = TcpStream::connect_timeout(&state.member, Duration::from_secs(1))?;
     let ends = [peer.try_clone()?, member.try_clone()?];
     let mut streams = state.streams();
-    // Looked at again with the lock held, so that no stream slips past a cut.
+    // Check again under the lock, so that no stream escapes a concurrent partition.
     if !state.lets_stream_pass(from) {
         return Ok(());
     }

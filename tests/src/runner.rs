@@ -1,5 +1,5 @@
-//! Runs tests that mostly wait, many at once, with the arguments and the output of other test
-//! programs.
+//! A test harness that runs many mostly idle tests concurrently, with libtest's arguments and
+//! output.
 #![allow(clippy::print_stdout, reason = "it reports as test programs do")]
 
 use std::{
@@ -14,7 +14,7 @@ use std::{
     time::Instant,
 };
 
-/// What a test comes to: `Ok(Some(..))` says why it was skipped, an error what is wrong.
+/// The result of a test: `Ok(Some(..))` has the reason for a skip, and an error the failure.
 pub type Outcome = Result<Option<&'static str>, String>;
 
 /// One test.
@@ -24,7 +24,7 @@ pub struct Test {
 }
 
 impl Test {
-    /// Names a test. One that panics has failed.
+    /// Creates a named test. A panic counts as a failure.
     pub fn new(name: String, run: impl Fn() -> Outcome + Send + Sync + 'static) -> Self {
         Self { name, run: Box::new(run) }
     }
@@ -36,8 +36,8 @@ impl fmt::Debug for Test {
     }
 }
 
-/// Runs the tests that the arguments of this process ask for: parts of names, `--exact`, `--list`;
-/// `--test-threads=N` says how many run at once, instead of `threads`.
+/// Runs the tests that the command line selects with name filters, `--exact` and `--list`.
+/// `--test-threads=N` overrides `threads`, the number of concurrent tests.
 pub fn run(mut tests: Vec<Test>, mut threads: usize) -> ExitCode {
     let mut filters = Vec::new();
     let mut is_exact = false;
@@ -100,7 +100,7 @@ fn run_all(tests: &[Test], threads: usize) -> ExitCode {
     if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// Runs a test on a thread that has its name, which a panic then says.
+/// Runs a test on a thread named after it, so that a panic message names the test.
 fn run_one(test: &Test) -> Outcome {
     thread::scope(|scope| {
         let thread = thread::Builder::new().name(test.name.clone());

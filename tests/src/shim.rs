@@ -1,5 +1,5 @@
-//! A host that misbehaves, for real programs: a small library in front of the C library moves the
-//! wall clock and lets the disk fail, as a test orders while the program runs.
+//! Fault injection for real processes: an `LD_PRELOAD` library that shifts the wall clock and makes
+//! the disk fail, controlled by the test while the process runs.
 
 use std::{
     fs::{self, File},
@@ -13,58 +13,59 @@ use std::{
 
 use tempfile::TempDir;
 
-/// What a program's host does to it.
+/// The controller of the faults that are injected into a process.
 #[derive(Debug)]
 pub struct Shim {
-    orders: File,
-    folder: TempDir,
+    control: File,
+    directory: TempDir,
 }
 
 impl Shim {
-    /// Makes a host that does nothing yet. `None`, with a notice, where no C compiler is.
+    /// Creates a shim with no active faults. Prints a notice and returns `None` if there is no C
+    /// compiler.
     ///
     /// # Errors
-    /// The folder or the orders cannot be written.
+    /// If the directory or the control file cannot be written.
     pub fn new() -> io::Result<Option<Self>> {
         if library().is_none() {
             return Ok(None);
         }
-        let folder = tempfile::tempdir()?;
-        let mut orders = File::create(folder.path().join("orders"))?;
-        orders.write_all(&[0; 32])?;
-        Ok(Some(Self { orders, folder }))
+        let directory = tempfile::tempdir()?;
+        let mut control = File::create(directory.path().join("orders"))?;
+        control.write_all(&[0; 32])?;
+        Ok(Some(Self { control, directory }))
     }
 
-    /// Puts the shim in front of a program; its disk is a folder.
+    /// Preloads the shim into a command. Disk faults apply to the directory `disk`.
     ///
     /// # Panics
-    /// Without a C compiler, where there is no shim.
+    /// If the library was not built because there is no C compiler.
     pub fn apply(&self, command: &mut Command, disk: &Path) {
         command
             .env("LD_PRELOAD", library().expect("it was built before"))
-            .env("SHIM_ORDERS", self.folder.path().join("orders"))
+            .env("SHIM_ORDERS", self.directory.path().join("orders"))
             .env("SHIM_FOLDER", disk);
     }
 
     /// Sets the wall clock that many seconds ahead of the real one, from now on.
     pub fn step_clock(&self, seconds: i64) {
-        self.order(0, seconds);
+        self.set_control(0, seconds);
     }
 
-    /// Lets writes and syncs fail with these errors of the system, from now on; 0 is none.
+    /// Makes writes and syncs fail with these `errno` values from now on; 0 means no failure.
     pub fn fail(&self, writes: i32, syncs: i32) {
-        self.order(8, writes.into());
-        self.order(16, syncs.into());
+        self.set_control(8, writes.into());
+        self.set_control(16, syncs.into());
     }
 
     /// Makes each read, write and sync of the disk, and each write to the log, take this long. A
     /// shorter delay also shortens the calls in progress.
     pub fn slow_down(&self, delay: Duration) {
-        self.order(24, i64::try_from(delay.as_millis()).unwrap_or(i64::MAX));
+        self.set_control(24, i64::try_from(delay.as_millis()).unwrap_or(i64::MAX));
     }
 
-    fn order(&self, at: u64, number: i64) {
-        self.orders.write_all_at(&number.to_ne_bytes(), at).expect("the folder is ours");
+    fn set_control(&self, at: u64, number: i64) {
+        self.control.write_all_at(&number.to_ne_bytes(), at).expect("the directory is writable");
     }
 }
 
@@ -73,10 +74,10 @@ impl Shim {
 fn library() -> Option<&'static Path> {
     static LIBRARY: OnceLock<Option<(TempDir, PathBuf)>> = OnceLock::new();
     let built = LIBRARY.get_or_init(|| {
-        let folder = tempfile::tempdir().ok()?;
-        let source = folder.path().join("shim.c");
+        let directory = tempfile::tempdir().ok()?;
+        let source = directory.path().join("shim.c");
         fs::write(&source, include_str!("../testdata/shim.c")).ok()?;
-        let to = folder.path().join("shim.so");
+        let to = directory.path().join("shim.so");
         let mut cc = Command::new("cc");
         cc.args(["-shared", "-fPIC", "-O1", "-o"]).arg(&to).arg(&source).arg("-ldl");
         match cc.output() {
@@ -87,7 +88,7 @@ fn library() -> Option<&'static Path> {
             Ok(output) => {
                 let said = String::from_utf8_lossy(&output.stderr);
                 assert!(output.status.success(), "the shim does not build: {said}");
-                Some((folder, to))
+                Some((directory, to))
             }
         }
     });

@@ -1,4 +1,4 @@
-//! Webhook receivers on real sockets: they write down what they get and answer as told.
+//! Webhook receivers on real sockets, which record requests and respond as configured.
 
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
@@ -12,12 +12,13 @@ use socket2::{Domain, Socket, Type};
 
 use crate::scenario::Behaviour;
 
-/// How often a sink looks for connections; also the error of a change to [`Behaviour::Refuses`].
+/// How often a sink polls for connections, which is also the maximum delay before
+/// [`Behaviour::Refuses`] takes effect.
 const POLL: Duration = Duration::from_millis(3);
-/// More than any notification of a scenario.
+/// The body size limit, which is larger than any notification of a scenario.
 const BODY_MAX: usize = 64 << 20;
 
-/// A request that came.
+/// A received request.
 #[derive(Clone, Debug)]
 pub struct Received {
     /// When its body was complete.
@@ -26,16 +27,16 @@ pub struct Received {
     pub line: String,
     /// The body.
     pub body: Vec<u8>,
-    /// The status it was answered with; 0 for none.
+    /// The response status, or 0 if there was no response.
     pub status: u16,
 }
 
-/// A receiver on a port of its own. Dropping it closes everything.
+/// A webhook receiver on its own port. Dropping it closes all connections.
 #[derive(Debug)]
 pub struct Sink {
     address: SocketAddr,
-    /// Holds the port while nobody listens there. Another receiver would get it otherwise, and with
-    /// it what is still sent to this one.
+    /// Reserves the port while the sink is not listening. Otherwise another sink could bind it and
+    /// receive this one's requests.
     _port: Socket,
     shared: Arc<Mutex<Shared>>,
 }
@@ -49,13 +50,13 @@ struct Shared {
 }
 
 impl Sink {
-    /// Opens a receiver that answers 200.
+    /// Opens a sink that responds with 200.
     ///
     /// # Errors
-    /// When no port can be had.
+    /// If no port is free.
     pub fn open() -> io::Result<Self> {
         let port = Socket::new(Domain::IPV4, Type::STREAM, None)?;
-        // As the listener does, which shares the port.
+        // The listener shares the port and sets the same option.
         port.set_reuse_address(true)?;
         port.bind(&SocketAddr::from((Ipv4Addr::LOCALHOST, 0)).into())?;
         let address = port.local_addr()?.as_socket().expect("it was bound to one");
@@ -71,12 +72,12 @@ impl Sink {
         Ok(Self { address, _port: port, shared })
     }
 
-    /// Returns the URL that posts to it.
+    /// Returns the webhook URL.
     pub fn url(&self) -> String {
         format!("http://{}/hook", self.address)
     }
 
-    /// Changes how requests are answered from now on.
+    /// Changes how the sink responds from now on.
     pub fn behave(&self, behaviour: Behaviour) {
         let mut shared = lock(&self.shared);
         if behaviour == Behaviour::Refuses {
@@ -85,17 +86,17 @@ impl Sink {
         shared.behaviour = behaviour;
     }
 
-    /// Returns what came so far.
+    /// Returns the requests received so far.
     pub fn received(&self) -> Vec<Received> {
         lock(&self.shared).received.clone()
     }
 
-    /// Returns when the last request came.
+    /// Returns the arrival time of the last request.
     pub fn last_at(&self) -> Option<Instant> {
         lock(&self.shared).received.last().map(|received| received.at)
     }
 
-    /// Returns how many requests came so far.
+    /// Returns the number of requests received so far.
     pub fn count(&self) -> usize {
         lock(&self.shared).received.len()
     }
@@ -112,7 +113,7 @@ impl Drop for Sink {
 impl Shared {
     fn close_connections(&mut self) {
         for connection in self.connections.drain(..) {
-            // It may be closed already, which is as well.
+            // The connection may already be closed.
             let _ = connection.shutdown(Shutdown::Both);
         }
     }
@@ -154,7 +155,7 @@ fn take(listener: &TcpListener) -> Option<TcpStream> {
     Some(stream)
 }
 
-/// Answers requests of one connection until either side closes it.
+/// Serves the requests of one connection until either side closes it.
 fn serve(stream: TcpStream, shared: &Mutex<Shared>) {
     let Ok(mut writer) = stream.try_clone() else { return };
     let mut reader = BufReader::new(stream);
@@ -173,7 +174,7 @@ fn serve(stream: TcpStream, shared: &Mutex<Shared>) {
             }
             Behaviour::AsksToWait(_, seconds) => format!("Retry-After: {seconds}\r\n"),
             Behaviour::Answers(_) => String::new(),
-            // Read on, to notice when the other side gives up.
+            // Keep reading, to notice when the client disconnects.
             Behaviour::Hangs | Behaviour::Refuses => continue,
         };
         let text = format!("HTTP/1.1 {status} Told\r\n{header}Content-Length: 0\r\n\r\n");
@@ -231,7 +232,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_receiver_that_refuses_keeps_its_port() {
+    fn a_refusing_sink_keeps_its_port() {
         let sink = Sink::open().expect("a port");
         let wait_until = |listens: bool| {
             let end = Instant::now() + Duration::from_secs(10);

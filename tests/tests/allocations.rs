@@ -1,7 +1,8 @@
-//! How much memory alerts take, and that known ones take none: counted by the allocator.
+//! Checks with a counting allocator how much memory alerts take, and that refreshing them allocates
+//! nothing.
 
-//! The counts are the whole process's, so the checks run one after the other, without a harness
-//! whose threads would be counted too.
+//! The counts are process-wide, so the checks run sequentially and without a harness, whose threads
+//! would be counted too.
 
 use std::{alloc::System, io::Write as _, time::Duration};
 
@@ -24,15 +25,15 @@ fn main() {
             a_refresh_under_a_reader_copies_each_chunk_once,
         ),
         (
-            "a_new_alert_allocates_its_texts_and_little_else",
-            a_new_alert_allocates_its_texts_and_little_else,
+            "a_new_alert_allocates_its_strings_and_little_else",
+            a_new_alert_allocates_its_strings_and_little_else,
         ),
         (
             "a_flush_allocates_per_group_and_not_per_alert",
             a_flush_allocates_per_group_and_not_per_alert,
         ),
-        ("memory_follows_the_texts_of_alerts", memory_follows_the_texts_of_alerts),
-        ("what_was_told_takes_a_place_in_the_log", what_was_told_takes_a_place_in_the_log),
+        ("memory_is_proportional_to_alert_strings", memory_is_proportional_to_alert_strings),
+        ("a_notified_group_costs_one_nflog_entry", a_notified_group_costs_one_nflog_entry),
     ];
     for (name, check) in checks {
         say(&format!("test {name} ..."));
@@ -60,14 +61,14 @@ fn a_refresh_allocates_nothing() {
         let input = Input::Call(CallId(1), Call::PostAlerts(batch));
         allocations(|| host.handle(input))
     };
-    // A larger batch than ever before makes a buffer grow.
+    // The first batch of this size grows a buffer.
     refresh(1000);
     for count in [1, 64, 1000] {
         assert_eq!(refresh(count), 0, "for {count} known alerts");
     }
 }
 
-/// As Prometheus posts: each time with a later end, which the journal has to know.
+/// Prometheus posts a later end time with every refresh, which must be journaled.
 fn a_refresh_that_moves_the_end_allocates_nothing() {
     let mut host = Host::with_alerts(CONFIG, 1000, 1);
     host.settle();
@@ -78,7 +79,7 @@ fn a_refresh_that_moves_the_end_allocates_nothing() {
         let batch = load::batch_until((0..1000).map(|i| (i, 0)), end);
         let input = Input::Call(CallId(1), Call::PostAlerts(batch));
         let count = allocations(|| host.handle(input));
-        // The first time buffers grow.
+        // Buffers grow in the first round.
         assert!(minute == 0 || count == 0, "{count} allocations in minute {minute}");
     }
 }
@@ -105,12 +106,12 @@ fn post(alerts: impl Iterator<Item = (usize, usize)>) -> Input {
     Input::Call(CallId(1), Call::PostAlerts(load::batch(alerts)))
 }
 
-fn a_new_alert_allocates_its_texts_and_little_else() {
-    // Labels, annotations, link; the rest is tables that grow.
+fn a_new_alert_allocates_its_strings_and_little_else() {
+    // Labels, annotations and generator URL; the rest is table growth.
     let mut host = Host::with_alerts(CONFIG, 100, 1);
     let joining = cost(&mut host, post((1000..2000).map(|i| (i % 100, i))));
     assert!(joining < 4000, "{joining} allocations for 1000 alerts");
-    // And the group: its labels, key, members and places.
+    // A new group adds its labels, key, members and slots.
     let founding = cost(&mut host, post((2000..3000).map(|i| (i, i))));
     assert!(founding < 11_000, "{founding} allocations for 1000 groups");
 }
@@ -119,15 +120,15 @@ fn a_flush_allocates_per_group_and_not_per_alert() {
     let mut host = Host::with_alerts(CONFIG, 1, 1000);
     host.pass(Duration::from_secs(30));
     let first = cost(&mut host, Input::Timeout);
-    // Eight of them note what is about to be said, so that a later run of the program knows; some
-    // begin the health of the receiver.
+    // Eight of them journal the intent to notify, for use after a restart. Some initialize the
+    // receiver's health state.
     assert!(first < 60, "{first} allocations for the first flush");
     let mut host = Host::with_alerts(CONFIG, 200, 1);
     host.pass(Duration::from_secs(30));
     host.settle();
     host.pass(Duration::from_secs(301));
     let idle = cost(&mut host, Input::Timeout);
-    assert!(idle < 200 * 12, "{idle} allocations for 200 flushes that tell nothing");
+    assert!(idle < 200 * 12, "{idle} allocations for 200 flushes that send nothing");
 }
 
 /// Returns the bytes in use per alert, and those of its labels and annotations among them.
@@ -147,7 +148,7 @@ fn bytes_per_alert(groups: usize, each: usize) -> (f64, f64) {
     (used / count, texts as f64 / count)
 }
 
-fn what_was_told_takes_a_place_in_the_log() {
+fn a_notified_group_costs_one_nflog_entry() {
     const GROUPS: usize = 10_000;
     let mut host = Host::with_alerts(FLUSH_ONCE, GROUPS, 1);
     host.settle();
@@ -156,12 +157,12 @@ fn what_was_told_takes_a_place_in_the_log() {
     assert_eq!(host.settle().sent, GROUPS);
     let stats = region.change();
     let more = (stats.bytes_allocated as f64 - stats.bytes_deallocated as f64) / GROUPS as f64;
-    // The record has 128 bytes, and 24 for the alert's hash. The rest is the trail, which has an
-    // end.
-    assert!((150.0..260.0).contains(&more), "{more} bytes for each group that was told");
+    // The entry takes 128 bytes, plus 24 for the alert's hash. The rest is the decision log, which
+    // is bounded.
+    assert!((150.0..260.0).contains(&more), "{more} bytes per notified group");
 }
 
-fn memory_follows_the_texts_of_alerts() {
+fn memory_is_proportional_to_alert_strings() {
     for (groups, each, factor) in [(10, 1000, 2.0), (10_000, 1, 2.5)] {
         let (used, texts) = bytes_per_alert(groups, each);
         say(&format!(

@@ -1,9 +1,9 @@
-//! The pages of both programs in headless Chromium: `tests/browser/` has the tests themselves,
-//! which one browser plays on servers that are started here.
+//! The web UI of both servers in headless Chromium. The tests are in `tests/browser/`; one browser
+//! runs them against servers that are started here.
 //!
-//! It needs `node`, `chromium`, `nginx`, and the packages of `tests/browser/` (`npm ci`).
-//! `.ci/run` installs them. `CAMPANA_BROWSER_ONLY` may hold a regular expression for the
-//! tests to play, as `campana narrow:.*silence`.
+//! This needs `node`, `chromium`, `nginx`, and the packages of `tests/browser/` (`npm ci`).
+//! `.ci/run` installs them. `CAMPANA_BROWSER_ONLY` selects tests with a regular expression, such as
+//! `campana narrow:.*silence`.
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a skipped test says so")]
 
 use std::{
@@ -20,20 +20,21 @@ use campana_tests::{
 };
 use serde_json::json;
 
-/// Names Chromium's executable where it is not at one of Debian's places.
+/// The environment variable that overrides the path of Chromium.
 const CHROMIUM: &str = "CAMPANA_CHROMIUM";
 
-/// The browser without windows needs two thirds of the time.
-const PLACES: [&str; 2] = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium"];
+/// Debian's paths of Chromium. The headless shell comes first because it is a third faster.
+const CHROMIUM_PATHS: [&str; 2] = ["/usr/bin/chromium-headless-shell", "/usr/bin/chromium"];
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("browser")
 }
 
-/// Returns Chromium's executable, or what is missing.
+/// Returns the path of Chromium, or an error that names the missing prerequisite.
 fn browser() -> Result<PathBuf, String> {
     let named = env::var_os(CHROMIUM).map(PathBuf::from);
-    let mut places = named.map_or_else(|| PLACES.map(PathBuf::from).to_vec(), |named| vec![named]);
+    let mut places =
+        named.map_or_else(|| CHROMIUM_PATHS.map(PathBuf::from).to_vec(), |named| vec![named]);
     places.retain(|place| place.is_file());
     let Some(chromium) = places.into_iter().next() else {
         return Err("there is no Chromium at a place of Debian's or at CAMPANA_CHROMIUM".into());
@@ -45,7 +46,7 @@ fn browser() -> Result<PathBuf, String> {
     if major.is_none_or(|major: u32| major < 20) {
         return Err(format!("node is {version}, and the packages of tests/browser need v20"));
     }
-    let packages = folder().join("node_modules/playwright-core");
+    let packages = directory().join("node_modules/playwright-core");
     if !packages.is_dir() {
         return Err("the packages of tests/browser are not installed; run npm ci there".into());
     }
@@ -55,24 +56,26 @@ fn browser() -> Result<PathBuf, String> {
     Ok(chromium)
 }
 
-/// The looks of `tests/browser/lib.mjs`, those that take longest first.
-const LOOKS: [&str; 6] = ["narrow", "light", "dark", "dark-narrow", "noscript", "noscript-narrow"];
+/// The theme and viewport variants of `tests/browser/lib.mjs`, slowest first.
+const VARIANTS: [&str; 6] =
+    ["narrow", "light", "dark", "dark-narrow", "noscript", "noscript-narrow"];
 
-/// The looks that are played through nginx, which strips [`PROXY_PREFIX`].
-const PROXIED_LOOKS: [&str; 2] = ["dark", "noscript-narrow"];
+/// The variants that run through nginx, which strips [`PROXY_PREFIX`].
+const PROXIED_VARIANTS: [&str; 2] = ["dark", "noscript-narrow"];
 
-/// Also the path of the pages of single alerts, which must not be confused with it.
+/// The proxy's path prefix. It is also the path of the alert detail pages, which must not be
+/// confused with it.
 const PROXY_PREFIX: &str = "/alerts";
 
-/// Starts a program on the configuration of the browser tests.
+/// Starts a server with the configuration of the browser tests.
 fn serve(name: &str, data: &Path, flags: &[String]) -> Program {
     let mut all = vec!["--dispatch.warm-up=0s".to_owned()];
     all.extend_from_slice(flags);
-    Program::start(&built_program(name), &folder().join("config.yml"), data, &all)
+    Program::start(&built_program(name), &directory().join("config.yml"), data, &all)
         .unwrap_or_else(|why| panic!("{name}: {why}"))
 }
 
-/// Starts a program behind nginx. Returns its external URL, and both processes.
+/// Starts a server behind nginx. Returns its external URL, and both processes.
 fn serve_proxied(name: &str, data: &Path) -> (String, [Program; 2]) {
     let reserved = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = reserved.local_addr().expect("bound");
@@ -84,9 +87,9 @@ fn serve_proxied(name: &str, data: &Path) -> (String, [Program; 2]) {
     (url, [server, proxy.unwrap_or_else(|why| panic!("{why}"))])
 }
 
-/// Starts both programs as one cluster.
+/// Starts both servers as one cluster.
 fn cluster(data: &Path) -> [Program; 2] {
-    // The second learns where the first is: a port that was free a moment ago.
+    // The second member needs the first one's address, so use a port that was just free.
     let port = TcpListener::bind("127.0.0.1:0").and_then(|it| it.local_addr()).expect("a port");
     let flags = [
         vec![format!("--cluster.listen-address={port}")],
@@ -95,7 +98,7 @@ fn cluster(data: &Path) -> [Program; 2] {
     [("campana", &flags[0]), ("campana-std", &flags[1])].map(|(name, flags)| {
         let mut command = Command::new(built_program(name));
         command
-            .arg(format!("--config.file={}", folder().join("config.yml").display()))
+            .arg(format!("--config.file={}", directory().join("config.yml").display()))
             .arg(format!("--storage.path={}", data.join(format!("{name}-clustered")).display()))
             .args(["--web.listen-address=127.0.0.1:0", "--cluster.settle-timeout=2s"])
             .args(flags);
@@ -105,7 +108,7 @@ fn cluster(data: &Path) -> [Program; 2] {
 }
 
 #[test]
-fn both_programs_in_a_browser() {
+fn both_servers_pass_the_browser_tests() {
     let chromium = match browser() {
         Ok(chromium) => chromium,
         Err(missing) => {
@@ -113,7 +116,7 @@ fn both_programs_in_a_browser() {
             return;
         }
     };
-    let data = tempfile::tempdir().expect("a folder for data");
+    let data = tempfile::tempdir().expect("a data directory");
     let clustered = cluster(data.path());
     let mut programs = Vec::new();
     let mut proxied = Vec::new();
@@ -125,17 +128,18 @@ fn both_programs_in_a_browser() {
         };
         let prefixed = start("prefixed", &["--web.route-prefix=/am".to_owned()]) + "/am";
         let big = start("big", &[]);
-        for look in LOOKS {
-            let url = if PROXIED_LOOKS.contains(&look) {
-                let (url, both) = serve_proxied(name, &data.path().join(format!("{name}-{look}")));
+        for variant in VARIANTS {
+            let url = if PROXIED_VARIANTS.contains(&variant) {
+                let (url, both) =
+                    serve_proxied(name, &data.path().join(format!("{name}-{variant}")));
                 proxied.extend(both);
                 url
             } else {
-                start(look, &[])
+                start(variant, &[])
             };
             servers.push(json!({
                 "name": name,
-                "look": look,
+                "look": variant,
                 "url": url,
                 "prefixed": prefixed,
                 "big": big,
@@ -143,13 +147,13 @@ fn both_programs_in_a_browser() {
             }));
         }
     }
-    // Both programs by turns, so that what takes long begins early on both.
-    servers.sort_by_key(|server| LOOKS.iter().position(|look| server["look"] == *look));
+    // Interleave the servers, so that the slow variants start early on both.
+    servers.sort_by_key(|server| VARIANTS.iter().position(|variant| server["look"] == *variant));
     let screenshots = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/screenshots");
     let status = Command::new("node")
         .arg("run.mjs")
         .args(env::var_os("CAMPANA_BROWSER_ONLY"))
-        .current_dir(folder())
+        .current_dir(directory())
         .env("CAMPANA_BROWSER_SERVERS", json!(servers).to_string())
         .env("CAMPANA_SCREENSHOTS", screenshots)
         .env(CHROMIUM, chromium)
@@ -162,12 +166,13 @@ fn both_programs_in_a_browser() {
 fn the_documented_tests_are_those_that_run() {
     let mut run = BTreeSet::new();
     for file in ["flows", "silencing", "past", "faults", "looks", "noscript"] {
-        let text = fs::read_to_string(folder().join(format!("{file}.mjs"))).expect("it is there");
+        let text =
+            fs::read_to_string(directory().join(format!("{file}.mjs"))).expect("it is there");
         let names = text.lines().filter_map(|line| line.strip_prefix("  \""));
         run.extend(names.filter_map(|rest| Some(rest.split_once("\": async")?.0.to_owned())));
     }
     assert!(run.len() > 20, "the tests are found: {run:?}");
-    let page = folder().join("../../docs/development/TESTS.md");
+    let page = directory().join("../../docs/development/TESTS.md");
     let page = fs::read_to_string(page).expect("the page is there");
     let rows = page.lines().filter(|line| line.starts_with('|'));
     let named: BTreeSet<String> = rows
@@ -176,6 +181,6 @@ fn the_documented_tests_are_those_that_run() {
         .collect();
     let unknown: Vec<&String> = named.difference(&run).collect();
     let unnamed: Vec<&String> = run.difference(&named).collect();
-    assert!(unknown.is_empty(), "TESTS.md names tests that there are not: {unknown:#?}");
+    assert!(unknown.is_empty(), "TESTS.md lists tests that do not exist: {unknown:#?}");
     assert!(unnamed.is_empty(), "TESTS.md does not name: {unnamed:#?}");
 }

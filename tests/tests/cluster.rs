@@ -1,8 +1,8 @@
-//! Clusters under stress, of real processes on loopback: storms, a kill in the middle of one, a
-//! rolling replacement of Alertmanager.
+//! Stress tests for clusters of real processes on loopback: alert storms, a kill during a storm,
+//! and a rolling replacement of Alertmanager.
 //!
-//! Times are generous, since the machine may be loaded; counts are exact.
-#![allow(clippy::print_stderr, reason = "figures are told; a skipped test says so")]
+//! Timeouts are generous, because the machine may be loaded; counts are exact.
+#![allow(clippy::print_stderr, reason = "results are printed; a skipped test says so")]
 
 use std::{
     collections::BTreeMap,
@@ -20,7 +20,7 @@ use std::{
 
 use campana_core::limits::INTEGRATION_SENDS_MAX;
 use campana_tests::{
-    cluster::{Member, PEER_TIMEOUT, Setup, free_address, original, wait_ready},
+    cluster::{Member, PEER_TIMEOUT, Setup, alertmanager, free_address, wait_ready},
     drivers::built_program,
     http,
     scenario::Behaviour,
@@ -28,47 +28,48 @@ use campana_tests::{
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-/// Groups of a storm: a debug build on a loaded machine sends some hundred a second. Programs that
-/// were built otherwise are told more by [`STORM_GROUPS`].
+/// The number of groups in a storm. A debug build on a loaded machine sends a few hundred per
+/// second. [`STORM_GROUPS`] overrides it for other builds.
 const GROUPS: usize = if cfg!(debug_assertions) { 1_000 } else { 5_000 };
-/// Names the number of groups, for storms of programs that `CAMPANA_BIN` names.
+/// The environment variable with the number of groups, for binaries from `CAMPANA_BIN`.
 const STORM_GROUPS: &str = "CAMPANA_STORM";
 /// Alerts in one post.
 const BATCH: usize = 100;
-/// Silences made during a storm.
+/// The number of silences created during a storm.
 const SILENCES: usize = 10;
-/// How soon a silence is everywhere, even in a storm.
+/// The maximum time for a silence to reach all members, even in a storm.
 const SILENCE_DELAY: Duration = Duration::from_secs(2);
-/// How long a storm may take in all.
-const PATIENCE: Duration = Duration::from_secs(60);
-/// How long receivers take to answer where the first in line is killed, and after how many
-/// notifications: so late that most of what it told is known to the others.
-const ANSWER: Duration = Duration::from_millis(150);
+/// The timeout for a whole storm.
+const TIMEOUT: Duration = Duration::from_secs(60);
+/// The receiver's response time in the kill test, and the number of notifications before the first
+/// member is killed. By then the others know most of what it has sent.
+const RESPONSE_TIME: Duration = Duration::from_millis(150);
 const KILLED_AFTER: usize = 750;
-/// How long after it came the record of a notification may be on its way: the answer, two ticks of
-/// gossip, and what a loaded machine adds.
-const RECORDS_UNDER_WAY: Duration = Duration::from_millis(1_500);
+/// How long after a delivery its notification log entry may still be in flight: the response time,
+/// two gossip intervals, and a margin for a loaded machine.
+const RECORDS_IN_FLIGHT: Duration = Duration::from_millis(1_500);
 
 /// How often alerts are posted while members are replaced.
 const POSTING: Duration = Duration::from_millis(250);
-/// How many new ones come each time.
+/// The number of new alerts per post.
 const POSTED: usize = 5;
-/// How many may be told twice, once for all members: what came within half a second, while the
-/// first in line, which knows nothing of what is under way to it, settled. Alertmanager replaced by
-/// itself doubles 4 or 5 here.
-const DOUBLED_MAX: usize = 2 * POSTED;
+/// The maximum number of duplicates for a whole replacement. It covers the alerts that arrive
+/// within half a second of the first member settling, because that member does not know of log
+/// entries still in flight to it. Replacing Alertmanager with itself causes 4 or 5.
+const DUPLICATES_MAX: usize = 2 * POSTED;
 
-/// A storm takes all of a small machine, so it has it alone. Replacements mostly wait and share it.
+/// A storm saturates a small machine, so it takes this lock exclusively. Replacements mostly wait,
+/// and share it.
 static MACHINE: RwLock<()> = RwLock::new(());
 
-/// Each group is told once and then rests.
+/// A configuration in which each group is notified only once.
 const STORM: &str = "
 route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 5m}
 receivers:
 - {name: team, webhook_configs: [{url: '{{sink}}'}]}
 ";
 
-/// Starts members `a`, `b`, `c`, one for each program, and waits until they see each other.
+/// Starts members `a`, `b` and `c`, one per binary, and waits until they see each other.
 fn cluster(executables: [&Path; 3]) -> [Member; 3] {
     let addresses = [(); 3].map(|()| free_address());
     let members = [0, 1, 2].map(|n| {
@@ -87,7 +88,7 @@ fn cluster(executables: [&Path; 3]) -> [Member; 3] {
     members
 }
 
-/// How many groups a storm has.
+/// Returns the number of groups in a storm.
 fn groups() -> usize {
     env::var(STORM_GROUPS).map_or(GROUPS, |n| n.parse().expect("a number of groups"))
 }
@@ -96,22 +97,22 @@ fn alert_name(n: usize) -> String {
     format!("Alert{n:05}")
 }
 
-/// Posts alerts that do not end. Who has been killed meanwhile gets none.
+/// Posts long-lived alerts. A member that was killed in the meantime is ignored.
 fn post(to: SocketAddr, alerts: Range<usize>) {
     let refused = try_post(to, alerts);
-    assert!(refused.is_none(), "{}", refused.map(|answer| answer.text()).unwrap_or_default());
+    assert!(refused.is_none(), "{}", refused.map(|response| response.text()).unwrap_or_default());
 }
 
-/// Posts alerts that do not end to a member that may be about to stop, and then rightly refuses:
-/// the client posts them again, as Prometheus does.
+/// Posts long-lived alerts to a member that may be shutting down, and then correctly responds with
+/// 503. The caller posts them again, as Prometheus does.
 fn post_or_later(to: SocketAddr, alerts: Range<usize>) {
-    if let Some(answer) = try_post(to, alerts) {
-        assert_eq!(answer.status, 503, "{}", answer.text());
+    if let Some(response) = try_post(to, alerts) {
+        assert_eq!(response.status, 503, "{}", response.text());
     }
 }
 
-/// Posts alerts until one answer is not 200; returns that one.
-fn try_post(to: SocketAddr, alerts: Range<usize>) -> Option<http::Answer> {
+/// Posts alerts, and returns the first response that is not 200.
+fn try_post(to: SocketAddr, alerts: Range<usize>) -> Option<http::Response> {
     let alerts: Vec<usize> = alerts.collect();
     for batch in alerts.chunks(BATCH) {
         let batch = batch.iter().map(|n| {
@@ -119,45 +120,45 @@ fn try_post(to: SocketAddr, alerts: Range<usize>) -> Option<http::Answer> {
                    "endsAt": "2099-01-01T00:00:00Z"})
         });
         let body = Value::Array(batch.collect()).to_string();
-        let answer = http::request(to, "POST", "/api/v2/alerts", body.as_bytes()).ok()?;
-        if answer.status != 200 {
-            return Some(answer);
+        let response = http::request(to, "POST", "/api/v2/alerts", body.as_bytes()).ok()?;
+        if response.status != 200 {
+            return Some(response);
         }
     }
     None
 }
 
-/// Returns when and to whose receiver each group was told, by the group's name.
-fn told<'a>(members: &[&'a Member]) -> BTreeMap<String, Vec<(Instant, &'a str)>> {
-    let mut told = BTreeMap::<String, Vec<_>>::new();
+/// Returns the time and sender of each notification, by group name.
+fn notified<'a>(members: &[&'a Member]) -> BTreeMap<String, Vec<(Instant, &'a str)>> {
+    let mut notified = BTreeMap::<String, Vec<_>>::new();
     for member in members {
         for request in member.sink.received() {
             let body: Value = serde_json::from_slice(&request.body).expect("JSON");
             let name = body["groupLabels"]["alertname"].as_str().unwrap_or_default();
-            told.entry(name.to_owned()).or_default().push((request.at, &*member.name));
+            notified.entry(name.to_owned()).or_default().push((request.at, &*member.name));
         }
     }
-    told
+    notified
 }
 
-/// Waits until every group has been told at least once.
-fn wait_told(members: &[&Member], groups: usize) {
-    let end = Instant::now() + PATIENCE;
+/// Waits until every group has been notified at least once.
+fn wait_notified(members: &[&Member], groups: usize) {
+    let end = Instant::now() + TIMEOUT;
     loop {
-        let count = told(members).len();
+        let count = notified(members).len();
         if count == groups {
             return;
         }
-        assert!(Instant::now() < end, "{count} of {groups} groups told in {PATIENCE:?}");
+        assert!(Instant::now() < end, "{count} of {groups} groups notified in {TIMEOUT:?}");
         thread::sleep(Duration::from_millis(250));
     }
 }
 
-/// Waits until nobody has anything left to tell: the last in line has had its turn.
+/// Waits until the last member's peer wait is over and no more notifications arrive.
 fn wait_quiet(members: &[&Member]) {
     thread::sleep(PEER_TIMEOUT * (members.len() as u32 - 1));
     let count = || members.iter().map(|member| member.sink.count()).sum::<usize>();
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     let mut before = count();
     loop {
         thread::sleep(PEER_TIMEOUT);
@@ -165,12 +166,12 @@ fn wait_quiet(members: &[&Member]) {
         if now == before {
             return;
         }
-        assert!(Instant::now() < end, "still telling: {now} notifications");
+        assert!(Instant::now() < end, "still sending: {now} notifications");
         before = now;
     }
 }
 
-/// Makes silences on one member and returns the longest time until one of them was on the others.
+/// Creates silences on one member, and returns the longest time that one took to reach the others.
 fn silence_meanwhile(from: &Member, others: &[&Member]) -> Duration {
     let mut longest = Duration::ZERO;
     for n in 0..SILENCES {
@@ -179,7 +180,7 @@ fn silence_meanwhile(from: &Member, others: &[&Member]) -> Duration {
         for other in others {
             while other.state_of(&id) != "active" {
                 let waited = made.elapsed();
-                assert!(waited < PATIENCE, "silence {n} is not on {}", other.name);
+                assert!(waited < TIMEOUT, "silence {n} is not on {}", other.name);
                 thread::sleep(Duration::from_millis(10));
             }
         }
@@ -189,11 +190,11 @@ fn silence_meanwhile(from: &Member, others: &[&Member]) -> Duration {
     longest
 }
 
-/// What a storm showed.
+/// The results of a storm.
 #[derive(Debug)]
 struct Figures {
     duplicates: usize,
-    /// The longest time until a silence was everywhere.
+    /// The longest time that a silence took to reach all members.
     silence: Duration,
 }
 
@@ -208,14 +209,15 @@ fn storm(executables: [&Path; 3]) -> Figures {
             scope.spawn(move || post(member.program.address(), 0..groups()));
         }
         let silence = scope.spawn(|| silence_meanwhile(&b, &[&a, &c]));
-        wait_told(&members, groups());
+        wait_notified(&members, groups());
         silence.join().expect("every silence arrives")
     });
     wait_quiet(&members);
-    let told = told(&members);
-    let last = told.values().filter_map(|times| times.iter().map(|told| told.0).min()).max();
+    let notified = notified(&members);
+    let last =
+        notified.values().filter_map(|times| times.iter().map(|notified| notified.0).min()).max();
     let arrived = last.map_or(Duration::ZERO, |last| last - began);
-    let duplicates = told.values().map(|times| times.len() - 1).sum();
+    let duplicates = notified.values().map(|times| times.len() - 1).sum();
     let shares = members.map(|member| member.sink.count());
     eprintln!(
         "storm of {} groups, {executables:?}: {duplicates} duplicates, all told after \
@@ -226,26 +228,26 @@ fn storm(executables: [&Path; 3]) -> Figures {
 }
 
 #[track_caller]
-fn calm_storm(executables: [&Path; 3]) {
+fn assert_storm_without_duplicates(executables: [&Path; 3]) {
     let Figures { duplicates, silence, .. } = storm(executables);
     assert_eq!(duplicates, 0);
     assert!(silence <= SILENCE_DELAY, "{silence:?}");
 }
 
-/// The first in line is killed while it tells the groups. Nothing is lost, and what is told twice
-/// was in flight: told by the first so shortly before that the record was still on its way to the
-/// others, or not answered yet, which is so for [`INTEGRATION_SENDS_MAX`] at most.
+/// Kills the first member while it notifies. No notification may be lost, and every duplicate must
+/// have been in flight: either its log entry had not reached the others yet, or it had no response
+/// yet, which applies to at most [`INTEGRATION_SENDS_MAX`].
 fn kill_in_storm(executable: &Path) {
     let _alone = MACHINE.write().unwrap_or_else(PoisonError::into_inner);
     let [mut a, b, c] = cluster([executable; 3]);
-    a.sink.behave(Behaviour::AnswersAfter(ANSWER));
+    a.sink.behave(Behaviour::AnswersAfter(RESPONSE_TIME));
     let killed = thread::scope(|scope| {
         for member in [&a, &b, &c] {
             scope.spawn(move || post(member.program.address(), 0..groups()));
         }
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         while a.sink.count() < KILLED_AFTER {
-            assert!(Instant::now() < end, "a tells nothing");
+            assert!(Instant::now() < end, "a sends nothing");
             thread::sleep(Duration::from_millis(2));
         }
         a.program.signal(Signal::KILL);
@@ -253,11 +255,11 @@ fn kill_in_storm(executable: &Path) {
     });
     a.program.kill();
     let members = [&a, &b, &c];
-    wait_told(&members, groups());
+    wait_notified(&members, groups());
     let arrived = killed.elapsed();
     wait_quiet(&members);
-    let told = told(&members);
-    let doubled: Vec<_> = told.iter().filter(|(_, times)| times.len() > 1).collect();
+    let notified = notified(&members);
+    let doubled: Vec<_> = notified.iter().filter(|(_, times)| times.len() > 1).collect();
     let recent = |since: Duration| {
         let received = a.sink.received();
         received.iter().filter(|request| request.at + since >= killed).count()
@@ -270,30 +272,31 @@ fn kill_in_storm(executable: &Path) {
     let oldest = ages.max().unwrap_or_default();
     eprintln!(
         "kill in a storm of {} groups, {}: {} doubled, all told {arrived:?} after it, told by \
-         each {shares:?}; the first told {} in the last 0.4 s, {} in the last {RECORDS_UNDER_WAY:?}; \
-         the oldest doubled was told {oldest:?} before, and {} since",
+         each {shares:?}; the first told {} in the last 0.4 s, {} in the last \
+         {RECORDS_IN_FLIGHT:?}; the oldest doubled was told {oldest:?} before, and {} since",
         groups(),
         executable.display(),
         doubled.len(),
         recent(Duration::from_millis(400)),
-        recent(RECORDS_UNDER_WAY),
+        recent(RECORDS_IN_FLIGHT),
         recent(oldest),
     );
-    let bound = INTEGRATION_SENDS_MAX + recent(RECORDS_UNDER_WAY);
+    let bound = INTEGRATION_SENDS_MAX + recent(RECORDS_IN_FLIGHT);
     assert!(doubled.len() <= bound, "{} doubled, {bound} were in flight", doubled.len());
     for (name, times) in doubled {
         assert_eq!(times.len(), 2, "{name}: {times:?}");
-        let first = times.iter().find(|(_, by)| *by == "a").expect("only what a told is in flight");
-        assert!(first.0 + RECORDS_UNDER_WAY >= killed, "{name}: told by b as well, long after a");
+        let first =
+            times.iter().find(|(_, by)| *by == "a").expect("only notifications of a are in flight");
+        assert!(first.0 + RECORDS_IN_FLIGHT >= killed, "{name}: sent by b as well, long after a");
     }
 }
 
-/// One program is replaced by another, member after member, while alerts are posted to all and
-/// repeated as Prometheus does. Returns how many were told twice; none is lost.
+/// Replaces one binary with another, member by member, while alerts are posted to all and repeated
+/// as Prometheus does. Asserts that none is lost and returns the number of duplicates.
 ///
-/// Whoever starts anew tells nothing until it has settled. What came meanwhile is told by the next
-/// in line after its wait; when that is over at the moment the first one has settled, both tell it.
-/// Alertmanager does so among itself, and it is the only way to be told twice here.
+/// A restarted member sends nothing until it has settled. The next member sends the alerts that
+/// arrive in the meantime, after its peer wait. If that wait ends just as the first member settles,
+/// both send. An Alertmanager cluster does the same, and it is the only source of duplicates here.
 fn replace_one_by_one(old: &Path, new: &Path) -> usize {
     let _shared = MACHINE.read().unwrap_or_else(PoisonError::into_inner);
     let mut members = cluster([old; 3]);
@@ -321,10 +324,10 @@ fn replace_one_by_one(old: &Path, new: &Path) -> usize {
     let [a, b, c] = &members;
     let members = [a, b, c];
     let posted = posted.load(SeqCst);
-    wait_told(&members, posted);
+    wait_notified(&members, posted);
     wait_quiet(&members);
-    let told = told(&members);
-    let doubled: Vec<_> = told.iter().filter(|(_, times)| times.len() > 1).collect();
+    let notified = notified(&members);
+    let doubled: Vec<_> = notified.iter().filter(|(_, times)| times.len() > 1).collect();
     let shares = members.map(|member| member.sink.count());
     eprintln!(
         "{} replaced by {}: {posted} alerts, told by each {shares:?}, {} doubled",
@@ -335,19 +338,19 @@ fn replace_one_by_one(old: &Path, new: &Path) -> usize {
     for (name, times) in &doubled {
         let [one, other] = times[..] else { panic!("{name}: {times:?}") };
         let apart = one.0.max(other.0) - one.0.min(other.0);
-        assert!(one.1 != other.1 && apart < RECORDS_UNDER_WAY, "{name}: {times:?}");
+        assert!(one.1 != other.1 && apart < RECORDS_IN_FLIGHT, "{name}: {times:?}");
     }
     doubled.len()
 }
 
 #[test]
-fn campana_tells_a_storm_once() {
-    calm_storm([&built_program("campana"); 3]);
+fn campana_notifies_a_storm_once() {
+    assert_storm_without_duplicates([&built_program("campana"); 3]);
 }
 
 #[test]
-fn small_campana_tells_a_storm_once() {
-    calm_storm([&built_program("campana-std"); 3]);
+fn campana_std_notifies_a_storm_once() {
+    assert_storm_without_duplicates([&built_program("campana-std"); 3]);
 }
 
 #[test]
@@ -356,46 +359,46 @@ fn killed_campana_loses_nothing() {
 }
 
 #[test]
-fn killed_small_campana_loses_nothing() {
+fn killed_campana_std_loses_nothing() {
     kill_in_storm(&built_program("campana-std"));
 }
 
 #[test]
-fn alertmanagers_hear_of_a_storm() {
-    let Some(original) = original("campana") else { return };
-    calm_storm([&built_program("campana"), &original, &original]);
+fn alertmanager_peers_send_no_duplicates_in_a_storm() {
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    assert_storm_without_duplicates([&built_program("campana"), &alertmanager, &alertmanager]);
 }
 
 #[test]
 fn campana_replaces_alertmanager() {
-    let Some(original) = original("campana") else { return };
-    let doubled = replace_one_by_one(&original, &built_program("campana"));
-    assert!(doubled <= DOUBLED_MAX, "{doubled}");
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    let doubled = replace_one_by_one(&alertmanager, &built_program("campana"));
+    assert!(doubled <= DUPLICATES_MAX, "{doubled}");
 }
 
 #[test]
-fn small_campana_replaces_alertmanager() {
-    let Some(original) = original("campana-std") else { return };
-    let doubled = replace_one_by_one(&original, &built_program("campana-std"));
-    assert!(doubled <= DOUBLED_MAX, "{doubled}");
+fn campana_std_replaces_alertmanager() {
+    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    let doubled = replace_one_by_one(&alertmanager, &built_program("campana-std"));
+    assert!(doubled <= DUPLICATES_MAX, "{doubled}");
 }
 
 #[test]
-fn campana_replaces_small_campana() {
+fn campana_replaces_campana_std() {
     assert_eq!(replace_one_by_one(&built_program("campana-std"), &built_program("campana")), 0);
 }
 
-/// For the figures only: what Alertmanager does with the same storm.
+/// Measures Alertmanager in the same storm, for comparison only.
 #[test]
 #[ignore = "says something about Alertmanager, and nothing about us"]
 fn alertmanagers_in_a_storm() {
-    let Some(original) = original("campana") else { return };
-    storm([&original; 3]);
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    storm([&alertmanager; 3]);
 }
 
 #[test]
 #[ignore = "says something about Alertmanager, and nothing about us"]
 fn alertmanager_replaces_alertmanager() {
-    let Some(original) = original("campana") else { return };
-    replace_one_by_one(&original, &original);
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    replace_one_by_one(&alertmanager, &alertmanager);
 }

@@ -27,7 +27,7 @@ use campana_sim::{
     },
 };
 use campana_tests::{
-    cluster::{free_address, original},
+    cluster::{alertmanager, free_address},
     drivers::program::Program,
 };
 use rustix::process::Signal;
@@ -84,7 +84,7 @@ type Requests = BTreeMap<usize, Vec<(Content, Span)>>;
 
 #[test]
 fn the_model_predicts_alertmanager() {
-    let Some(executable) = original("the reference model") else { return };
+    let Some(executable) = alertmanager("the reference model") else { return };
     let cases = FEATURES.iter().zip(0..).flat_map(|(&(name, members, feature), number)| {
         (0..SCHEDULES_PER_FEATURE).map(move |variant| {
             let mut random = Chance::new(number, variant);

@@ -1,6 +1,6 @@
-//! Hostile loads on members of a cluster of two: clients that hold connections, send byte by byte
-//! or send far too much, and receivers that never answer or always fail. Beside each load alerts
-//! are posted and silences gossiped, which must go on; memory is measured and bounded.
+//! Hostile load on one member of a two-member cluster: clients that hold connections, send byte by
+//! byte or send far too much, and receivers that hang or always fail. Under each load, posting
+//! alerts and gossiping silences must keep working, and memory must stay bounded.
 //!
 //! `CAMPANA_SIEGE=long` runs the full size; see `docs/development/TESTS.md`.
 #![allow(clippy::print_stderr, reason = "the figures are the result")]
@@ -28,38 +28,38 @@ use campana_tests::{
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
 
-/// How long a post may take beside a load, and a silence to reach the other member, on a loaded
-/// machine. A client that is turned away for the number of connections comes again.
+/// The timeouts under load for a post and for a silence to reach the other member, on a loaded
+/// machine. A client that the connection limit rejects retries.
 const POST_MAX: Duration = Duration::from_secs(25);
 const GOSSIP_MAX: Duration = Duration::from_secs(30);
 
 campana_tests::on_both! {
     idle_and_slow_clients,
     bodies_of_a_hundred_megabytes,
-    a_receiver_that_never_answers,
+    a_receiver_that_never_responds,
     a_receiver_that_always_fails,
 }
 
-/// The full size or a short one.
+/// Returns the full or the short size, depending on `CAMPANA_SIEGE`.
 fn size(long: usize, short: usize) -> usize {
     if env::var_os("CAMPANA_SIEGE").is_some_and(|it| it == "long") { long } else { short }
 }
 
-/// A load takes the machine and many files, and what it costs is measured: one after the other.
+/// Serializes the loads, which need the whole machine and many files, and are measured.
 static MACHINE: Mutex<()> = Mutex::new(());
 
 /// Two members; the load is on the first.
 struct Pair {
     a: Member,
     b: Member,
-    /// What the receiver `bad` of the first member is.
+    /// The sink of the receiver `bad`.
     bad: Sink,
     _alone: MutexGuard<'static, ()>,
 }
 
-/// What was measured beside a load.
+/// The measurements of the normal traffic during a load.
 #[derive(Clone, Copy, Debug, Default)]
-struct Beside {
+struct Traffic {
     posts: usize,
     slowest_post: Duration,
     silences: usize,
@@ -92,28 +92,29 @@ impl Pair {
         self.a.program.address()
     }
 
-    /// Plays a load and prints a row: memory before, at most and after, and what went on beside.
+    /// Runs a load and prints a row with the initial, peak and final memory, and the latency of the
+    /// normal traffic.
     fn under(&self, what: &str, growth_max: f64, load: impl FnOnce()) {
         let pid = self.a.program.pid();
         let before = memory(pid, "VmRSS:");
-        // From here on the peak counts anew.
+        // Reset the peak memory counter.
         let _ = fs::write(format!("/proc/{pid}/clear_refs"), "5");
         let over = AtomicBool::new(false);
-        let beside = thread::scope(|scope| {
+        let traffic = thread::scope(|scope| {
             let posts = scope.spawn(|| self.post_until(&over));
             let silences = scope.spawn(|| self.gossip_until(&over));
             load();
             over.store(true, Relaxed);
             let (posts, slowest_post) = posts.join().expect("no panic");
             let (silences, slowest_silence) = silences.join().expect("no panic");
-            Beside { posts, slowest_post, silences, slowest_silence }
+            Traffic { posts, slowest_post, silences, slowest_silence }
         });
         let peak = memory(pid, "VmHWM:");
         thread::sleep(Duration::from_secs(2));
         let after = memory(pid, "VmRSS:");
         let name = &self.a.program.log();
         assert!(!name.iter().any(|line| line.contains("panicked")), "{name:#?}");
-        let Beside { posts, slowest_post, silences, slowest_silence } = beside;
+        let Traffic { posts, slowest_post, silences, slowest_silence } = traffic;
         eprintln!(
             "siege: {what} | {before:.0} | {peak:.0} | {after:.0} | {posts} posts, slowest \
              {slowest_post:.1?} | {silences} silences, slowest {slowest_silence:.1?}"
@@ -130,7 +131,7 @@ impl Pair {
             let body = json!([{"labels": {"alertname": format!("P{}", count % 50)}}]).to_string();
             let post = || http::request(self.to(), "POST", "/api/v2/alerts", body.as_bytes());
             while post().map(|it| it.status).unwrap_or_default() != 200 {
-                assert!(began.elapsed() < POST_MAX, "alerts are not taken");
+                assert!(began.elapsed() < POST_MAX, "alerts are not accepted");
                 thread::sleep(Duration::from_millis(50));
             }
             (count, slowest) = (count + 1, slowest.max(began.elapsed()));
@@ -143,12 +144,12 @@ impl Pair {
         let mut count = 0;
         let mut slowest = Duration::ZERO;
         while count == 0 || !over.load(Relaxed) {
-            // From the member at rest to that under load, and the answer comes from the load's.
+            // Create the silence on the idle member, and read it from the loaded one.
             let began = Instant::now();
             let id = self.b.silence(&format!("nobody{count}"));
             let path = format!("/api/v2/silence/{id}");
             while http::request(self.to(), "GET", &path, b"").map_or(0, |it| it.status) != 200 {
-                assert!(began.elapsed() < GOSSIP_MAX, "gossip is not heard");
+                assert!(began.elapsed() < GOSSIP_MAX, "the silence did not arrive");
                 thread::sleep(Duration::from_millis(50));
             }
             (count, slowest) = (count + 1, slowest.max(began.elapsed()));
@@ -167,20 +168,21 @@ impl Pair {
             };
             let body: Vec<Value> = (first..(first + 1000).min(count)).map(alert).collect();
             let body = Value::from(body).to_string();
-            let answer = self.a.program.request("POST", "/api/v2/alerts", body.as_bytes());
-            assert_eq!(answer.expect("it answers").status, 200);
+            let response = self.a.program.request("POST", "/api/v2/alerts", body.as_bytes());
+            assert_eq!(response.expect("a response").status, 200);
         }
     }
 }
 
-/// Returns a figure of a process in MiB.
+/// Returns a memory field of `/proc/PID/status` in MiB.
 fn memory(pid: u32, name: &str) -> f64 {
     let text = fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
     let line = text.lines().find_map(|line| line.strip_prefix(name)).expect("Linux says it");
     line.trim().trim_end_matches(" kB").parse::<f64>().expect("a number") / 1024.0
 }
 
-/// Lets this process, and those it starts, have as many files open as it may.
+/// Raises the open file limit of this process and its children, and returns how many connections it
+/// allows.
 fn raise_files(wanted: usize) -> usize {
     let now = getrlimit(Resource::Nofile);
     let most = now.maximum.unwrap_or(u64::MAX).min(wanted as u64 + 2000);
@@ -192,7 +194,7 @@ fn raise_files(wanted: usize) -> usize {
 
 fn open(to: SocketAddr, bytes: &[u8]) -> Option<TcpStream> {
     let mut stream = TcpStream::connect_timeout(&to, Duration::from_secs(10)).ok()?;
-    // One that is refused for the number of connections may break here.
+    // A connection that the connection limit rejected may fail here.
     let _ = stream.write_all(bytes);
     Some(stream)
 }
@@ -217,7 +219,7 @@ fn idle_and_slow_clients(executable: &Path) {
         for n in 0..count {
             let Some(stream) = open(pair.to(), kinds[n % kinds.len()]) else { continue };
             if n % 8 == 7 {
-                // Nobody will read an answer, and nothing more comes.
+                // Half-close the connection; its response is never read.
                 let _ = stream.shutdown(Shutdown::Write);
             }
             idle.push(stream);
@@ -240,7 +242,7 @@ fn bodies_of_a_hundred_megabytes(executable: &Path) {
     let pair = Pair::start(executable);
     let name = executable.file_name().unwrap_or_default().to_string_lossy().into_owned();
     let clients = size(16, 4);
-    // At most 8 large bodies at once, of 32 MiB each and the room to grow there.
+    // At most 8 large bodies at once, of 32 MiB each, plus room for their buffers to grow.
     pair.under(&format!("{name}, {clients} bodies of 100 MB"), 800.0, || {
         thread::scope(|scope| {
             for n in 0..clients {
@@ -258,9 +260,9 @@ fn bodies_of_a_hundred_megabytes(executable: &Path) {
                     let piece = if n % 2 == 0 { &chunk } else { &plain };
                     let sent = (0..100).take_while(|_| stream.write_all(piece).is_ok()).count();
                     let _ = stream.set_read_timeout(Some(Duration::from_secs(10)));
-                    let mut answer = Vec::new();
-                    let _ = stream.read_to_end(&mut answer);
-                    let text = String::from_utf8_lossy(&answer);
+                    let mut response = Vec::new();
+                    let _ = stream.read_to_end(&mut response);
+                    let text = String::from_utf8_lossy(&response);
                     assert!(sent < 100 || text.contains(" 413 "), "{sent} MiB: {text}");
                 });
             }
@@ -268,7 +270,7 @@ fn bodies_of_a_hundred_megabytes(executable: &Path) {
     });
 }
 
-fn a_receiver_that_never_answers(executable: &Path) {
+fn a_receiver_that_never_responds(executable: &Path) {
     receiver(executable, Behaviour::Hangs, "never answers");
 }
 
@@ -287,7 +289,7 @@ fn receiver(executable: &Path, behaviour: Behaviour, how: &str) {
         pair.make_groups(groups);
         thread::sleep(Duration::from_secs(seconds));
         assert!(pair.bad.count() > 0, "it is tried");
-        // The other receiver is told as ever.
+        // The other receiver is still notified.
         assert_eq!(
             pair.a
                 .program
@@ -297,8 +299,8 @@ fn receiver(executable: &Path, behaviour: Behaviour, how: &str) {
             Some(200)
         );
         let end = Instant::now() + Duration::from_secs(30);
-        while !pair.a.told().iter().any(|told| told.contains("Aside")) {
-            assert!(Instant::now() < end, "the receiver at rest is not told");
+        while !pair.a.notifications().iter().any(|notified| notified.contains("Aside")) {
+            assert!(Instant::now() < end, "the healthy receiver is not notified");
             thread::sleep(Duration::from_millis(100));
         }
     });

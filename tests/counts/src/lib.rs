@@ -1,8 +1,8 @@
-//! Budgets of instructions and allocations for the operations that campana does most.
+//! Instruction and allocation budgets for campana's most frequent operations.
 //!
-//! Clocks tell little on a machine that does other things too. Counts are the same in every run:
-//! one process for each operation prepares it, does it once, and counts what that took. The file
-//! `budget.txt` holds what it may take.
+//! Timings are unreliable on a shared machine, but counts are deterministic. For each operation, a
+//! separate process prepares it, runs it once and counts its cost. The file `budget.txt` holds the
+//! limits.
 
 pub mod load;
 pub mod operations;

@@ -1,5 +1,5 @@
-//! Load for benches and for the tests of costs: alerts of a realistic size, and a node to put them
-//! to, driven by hand on virtual time.
+//! The workload for benchmarks and cost tests: alerts of a realistic size, and a node that is
+//! driven directly on virtual time.
 
 use std::{
     sync::Arc,
@@ -20,7 +20,7 @@ use campana_core::{
     time::{Instant, Now, Stamp, Timestamp},
 };
 
-/// When hosts start, by the wall clock.
+/// The wall clock time at which hosts start.
 pub const START: Timestamp = Timestamp::from_parts(1_700_000_000, 0);
 
 /// One route that groups by alert name, with the intervals of a default installation.
@@ -36,7 +36,7 @@ receivers:
     webhook_configs: [{url: 'http://127.0.0.1:1/'}]
 ";
 
-/// As [`CONFIG`], but a group flushes once and then rests.
+/// As [`CONFIG`], but with intervals so long that a group flushes only once.
 pub const FLUSH_ONCE: &str = "
 route:
   receiver: hook
@@ -49,7 +49,7 @@ receivers:
     webhook_configs: [{url: 'http://127.0.0.1:1/'}]
 ";
 
-/// Returns a configuration of this many routes beside each other, each for one `service`.
+/// Returns a configuration with `count` sibling routes, each for one `service`.
 pub fn many_routes(count: usize) -> String {
     let mut text = String::from("route:\n  receiver: hook\n  group_by: [alertname]\n  routes:\n");
     for n in 0..count {
@@ -75,7 +75,7 @@ pub fn labels(group: usize, instance: usize) -> Labels {
     ])
 }
 
-/// Returns the annotations of an alert: two texts of about 100 bytes.
+/// Returns the annotations of an alert: two strings of about 100 bytes.
 pub fn annotations(instance: usize) -> Labels {
     let tail = "for the last ten minutes, which is above the objective of 300 milliseconds";
     Labels::from_pairs([
@@ -86,11 +86,11 @@ pub fn annotations(instance: usize) -> Labels {
 
 /// Returns a batch of alerts: `(group, instance)` each.
 pub fn batch(alerts: impl IntoIterator<Item = (usize, usize)>) -> AlertBatch {
-    // As from a client that says itself when an alert ends; here, not soon.
+    // The client sets an explicit end time, far in the future.
     batch_until(alerts, START + Duration::from_secs(365 * 86_400))
 }
 
-/// Returns a batch of alerts that end at a time.
+/// Returns a batch of alerts with the given end time.
 pub fn batch_until(alerts: impl IntoIterator<Item = (usize, usize)>, end: Timestamp) -> AlertBatch {
     let mut batch = AlertBatch::new();
     for (group, instance) in alerts {
@@ -122,8 +122,8 @@ pub fn body(alerts: impl IntoIterator<Item = (usize, usize)>) -> String {
     serde_json::to_string(&list).expect("plain JSON")
 }
 
-/// Returns silence number `n`, which matches no alert of [`labels`]: by turns of one instance that
-/// does not exist, of a pattern of instances, and of a group of names.
+/// Returns silence number `n`, which matches no alert of [`labels`]. The silences cycle through
+/// three forms: a nonexistent instance, a pod pattern, and alternative alert names.
 pub fn foreign_silence(n: usize, now: Timestamp) -> Draft {
     let matcher = |name, op, value: &str| Matcher::new(name, op, value).expect("a valid matcher");
     let matchers = match n % 3 {
@@ -145,17 +145,17 @@ pub fn foreign_silence(n: usize, now: Timestamp) -> Draft {
     }
 }
 
-/// A node whose receivers and disk take everything.
+/// A node whose notifications and disk writes always succeed.
 pub struct Host(pub Run<Receivers>);
 
-/// What it took to bring a node to rest.
+/// The cost of running a node until it is idle.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Effort {
     /// Requests sent.
     pub sent: usize,
-    /// Time in the node.
-    pub owner: Duration,
-    /// Time in computations off the owner's thread.
+    /// Time spent on the event loop.
+    pub event_loop: Duration,
+    /// Time spent in worker jobs, off the event loop.
     pub workers: Duration,
 }
 
@@ -165,7 +165,7 @@ impl Host {
         Self::again(config, Saved::default())
     }
 
-    /// Starts a node with a configuration and what the last run left behind.
+    /// Starts a node with a configuration and the saved state of a previous run.
     pub fn again(config: &str, saved: Saved) -> Self {
         let options = Options { config_file: Some("c.yml".into()), ..Options::default() };
         let start = Start {
@@ -183,7 +183,7 @@ impl Host {
         Self(run)
     }
 
-    /// Starts a node that knows `groups` groups of `each` alerts, none of them flushed yet.
+    /// Starts a node with `groups` groups of `each` alerts, none of them flushed yet.
     pub fn with_alerts(config: &str, groups: usize, each: usize) -> Self {
         let mut host = Self::new(config);
         for group in 0..groups {
@@ -200,13 +200,13 @@ impl Host {
         }
     }
 
-    /// Posts a batch and drops the answer.
+    /// Posts a batch and discards the response.
     pub fn post(&mut self, batch: AlertBatch) {
         self.handle(Input::Call(CallId(1), Call::PostAlerts(batch)));
     }
 
-    /// Hands an input to the node and drops what it asks for, but for what goes to the disk. What
-    /// is due stays due.
+    /// Passes an input to the node and discards its outputs, except that journal appends are
+    /// completed. Expired deadlines are not processed.
     pub fn handle(&mut self, input: Input) {
         let Run { node, now, .. } = &mut self.0;
         node.handle(*now, input);
@@ -217,28 +217,28 @@ impl Host {
         }
     }
 
-    /// Lets time pass; nothing is handled.
+    /// Advances the clock without running the node.
     pub fn pass(&mut self, span: Duration) {
         self.0.set(self.0.now.instant + span);
     }
 
-    /// Ends the node and returns its checkpoint.
+    /// Shuts down the node and returns its checkpoint.
     pub fn end(mut self) -> Vec<u8> {
         self.0.input(Input::Shutdown);
         self.0.world.checkpoint
     }
 
-    /// Plays turns at the present time until nothing is left to do.
+    /// Runs the event loop at the current time until it is idle.
     pub fn settle(&mut self) -> Effort {
         self.0.world.effort = Effort::default();
         let begin = time::Instant::now();
         self.0.play_until(self.0.now.instant);
         let Effort { sent, workers, .. } = self.0.world.effort;
-        Effort { sent, workers, owner: begin.elapsed().saturating_sub(workers) }
+        Effort { sent, workers, event_loop: begin.elapsed().saturating_sub(workers) }
     }
 }
 
-/// Receivers and a disk that take everything, and what that took.
+/// Receivers and a disk that always succeed, with the accumulated cost.
 #[derive(Debug, Default)]
 pub struct Receivers {
     effort: Effort,

@@ -1,11 +1,11 @@
-//! Counts what operations cost, and compares that with their budgets.
+//! Counts the cost of operations and compares it with their budgets.
 //!
-//! `counts` compares; `counts --write` writes the budgets anew; `counts --show NAME...` prints the
-//! counts of some operations, each divided by how often it is done. `counts --do NAME` is how it
-//! runs itself under callgrind, which counts the instructions inside of [`measured`].
+//! `counts` compares; `counts --write` rewrites the budgets; `counts --show NAME...` prints the
+//! per-iteration counts of some operations. The binary runs itself as `counts --do NAME` under
+//! callgrind, which counts the instructions inside [`measured`].
 //!
-//! Of what is large (`longest-...`), the budget is for the longest piece that the owner of a node
-//! does between two inputs.
+//! For a large operation (`longest-...`), the budget applies to the longest event loop step between
+//! two inputs.
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
@@ -21,8 +21,8 @@ use std::{
 use campana_counts::{
     operations::{OPERATIONS, Operation},
     pauses::{
-        self, Crowd, Meter, Size, Worker,
-        peers::{MEETINGS, Pair},
+        self, LargeNode, Meter, Size, Worker,
+        peers::{JOIN_KINDS, Pair},
     },
     table::{self, Counts, Row},
 };
@@ -31,11 +31,11 @@ use stats_alloc::{INSTRUMENTED_SYSTEM, Region, StatsAlloc};
 #[global_allocator]
 static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
-/// What callgrind counts in: a function of this program that is not inlined, see [`measured`].
+/// The function in which callgrind counts; see [`measured`].
 const COUNTED: &str = "counts::measured";
 
-/// Alerts of the node that does what is large: enough that a piece which grows with them shows.
-const CROWD: usize = 8000;
+/// The number of alerts for large operations, enough to expose a step that grows with the state.
+const LARGE_ALERTS: usize = 8000;
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -114,14 +114,14 @@ fn show(names: &[&str]) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns what the counts depend on beside the sources.
+/// Returns the toolchain version, on which the counts depend in addition to the sources.
 fn comments() -> Vec<String> {
     let rustc = Command::new("rustc").arg("--version").output();
     let version = rustc.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned());
     vec![version.unwrap_or_else(|_| "rustc unknown".into())]
 }
 
-/// Measures all that has a budget.
+/// Measures every operation that has a budget.
 fn measure_everything() -> Result<Vec<Row>, String> {
     let mut rows = measure_all(&OPERATIONS)?;
     rows.extend(measure_large()?);
@@ -131,7 +131,7 @@ fn measure_everything() -> Result<Vec<Row>, String> {
 /// Measures operations, two at a time.
 fn measure_all(operations: &[Operation]) -> Result<Vec<Row>, String> {
     let next = AtomicUsize::new(0);
-    // Each thread takes what is next, since some operations take much longer than others.
+    // The threads share a queue, because some operations take much longer than others.
     let some = || -> Result<Vec<(usize, Row)>, String> {
         let mut rows = Vec::new();
         loop {
@@ -153,8 +153,8 @@ fn measure_all(operations: &[Operation]) -> Result<Vec<Row>, String> {
 /// Runs one operation in a process of its own.
 fn measure(operation: &Operation) -> Result<Row, String> {
     let name = operation.name;
-    let (said, profile) = count(name, &[])?;
-    let figures: Vec<u64> = said.split_whitespace().filter_map(|n| n.parse().ok()).collect();
+    let (stdout, profile) = count(name, &[])?;
+    let figures: Vec<u64> = stdout.split_whitespace().filter_map(|n| n.parse().ok()).collect();
     match (&figures[..], instructions(&profile).next()) {
         (&[allocations, bytes], Some(instructions)) if instructions > 0 => Ok(Row {
             name: name.into(),
@@ -165,25 +165,25 @@ fn measure(operation: &Operation) -> Result<Row, String> {
     }
 }
 
-/// Has one node do everything that is large, and returns the longest piece of each.
+/// Runs all large operations in one process, and returns the longest step of each.
 fn measure_large() -> Result<Vec<Row>, String> {
     let after = format!("--dump-after={COUNTED}");
-    // What the allocator does in one piece depends on all that came before, down to the length of
-    // this program's path. It is left out; its calls and their bytes have budgets of their own.
+    // The allocator's work in one step depends on all earlier allocations, down to the length of
+    // this binary's path, so it is excluded. Allocation counts and bytes have their own budgets.
     let before = format!("--zero-before={COUNTED}");
     let apart = ["malloc", "calloc", "realloc", "free"].map(|it| format!("--toggle-collect={it}"));
     let mut options = vec![&*before, &after, "--combine-dumps=yes", "--dump-line=no"];
     options.extend(apart.iter().map(String::as_str));
-    let (said, profile) = count("longest", &options)?;
+    let (stdout, profile) = count("longest", &options)?;
     let mut counted = instructions(&profile);
     let mut rows = Vec::new();
-    for line in said.lines() {
+    for line in stdout.lines() {
         let words: Vec<&str> = line.split_whitespace().collect();
         let numbers: Vec<u64> = words.iter().skip(1).filter_map(|n| n.parse().ok()).collect();
-        let (&[name, ..], &[pieces, allocations, bytes]) = (&words[..], &numbers[..]) else {
+        let (&[name, ..], &[steps, allocations, bytes]) = (&words[..], &numbers[..]) else {
             return Err(format!("longest: not understood: {line}"));
         };
-        let longest = counted.by_ref().take(pieces as usize).max();
+        let longest = counted.by_ref().take(steps as usize).max();
         let instructions = longest.ok_or_else(|| format!("{name}: nothing was counted"))?;
         let counts = Counts { instructions, allocations, bytes };
         rows.push(Row { name: format!("longest-{name}"), times: 1, counts });
@@ -191,11 +191,11 @@ fn measure_large() -> Result<Vec<Row>, String> {
     Ok(rows)
 }
 
-/// Runs this program under callgrind, and returns what it said and the profile.
+/// Runs this binary under callgrind, and returns its output and the profile.
 fn count(name: &str, options: &[&str]) -> Result<(String, String), String> {
     let own = std::env::current_exe().map_err(|e| e.to_string())?;
     let file = own.with_file_name(format!("counts-{}-{name}.callgrind", std::process::id()));
-    // The environment and its length are part of what a process is given; all get none.
+    // Clear the environment, because its content and size affect the counts.
     let output = Command::new("valgrind")
         .env_clear()
         .env("PATH", std::env::var_os("PATH").unwrap_or_default())
@@ -215,13 +215,13 @@ fn count(name: &str, options: &[&str]) -> Result<(String, String), String> {
     Ok((String::from_utf8_lossy(&output.stdout).into_owned(), profile))
 }
 
-/// Returns the sums of the parts of a profile of callgrind.
+/// Returns the instruction total of each part of a callgrind profile.
 fn instructions(profile: &str) -> impl Iterator<Item = u64> {
     let totals = profile.lines().filter_map(|line| line.strip_prefix("totals:"));
     totals.filter_map(|total| total.trim().parse().ok())
 }
 
-/// Does an operation and prints its allocations and their bytes.
+/// Runs an operation and prints its number of allocations and allocated bytes.
 fn perform(name: &str) -> Result<(), String> {
     let operation = OPERATIONS.iter().find(|operation| operation.name == name);
     let operation = operation.ok_or_else(|| format!("there is no operation {name}"))?;
@@ -233,35 +233,36 @@ fn perform(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Does everything that is large.
+/// Runs all large operations.
 fn perform_large() -> Result<(), String> {
-    let size = Size::of(CROWD);
-    let mut crowd = Crowd::new(size, Worker::Owner);
+    let size = Size::of(LARGE_ALERTS);
+    let mut node = LargeNode::new(size, Worker::EventLoop);
     for operation in pauses::OPERATIONS {
-        perform_pieces(operation.name, |meter| (operation.play)(&mut crowd, meter));
+        perform_steps(operation.name, |meter| (operation.play)(&mut node, meter));
     }
-    for (name, meeting) in MEETINGS {
-        let mut pair = Pair::new(meeting, size, || Worker::Owner);
-        perform_pieces(name, |meter| pair.meet(meter));
+    for (name, meeting) in JOIN_KINDS {
+        let mut pair = Pair::new(meeting, size, || Worker::EventLoop);
+        perform_steps(name, |meter| pair.meet(meter));
     }
     Ok(())
 }
 
-/// Does something large. Prints its pieces, and the most allocations and bytes of one.
-fn perform_pieces(name: &str, play: impl FnOnce(Meter<'_>)) {
-    let (mut pieces, mut allocations, mut bytes) = (0, 0, 0);
-    play(&mut |piece| {
+/// Runs a large operation. Prints its number of steps, and the maximum allocations and bytes per
+/// step.
+fn perform_steps(name: &str, play: impl FnOnce(Meter<'_>)) {
+    let (mut steps, mut allocations, mut bytes) = (0, 0, 0);
+    play(&mut |step| {
         let region = Region::new(ALLOCATOR);
-        measured(piece);
+        measured(step);
         let stats = region.change();
-        pieces += 1;
+        steps += 1;
         allocations = allocations.max(stats.allocations + stats.reallocations);
         bytes = bytes.max(stats.bytes_allocated);
     });
-    println!("{name} {pieces} {allocations} {bytes}");
+    println!("{name} {steps} {allocations} {bytes}");
 }
 
-/// Does what is counted.
+/// Runs the counted code. It is not inlined, so that callgrind can find it.
 #[inline(never)]
 fn measured(run: &mut dyn FnMut()) {
     run();

@@ -1,4 +1,4 @@
-//! The operations: what is prepared, and what is counted.
+//! The operations, each with a setup and a counted part.
 
 use std::{collections::VecDeque, hint::black_box, time::Duration};
 
@@ -25,18 +25,18 @@ use crate::load::{self, CONFIG, FLUSH_ONCE, Host, START};
 
 mod gossip;
 
-/// Alerts of one POST: what Prometheus sends at once.
+/// The number of alerts per POST, as in Prometheus.
 const POST: usize = 64;
 
-/// Something that is done often.
+/// A frequent operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
     /// Its name, without spaces.
     pub name: &'static str,
-    /// How many times the counted part does it.
+    /// The number of iterations in the counted part.
     pub times: u64,
-    /// Prepares it and returns the counted part. Buffers have their size and caches are warm, as
-    /// in a program that runs for a while.
+    /// Runs the setup and returns the counted part. Buffers are allocated and caches are warm, as
+    /// in a long-running server.
     pub prepare: fn() -> Box<dyn FnMut()>,
 }
 
@@ -44,7 +44,7 @@ const fn operation(name: &'static str, times: u64, prepare: fn() -> Box<dyn FnMu
     Operation { name, times, prepare }
 }
 
-/// All that have a budget.
+/// All operations that have a budget.
 pub const OPERATIONS: [Operation; 24] = [
     operation("refresh", 64, refresh),
     operation("refresh-later-end", 64, refresh_later_end),
@@ -76,7 +76,7 @@ fn post(batch: AlertBatch) -> Input {
     Input::Call(CallId(1), Call::PostAlerts(batch))
 }
 
-/// A known alert, posted as it is known.
+/// Posting an existing alert without changes.
 fn refresh() -> Box<dyn FnMut()> {
     let mut host = Host::with_alerts(CONFIG, 500, 1);
     host.post(load::batch((0..POST).map(|i| (i, 0))));
@@ -84,7 +84,7 @@ fn refresh() -> Box<dyn FnMut()> {
     Box::new(move || host.handle(input.take().expect("done once")))
 }
 
-/// A known alert as Prometheus posts it again: its end moves, which the journal has to know.
+/// Posting an existing alert with a later end time, as Prometheus does. This must be journaled.
 fn refresh_later_end() -> Box<dyn FnMut()> {
     let mut host = Host::with_alerts(CONFIG, 500, 1);
     let refresh = |minute: u64| {
@@ -100,7 +100,7 @@ fn refresh_later_end() -> Box<dyn FnMut()> {
     Box::new(move || host.handle(input.take().expect("done once")))
 }
 
-/// An alert nobody has seen, in one of some groups.
+/// Posting a new alert into one of `groups` groups.
 fn new_alert(groups: usize) -> Box<dyn FnMut()> {
     let mut host = Host::with_alerts(CONFIG, 500, 1);
     let mut input = Some(post(load::batch((1000..1000 + POST).map(|i| (i % groups, i)))));
@@ -114,20 +114,20 @@ fn due(config: &str, each: usize) -> Host {
     host
 }
 
-/// The owner's part of a group's first flush: from the deadline to the work for others.
+/// The event loop's share of a group's first flush, from the deadline to dispatching worker jobs.
 fn flush_first() -> Box<dyn FnMut()> {
     let mut host = due(CONFIG, 1);
     Box::new(move || flush_64(&mut host))
 }
 
-/// Has the owner look at 64 groups that are due.
+/// Flushes 64 due groups on the event loop.
 fn flush_64(host: &mut Host) {
     for _ in 0..64_usize.div_ceil(FLUSHES_PER_CALL_MAX) {
         host.handle(Input::Timeout);
     }
 }
 
-/// A flush of a group that has been notified of everything.
+/// A flush of a group whose alerts have all been notified.
 fn flush_nothing_new() -> Box<dyn FnMut()> {
     let mut host = due(CONFIG, 1);
     assert_eq!(host.settle().sent, 64);
@@ -135,14 +135,14 @@ fn flush_nothing_new() -> Box<dyn FnMut()> {
     Box::new(move || flush_64(&mut host))
 }
 
-/// The flush of groups of so many alerts to its end, with the bodies and the answers.
+/// Complete flushes of `groups` groups, including rendering the bodies and handling the responses.
 fn flush_to_webhook(groups: usize, alerts: usize) -> Box<dyn FnMut()> {
     let mut host = Host::with_alerts(FLUSH_ONCE, groups, alerts);
     host.pass(Duration::from_secs(30));
     Box::new(move || assert_eq!(host.settle().sent, groups))
 }
 
-/// The decision whether there is something new to say about a group of 100 alerts.
+/// The deduplication decision for a group of 100 alerts.
 fn dedup() -> Box<dyn FnMut()> {
     let hash = |n: usize| xxh64(load::labels(n, n).as_bytes());
     let mut firing: Vec<u64> = (0..100).map(hash).collect();
@@ -159,7 +159,7 @@ fn dedup() -> Box<dyn FnMut()> {
     })
 }
 
-/// Whether an alert is silenced, beside silences that do not match.
+/// Checking whether an alert is silenced, with `count` silences that do not match.
 fn silence_check(count: usize) -> Box<dyn FnMut()> {
     let mut host = Host::new(CONFIG);
     host.silence(count);
@@ -211,7 +211,7 @@ fn inhibition_check() -> Box<dyn FnMut()> {
     Box::new(run)
 }
 
-/// The routes of an alert, out of 500 beside each other.
+/// Routing an alert through 500 sibling routes.
 fn route() -> Box<dyn FnMut()> {
     let config = load_config(load::many_routes(500).as_bytes(), &Options::default());
     let tree = config.expect("valid").tree;
@@ -229,7 +229,7 @@ fn route() -> Box<dyn FnMut()> {
 /// A notification of ten alerts.
 fn notification() -> Notification {
     let host = Host::with_alerts(CONFIG, 1, 10);
-    let told = |(_, entry): (u32, &Entry)| {
+    let notified = |(_, entry): (u32, &Entry)| {
         Told::new(entry.alert.clone(), entry.fingerprint, entry.nflog_hash, START)
     };
     Notification {
@@ -237,14 +237,14 @@ fn notification() -> Notification {
         group_key: "{}:{alertname=\"HighRequestLatency00000\"}".into(),
         group_labels: Labels::from_pairs([("alertname", "HighRequestLatency00000")]),
         route_labels: Labels::empty(),
-        alerts: host.0.node.view().alerts.iter().map(told).collect(),
+        alerts: host.0.node.view().alerts.iter().map(notified).collect(),
         external_url: "http://alertmanager.example:9093".into(),
         tick: START,
         flush: 1,
     }
 }
 
-/// A line of a message.
+/// Rendering a one-line template.
 fn template(text: &'static str) -> Box<dyn FnMut()> {
     let notification = notification();
     let set = Set::with_defaults();
@@ -259,7 +259,7 @@ fn template(text: &'static str) -> Box<dyn FnMut()> {
     Box::new(run)
 }
 
-/// A whole mail.
+/// Rendering the default HTML email.
 fn mail() -> Box<dyn FnMut()> {
     let notification = notification();
     let set = Set::with_defaults();
@@ -278,7 +278,7 @@ fn site() -> Site {
     Site::new(&options, &url, 1)
 }
 
-/// A POST from its JSON to the batch, off the owner's thread.
+/// Decoding the JSON of a POST into a batch, which happens off the event loop.
 fn decode_post() -> Box<dyn FnMut()> {
     let site = site();
     let body = load::body((0..POST).map(|i| (i, i)));
@@ -293,8 +293,7 @@ fn decode_post() -> Box<dyn FnMut()> {
     })
 }
 
-/// The start with a checkpoint of as many groups of one alert, all told, and of a tenth as many
-/// silences.
+/// Startup from a checkpoint with 1,000 notified single-alert groups and 100 silences.
 fn restart() -> Box<dyn FnMut()> {
     let mut host = Host::with_alerts(CONFIG, 1000, 1);
     host.silence(100);
@@ -310,8 +309,8 @@ fn restart() -> Box<dyn FnMut()> {
     })
 }
 
-/// The owner's part of a checkpoint, beside so many entries of the notification log: it must not
-/// grow with their number.
+/// The event loop's share of a checkpoint, which must not grow with the number of notification log
+/// entries.
 fn checkpoint(entries: usize) -> Box<dyn FnMut()> {
     let until = START + Duration::from_secs(1_000_000);
     let entry = nflog::Entry::new(START, until, vec![1], Vec::new(), Default::default());
@@ -336,11 +335,11 @@ fn checkpoint(entries: usize) -> Box<dyn FnMut()> {
                 }
             }
         }
-        assert!(is_begun, "the end of a node begins with a checkpoint");
+        assert!(is_begun, "a shutdown starts a checkpoint");
     })
 }
 
-/// The answer to a GET among 1,000 alerts in 100 groups.
+/// Serving a GET request with 1,000 alerts in 100 groups.
 fn get(target: &'static str) -> Box<dyn FnMut()> {
     let host = Host::with_alerts(CONFIG, 100, 10);
     let site = site();

@@ -1,8 +1,8 @@
-//! How long a node that knows a lot keeps everybody else waiting while it does something large.
+//! Measures how long large operations stall the event loop of a node with a large state.
 //!
-//! A [`Crowd`] is such a node with receivers, a disk and workers that take everything. What its
-//! owner does between two moments at which it can take another input is one piece, and each piece
-//! is handed to a [`Meter`].
+//! A [`LargeNode`] is such a node, with receivers, a disk and workers that always succeed. The work
+//! of its event loop between two chances to take an input is one step, and each step is passed to a
+//! [`Meter`].
 
 pub mod peers;
 mod worker;
@@ -25,79 +25,79 @@ use campana_core::{
     time::{Instant, Now},
 };
 
-pub use self::worker::{Worker, tidy};
+pub use self::worker::{Worker, coalesce_heap};
 use crate::load::{self, START};
 
-/// Measures one piece of work, which it does exactly once.
+/// Runs one step exactly once and measures it.
 pub type Meter<'a> = &'a mut dyn FnMut(&mut dyn FnMut());
 
-/// How much a node knows.
+/// The size of a node's state.
 #[derive(Clone, Copy, Debug)]
 pub struct Size {
-    /// Its alerts.
+    /// The number of alerts.
     pub alerts: usize,
-    /// Its groups.
+    /// The number of groups.
     pub groups: usize,
-    /// Its silences, none of which matches.
+    /// The number of silences, none of which matches an alert.
     pub silences: usize,
-    /// Records of its notification log about groups that are gone.
+    /// The number of notification log entries for groups that no longer exist.
     pub records: usize,
-    /// How many of those are an hour older than they could be.
+    /// The number of those entries that are an hour out of date.
     pub stale: usize,
 }
 
 impl Size {
-    /// Returns the size with so many alerts, and everything else in proportion.
+    /// Returns the size with this many alerts, and everything else in proportion.
     pub const fn of(alerts: usize) -> Self {
         let groups = alerts / 4;
         Self { alerts, groups, silences: alerts / 20, records: alerts - groups, stale: 0 }
     }
 }
 
-/// Something large that a node is asked to do.
+/// A large operation.
 #[derive(Clone, Copy, Debug)]
 pub struct Operation {
     /// Its name, without spaces.
     pub name: &'static str,
-    /// Does it, and everything that follows from it.
-    pub play: fn(&mut Crowd, Meter<'_>),
+    /// Runs the operation and all work that it causes.
+    pub play: fn(&mut LargeNode, Meter<'_>),
 }
 
-/// All of them, in the order in which one node can do them.
+/// All large operations, in an order in which one node can run them.
 pub const OPERATIONS: [Operation; 12] = [
-    Operation { name: "storm", play: |crowd, meter| crowd.pass(Duration::from_secs(30), meter) },
-    Operation { name: "view", play: Crowd::look },
-    Operation { name: "reload-same", play: |crowd, meter| crowd.reload(CONFIG, false, meter) },
+    Operation { name: "storm", play: |large, meter| large.pass(Duration::from_secs(30), meter) },
+    Operation { name: "view", play: LargeNode::snapshot },
+    Operation { name: "reload-same", play: |large, meter| large.reload(CONFIG, false, meter) },
     Operation {
         name: "reload-receiver",
-        play: |crowd, meter| crowd.reload(ELSEWHERE, false, meter),
+        play: |large, meter| large.reload(ELSEWHERE, false, meter),
     },
-    Operation { name: "reload-dry-run", play: |crowd, meter| crowd.reload(OTHER, true, meter) },
-    Operation { name: "silence-all", play: |crowd, meter| crowd.silence(86_400, meter) },
-    Operation { name: "silence-expired", play: Crowd::expire },
+    Operation { name: "reload-dry-run", play: |large, meter| large.reload(OTHER, true, meter) },
+    Operation { name: "silence-all", play: |large, meter| large.silence(86_400, meter) },
+    Operation { name: "silence-expired", play: LargeNode::expire },
     Operation {
         name: "silence-ended",
-        play: |crowd, meter| {
-            crowd.silence(2 * ROUND.as_secs(), meter);
-            crowd.pass(ROUND, meter);
+        play: |large, meter| {
+            large.silence(2 * ROUND.as_secs(), meter);
+            large.pass(ROUND, meter);
         },
     },
     Operation {
         name: "checkpoint",
-        play: |crowd, meter| crowd.pass(Duration::from_secs(15 * 60), meter),
+        play: |large, meter| large.pass(Duration::from_secs(15 * 60), meter),
     },
-    Operation { name: "reload-regrouped", play: |crowd, meter| crowd.reload(OTHER, false, meter) },
-    Operation { name: "all-end", play: Crowd::end_all },
-    Operation { name: "collect", play: |crowd, meter| crowd.pass(2 * RETENTION, meter) },
+    Operation { name: "reload-regrouped", play: |large, meter| large.reload(OTHER, false, meter) },
+    Operation { name: "all-end", play: LargeNode::end_all },
+    Operation { name: "collect", play: |large, meter| large.pass(2 * RETENTION, meter) },
 ];
 
-/// In this time every group has its turn.
+/// The group interval, within which every group flushes.
 const ROUND: Duration = Duration::from_secs(5 * 60);
 
-/// How long what has ended is remembered.
+/// The data retention period.
 const RETENTION: Duration = Duration::from_secs(90 * 60);
 
-/// Groups of some alerts each that are told of once.
+/// A configuration in which each group is notified only once.
 const CONFIG: &str = "
 route:
   receiver: hook
@@ -110,7 +110,7 @@ receivers:
     webhook_configs: [{url: 'http://127.0.0.1:1/'}]
 ";
 
-/// The same with a receiver that is somewhere else.
+/// The same configuration with another webhook URL.
 const ELSEWHERE: &str = "
 route:
   receiver: hook
@@ -123,7 +123,7 @@ receivers:
     webhook_configs: [{url: 'http://127.0.0.1:2/'}]
 ";
 
-/// The same with other groups, which are as many.
+/// The same configuration with another `group_by`, which yields the same number of groups.
 const OTHER: &str = "
 route:
   receiver: hook
@@ -136,30 +136,30 @@ receivers:
     webhook_configs: [{url: 'http://127.0.0.1:1/'}]
 ";
 
-/// Alerts of one post.
+/// The number of alerts per post.
 const POST: usize = 64;
 
-/// A node that knows a lot, and what is around it.
+/// A node with a large state, and its simulated environment.
 #[derive(Debug)]
-pub struct Crowd {
+pub struct LargeNode {
     node: Node,
     now: Now,
     size: Size,
-    /// What a reload reads.
+    /// The configuration that a reload reads.
     config: &'static str,
     inputs: VecDeque<Input>,
-    /// What the worker has not begun with.
+    /// The jobs that the worker has not started.
     work: VecDeque<(WorkId, Work)>,
     worker: Worker,
-    /// The silence that was made last.
+    /// The most recently created silence.
     silence: Option<Id>,
     posts: usize,
-    /// What goes to other members.
+    /// The outputs addressed to other members.
     sent: Vec<Output>,
 }
 
-impl Crowd {
-    /// Makes a node that knows so much, and whose groups have not flushed yet.
+impl LargeNode {
+    /// Creates a node of this size whose groups have not flushed yet.
     pub fn new(size: Size, worker: Worker) -> Self {
         Self::make(size, None, worker)
     }
@@ -204,7 +204,7 @@ impl Crowd {
         let now = Now { instant: Instant::from_nanos(0), wall: START };
         let mut node = Node::new(now, start);
         node.let_writes_overtake_syncs();
-        let mut crowd = Self {
+        let mut large = Self {
             node,
             now,
             size,
@@ -216,29 +216,29 @@ impl Crowd {
             posts: 0,
             sent: Vec::new(),
         };
-        let unmeasured: Meter<'_> = &mut |piece| piece();
+        let unmeasured: Meter<'_> = &mut |step| step();
         for n in 0..size.silences {
             let ends_at = START + RETENTION / 2;
             let draft = Box::new(Draft { ends_at, ..load::foreign_silence(n, START) });
-            crowd.inputs.push_back(Input::Call(CallId(1), Call::PutSilence(draft)));
-            crowd.settle(unmeasured);
+            large.inputs.push_back(Input::Call(CallId(1), Call::PutSilence(draft)));
+            large.settle(unmeasured);
         }
         for first in (0..size.alerts).step_by(POST) {
-            crowd.post(first..size.alerts.min(first + POST), false);
-            crowd.settle(unmeasured);
+            large.post(first..size.alerts.min(first + POST), false);
+            large.settle(unmeasured);
         }
-        crowd
+        large
     }
 
-    /// Posts alerts, which are over or not.
-    fn post(&mut self, numbers: impl IntoIterator<Item = usize>, are_over: bool) {
-        let end = if are_over { self.now.wall } else { START + Duration::from_secs(400 * 86_400) };
+    /// Posts firing or resolved alerts.
+    fn post(&mut self, numbers: impl IntoIterator<Item = usize>, resolved: bool) {
+        let end = if resolved { self.now.wall } else { START + Duration::from_secs(400 * 86_400) };
         let groups = self.size.groups;
         let batch = load::batch_until(numbers.into_iter().map(|n| (n % groups, n / groups)), end);
         self.inputs.push_back(Input::Call(CallId(1), Call::PostAlerts(batch)));
     }
 
-    /// Plays turns until nothing is left to do at this moment.
+    /// Runs the event loop at the current time until it is idle.
     fn settle(&mut self, meter: Meter<'_>) {
         loop {
             self.turn(meter);
@@ -247,7 +247,7 @@ impl Crowd {
                 continue;
             }
             let Some((id, work)) = self.work.pop_front() else { return };
-            // Somebody posts while a worker still reads what it was given.
+            // A client posts while a worker still holds its snapshot of the state.
             self.posts += 1;
             let spread = self.size.alerts / POST;
             if spread > 0 {
@@ -287,7 +287,7 @@ impl Crowd {
         }
     }
 
-    /// Lets time pass, and everything happen that falls due.
+    /// Advances the clock, processing every deadline on the way.
     fn pass(&mut self, span: Duration, meter: Meter<'_>) {
         let end = self.now.instant + span;
         while let Some(next) = self.node.deadline().map(|it| it.at).filter(|at| *at <= end) {
@@ -302,8 +302,8 @@ impl Crowd {
         self.now = Now { instant: self.now.instant + passed, wall: self.now.wall + passed };
     }
 
-    /// Gives a reader the state, and writes beside it.
-    fn look(&mut self, meter: Meter<'_>) {
+    /// Takes a snapshot for a reader, and posts alerts while it is held.
+    fn snapshot(&mut self, meter: Meter<'_>) {
         let mut view = None;
         meter(&mut || view = Some(self.node.view()));
         let spread = self.size.alerts / POST;
@@ -316,11 +316,11 @@ impl Crowd {
         self.config = config;
         self.inputs.push_back(Input::Call(CallId(1), Call::Reload { dry_run }));
         self.settle(meter);
-        // What begins to be due is part of it.
+        // Include the flushes that the reload makes due.
         self.pass(Duration::from_secs(1), meter);
     }
 
-    /// Makes a silence for everything, and lets the groups see it.
+    /// Creates a silence for all alerts, and lets every group flush.
     fn silence(&mut self, seconds: u64, meter: Meter<'_>) {
         let all = Matcher::new("alertname", Op::Regex, ".+").expect("a valid matcher");
         let draft = Box::new(Draft {
@@ -339,7 +339,7 @@ impl Crowd {
         self.settle(meter);
     }
 
-    /// Ends every alert, in posts of the usual size.
+    /// Resolves every alert, in posts of the usual size.
     fn end_all(&mut self, meter: Meter<'_>) {
         for first in (0..self.size.alerts).step_by(POST) {
             self.post(first..self.size.alerts.min(first + POST), true);

@@ -1,30 +1,30 @@
-//! Tables of counts, and the comparison of what was measured with what is allowed.
+//! Tables of counts, and the comparison of measurements with budgets.
 
 use std::fmt::Write as _;
 
-/// How much more than its budget an operation may take, in percent; how much less it may take
-/// before the budget is worth lowering.
+/// The percentage by which an operation may exceed its budget, or fall below it before the budget
+/// should be lowered.
 pub const TOLERANCE_PERCENT: u64 = 5;
 
-/// What one operation took, or may take.
+/// The measured cost or the budget of one operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
     /// The operation's name, without spaces.
     pub name: String,
-    /// How many times it is done in the counted part: alerts, look-ups, packets.
+    /// The number of iterations in the counted part, such as alerts, lookups or packets.
     pub times: u64,
-    /// What all of them took together.
+    /// The total of all iterations.
     pub counts: Counts,
 }
 
 /// Instructions and allocations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Instructions, those of the allocator included except in the longest pieces.
+    /// Instructions, including the allocator's except in the `longest-` rows.
     pub instructions: u64,
     /// Allocations, and reallocations.
     pub allocations: u64,
-    /// Bytes that were asked for in them.
+    /// Allocated bytes.
     pub bytes: u64,
 }
 
@@ -36,16 +36,16 @@ impl Counts {
     }
 }
 
-/// What a comparison found.
+/// The result of a comparison.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Findings {
-    /// What must not be: figures above their budget, operations without one, budgets of none.
+    /// Counts above their budget, operations without a budget, and budgets without an operation.
     pub failures: Vec<String>,
     /// Budgets that should be lowered.
     pub hints: Vec<String>,
 }
 
-/// Compares what was measured with the budgets.
+/// Compares measurements with the budgets.
 pub fn compare(measured: &[Row], budgets: &[Row]) -> Findings {
     let mut findings = Findings::default();
     for row in measured {
@@ -88,7 +88,7 @@ pub fn write(rows: &[Row], comments: &[String]) -> String {
     let mut line = |cells: [String; 5]| {
         let [name, times, instructions, allocations, bytes] = cells;
         let numbers = format!("{times:>6} {instructions:>13} {allocations:>12} {bytes:>10}");
-        writeln!(out, "{name:<28} {numbers}").expect("a String takes every write");
+        writeln!(out, "{name:<28} {numbers}").expect("writing to a string cannot fail");
     };
     line(["# operation", "times", "instructions", "allocations", "bytes"].map(String::from));
     for row in rows {
@@ -101,7 +101,7 @@ pub fn write(rows: &[Row], comments: &[String]) -> String {
 /// Reads what [`write()`] wrote.
 ///
 /// # Errors
-/// A line that is no row, in words.
+/// A message that names the first invalid line.
 pub fn read(text: &str) -> Result<Vec<Row>, String> {
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.starts_with('#'));
     let row = |(number, line): (usize, &str)| {
@@ -136,7 +136,7 @@ mod tests {
         let text = "refresh: 10600 instructions, budget 10000 (+6.0 %)";
         assert_eq!(failures(row("refresh", 10_600, 0)), [text]);
         assert_eq!(failures(row("refresh", 10_501, 0)).len(), 1);
-        // Nothing is a budget too: the first allocation is one too many.
+        // A budget of zero allows no allocation at all.
         assert_eq!(failures(row("refresh", 10_000, 1)).len(), 1);
         let more_bytes =
             Row { counts: Counts { bytes: 1060, ..budgets[0].counts }, ..row("", 0, 0) };
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_reads_as_it_was_written() {
+    fn a_table_round_trips() {
         let rows = [row("refresh", 123_456_789, 0), row("flush", 7, 100)];
         let text = write(&rows, &["made by a test".into()]);
         assert_eq!(read(&text).as_deref(), Ok(&rows[..]));

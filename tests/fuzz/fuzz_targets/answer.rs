@@ -1,5 +1,5 @@
-//! What receivers answer, of any status, headers and body, to every integration: redirects,
-//! `Retry-After`, JSON and XML answers, tokens. It ends, and no text of an error is long.
+//! Arbitrary receiver responses for every integration: redirects, `Retry-After`, JSON and XML
+//! bodies, and tokens. The attempt must terminate, and error messages must stay short.
 #![no_main]
 
 use std::sync::{Arc, LazyLock};
@@ -88,13 +88,13 @@ fn notification() -> Arc<Notification> {
         updated_at: NOW,
         timeout: false,
     };
-    let told = Told::new(alert, labels.fingerprint(), labels.nflog_hash(), NOW);
+    let notified = Told::new(alert, labels.fingerprint(), labels.nflog_hash(), NOW);
     Arc::new(Notification {
         receiver: "r".into(),
         group_key: "{}:{alertname=\"A\"}".into(),
         group_labels: labels,
         route_labels: Labels::empty(),
-        alerts: Arc::from(vec![told]),
+        alerts: Arc::from(vec![notified]),
         external_url: "http://am".into(),
         tick: NOW,
         flush: 1,

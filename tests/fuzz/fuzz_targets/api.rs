@@ -1,4 +1,4 @@
-//! Requests of any target and body.
+//! API requests with an arbitrary target and body.
 #![no_main]
 
 use campana_core::{

@@ -1,4 +1,4 @@
-//! Configuration files of any content: read, or refused with every problem.
+//! Arbitrary configuration files, which must load or be rejected with errors.
 #![no_main]
 
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Heads of HTTP requests of any bytes, as `campana-std` frames them: what goes on to its server is
-//! plain ASCII without a second request in it.
+//! Arbitrary HTTP request heads, as framed by `campana-std`. The head that reaches its server must
+//! be plain ASCII and contain no second request.
 #![no_main]
 
 use campana_core::api::frame;

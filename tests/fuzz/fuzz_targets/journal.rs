@@ -1,5 +1,5 @@
-//! Journals whose sums are right, around records of any content: what a disk that lies, or a newer
-//! program, could leave. They are read, or refused as a whole, and never half taken.
+//! Journals with valid checksums and arbitrary records, as a faulty disk or a newer version could
+//! leave. They must load completely or be rejected, never load in part.
 #![no_main]
 
 use campana_core::persist::{CHECKPOINT_FILE, Found, Record, decode, recover};
@@ -15,14 +15,14 @@ fuzz_target!(|parts: (Vec<Vec<u8>>, bool)| {
     }
     let found = |name: &str, bytes: Vec<u8>| Found { name: name.to_owned(), bytes };
     let _ = recover(vec![found("campana.journal.00000001", journal.clone())], repair);
-    // With a checkpoint before it, whose body is the first block.
+    // Again with a preceding checkpoint, whose body is the first block.
     let body = blocks.first().map_or(&[][..], |block| block);
     let checkpoint = checkpoint(body);
     let decodes = decode(&checkpoint).is_ok();
     let files =
         vec![found(CHECKPOINT_FILE, checkpoint), found("campana.journal.00000001", journal)];
     let recovered = recover(files, false);
-    assert!(decodes || recovered.is_err(), "a bad checkpoint is never taken for none");
+    assert!(decodes || recovered.is_err(), "a corrupt checkpoint is never ignored");
 });
 
 fn header() -> Vec<u8> {

@@ -1,4 +1,4 @@
-//! Compressed parts of any content, among them bombs: what comes out is bounded.
+//! Arbitrary compressed messages, including decompression bombs. The output must be bounded.
 #![no_main]
 
 use campana_core::{
@@ -10,7 +10,7 @@ use campana_core::{
 };
 use libfuzzer_sys::fuzz_target;
 
-/// The kind of a compressed message.
+/// The message type of a compressed message.
 const COMPRESS: u8 = 9;
 
 fuzz_target!(|bytes: &[u8]| {

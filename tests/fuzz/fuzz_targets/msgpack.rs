@@ -1,4 +1,4 @@
-//! Structures in msgpack of any content.
+//! Arbitrary msgpack structures.
 #![no_main]
 
 use campana_core::wire::msgpack::Reader;

@@ -1,4 +1,4 @@
-//! Packets of any content: a clear error or messages, nothing else.
+//! Arbitrary gossip packets, which must decode to messages or to an error.
 #![no_main]
 
 use campana_core::wire::memberlist::decode_packet;

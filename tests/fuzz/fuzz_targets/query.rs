@@ -1,5 +1,5 @@
-//! GET requests of any query, all the way to the answer, JSON and pages, over a state with alerts,
-//! groups and silences; and the names and passwords of such requests.
+//! GET requests with arbitrary queries and credentials, through to the JSON or HTML response, on a
+//! state with alerts, groups and silences.
 #![no_main]
 
 use std::{
@@ -49,7 +49,7 @@ fuzz_target!(|request: (u8, &str, &str)| {
     let path = PATHS[usize::from(path) % PATHS.len()];
     let targets = [
         format!("{path}?{query}"),
-        // As a client writes it that escapes what it must.
+        // The query as a client would escape it.
         format!("{path}?filter={}", escape(query)),
         format!("{path}{query}"),
     ];

@@ -1,4 +1,5 @@
-//! What mail servers say, of any bytes in any pieces: a session ends, and asks for no end of reads.
+//! Arbitrary mail server responses in arbitrary chunks. The session must end after a bounded number
+//! of reads.
 #![no_main]
 
 use campana_core::client::{
@@ -40,7 +41,7 @@ fuzz_target!(|input: (u8, Vec<&[u8]>)| {
                 let error = result.err().filter(|_| is_known);
                 return assert!(!error.is_some_and(|it| it.message.contains("SECRET")));
             }
-            // The end of the pieces is the end of the connection.
+            // Running out of chunks closes the connection.
             Want::Read(_) => session.feed(pieces.next().unwrap_or_default()),
             Want::Pack(_) => unreachable!("mails are not packed"),
             Want::StartTls => {}

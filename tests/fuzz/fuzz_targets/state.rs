@@ -1,4 +1,5 @@
-//! Files of the data directory of any content: read, refused, or mended, but never a panic.
+//! Arbitrary files in the data directory, which must be loaded, rejected or repaired without a
+//! panic.
 #![no_main]
 
 use campana_core::persist::{self, CHECKPOINT_FILE, Found};

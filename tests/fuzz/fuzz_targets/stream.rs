@@ -1,4 +1,4 @@
-//! Streams of any content, whole and in pieces: both must come to the same.
+//! Arbitrary gossip streams, which must give the same result whole and in chunks.
 #![no_main]
 
 use campana_core::wire::{

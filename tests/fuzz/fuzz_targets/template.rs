@@ -1,4 +1,5 @@
-//! Templates of any text, rendered as text and as HTML: an end within the limits, and no panic.
+//! Arbitrary templates, rendered as text and as HTML. They must finish within the limits and not
+//! panic.
 #![no_main]
 
 use campana_core::{

@@ -1,4 +1,4 @@
-//! What proxies say, of any bytes in any pieces, and URLs of receivers and proxies of any text.
+//! Arbitrary proxy responses in arbitrary chunks, and arbitrary receiver and proxy URLs.
 #![no_main]
 
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! Alertmanager's own files of any content: what is taken over can be given back, and comes to the
-//! same when it is taken over again.
+//! Arbitrary Alertmanager data files. Exporting imported state and importing it again must
+//! round-trip.
 #![no_main]
 
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The web side's file and that of gossip's TLS, of any content.
+//! Arbitrary web and gossip TLS configuration files.
 #![no_main]
 
 use campana_core::config::{self, Origin};

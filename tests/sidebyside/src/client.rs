@@ -1,5 +1,5 @@
-//! A client with one connection that stays open: it costs as little as it can, since it shares the
-//! machine with what it measures.
+//! An HTTP client with one persistent connection. It uses as little CPU as possible, because it
+//! shares the machine with the server being measured.
 
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
@@ -8,17 +8,17 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// How long an answer may take: Alertmanager needs minutes for some.
-const PATIENCE: Duration = Duration::from_secs(900);
+/// The response timeout. Alertmanager needs minutes for some requests.
+const TIMEOUT: Duration = Duration::from_secs(900);
 
-/// An answer whose body was read and counted.
+/// A summary of a response whose body was fully read.
 #[derive(Clone, Copy, Debug)]
-pub struct Answer {
+pub struct Response {
     /// The status code.
     pub status: u16,
-    /// Bytes of its body.
+    /// The body length in bytes.
     pub length: usize,
-    /// From the first byte of the request to the last of the answer.
+    /// The time from the first byte of the request to the last byte of the response.
     pub took: Duration,
 }
 
@@ -28,64 +28,69 @@ pub struct Client {
     stream: BufReader<TcpStream>,
     host: String,
     body: Vec<u8>,
-    /// Whether the pieces of a long answer are dropped.
-    forgets: bool,
+    /// Whether the chunks of a long response are discarded.
+    discards: bool,
 }
 
 impl Client {
     /// Opens a connection.
     ///
     /// # Errors
-    /// That nobody listens.
+    /// If the connection fails.
     pub fn connect(to: SocketAddr) -> io::Result<Self> {
         let stream = TcpStream::connect(to)?;
         stream.set_nodelay(true)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         let stream = BufReader::with_capacity(1 << 17, stream);
-        Ok(Self { stream, host: to.to_string(), body: Vec::new(), forgets: false })
+        Ok(Self { stream, host: to.to_string(), body: Vec::new(), discards: false })
     }
 
-    /// Lets it keep nothing of long answers: to find room for a gigabyte holds up the machine.
+    /// Makes the client discard long responses, because allocating a gigabyte stalls the machine.
     #[must_use]
-    pub fn forgetful(self) -> Self {
-        Self { forgets: true, ..self }
+    pub fn discarding(self) -> Self {
+        Self { discards: true, ..self }
     }
 
-    /// Gets a page.
+    /// Makes a GET request.
     ///
     /// # Errors
-    /// That the connection broke, or that the answer is not HTTP.
-    pub fn get(&mut self, path: &str) -> io::Result<Answer> {
-        self.ask("GET", path, b"")
+    /// If the connection fails or the response is not HTTP.
+    pub fn get(&mut self, path: &str) -> io::Result<Response> {
+        self.send("GET", path, b"")
     }
 
     /// Posts JSON.
     ///
     /// # Errors
     /// As [`Self::get`].
-    pub fn post(&mut self, path: &str, body: &[u8]) -> io::Result<Answer> {
-        self.ask("POST", path, body)
+    pub fn post(&mut self, path: &str, body: &[u8]) -> io::Result<Response> {
+        self.send("POST", path, body)
     }
 
-    /// Makes a request that has to succeed.
+    /// Makes a request that must succeed.
     ///
     /// # Errors
-    /// As [`Self::get`], or that the status is not 200.
-    pub fn demand(&mut self, method: &str, path: &str, body: &[u8]) -> Result<Answer, String> {
-        let answer = self.ask(method, path, body).map_err(|e| format!("{path}: {e}"))?;
-        if answer.status != 200 {
+    /// As [`Self::get`], or if the status is not 200.
+    pub fn request_ok(
+        &mut self,
+        method: &str,
+        path: &str,
+        body: &[u8],
+    ) -> Result<Response, String> {
+        let response = self.send(method, path, body).map_err(|e| format!("{path}: {e}"))?;
+        if response.status != 200 {
             let text = String::from_utf8_lossy(&self.body);
-            return Err(format!("{path} was answered {}: {text}", answer.status));
+            return Err(format!("{path} was answered {}: {text}", response.status));
         }
-        Ok(answer)
+        Ok(response)
     }
 
-    /// Returns the last answer's body.
+    /// Returns the body of the last response.
     pub fn body(&self) -> &[u8] {
         &self.body
     }
 
-    fn ask(&mut self, method: &str, path: &str, body: &[u8]) -> io::Result<Answer> {
+    fn send(&mut self, method: &str, path: &str, body: &[u8]) -> io::Result<Response> {
         let mut bytes = format!(
             "{method} {path} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\n\
              Content-Length: {}\r\n\r\n",
@@ -96,14 +101,14 @@ impl Client {
         bytes.extend_from_slice(body);
         let began = Instant::now();
         self.stream.get_mut().write_all(&bytes)?;
-        let status = self.read_answer()?;
-        Ok(Answer { status, length: self.body.len(), took: began.elapsed() })
+        let status = self.read_response()?;
+        Ok(Response { status, length: self.body.len(), took: began.elapsed() })
     }
 
-    fn read_answer(&mut self) -> io::Result<u16> {
+    fn read_response(&mut self) -> io::Result<u16> {
         let mut line = String::new();
         self.stream.read_line(&mut line)?;
-        let bad = || io::Error::new(io::ErrorKind::InvalidData, "no HTTP answer");
+        let bad = || io::Error::new(io::ErrorKind::InvalidData, "not an HTTP response");
         let status = line.split(' ').nth(1).and_then(|code| code.parse().ok()).ok_or_else(bad)?;
         let mut length = 0;
         let mut is_chunked = false;
@@ -128,7 +133,7 @@ impl Client {
             line.clear();
             self.stream.read_line(&mut line)?;
             let size = usize::from_str_radix(line.trim(), 16).map_err(|_| bad())?;
-            if self.forgets {
+            if self.discards {
                 self.body.clear();
             }
             let end = self.body.len();
@@ -142,10 +147,10 @@ impl Client {
     }
 }
 
-/// Posts bodies over some connections at once and returns how long each took.
+/// Posts bodies over several concurrent connections and returns the latency of each.
 ///
 /// # Errors
-/// That a post failed or was refused.
+/// If a post fails or is rejected.
 pub fn post_all(
     to: SocketAddr,
     path: &str,
@@ -168,5 +173,5 @@ pub fn post_all(
 
 fn post_some(to: SocketAddr, path: &str, bodies: &[Vec<u8>]) -> Result<Vec<Duration>, String> {
     let mut client = Client::connect(to).map_err(|e| e.to_string())?;
-    bodies.iter().map(|body| Ok(client.demand("POST", path, body)?.took)).collect()
+    bodies.iter().map(|body| Ok(client.request_ok("POST", path, body)?.took)).collect()
 }

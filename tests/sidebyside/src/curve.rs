@@ -1,8 +1,8 @@
-//! A picture of growth: what one more costs, over how many there are.
+//! The growth chart: the marginal cost of an item by the number of stored items.
 
 use std::{collections::BTreeMap, fmt::Write as _};
 
-use super::{Figures, Which, page::short};
+use super::{Figures, Implementation, page::short};
 
 const WIDTH: f64 = 860.0;
 const HEIGHT: f64 = 300.0;
@@ -10,10 +10,13 @@ const TOP: f64 = 84.0;
 const BOTTOM: f64 = 256.0;
 const PANEL: f64 = 280.0;
 const MARGIN: f64 = 46.0;
-const SERVERS: [(Which, &str); 3] =
-    [(Which::Alertmanager, "#868e96"), (Which::Campana, "#0b7285"), (Which::CampanaStd, "#74b816")];
+const SERVERS: [(Implementation, &str); 3] = [
+    (Implementation::Alertmanager, "#868e96"),
+    (Implementation::Campana, "#0b7285"),
+    (Implementation::CampanaStd, "#74b816"),
+];
 const PANELS: [&str; 3] = ["additional alert", "additional alert and group", "additional silence"];
-/// Both scales, in powers of ten: how many there are, and microseconds.
+/// The axis ranges in powers of ten: item counts, and microseconds.
 const COUNTS: [i32; 2] = [3, 6];
 const MICROS: [i32; 2] = [0, 3];
 
@@ -97,8 +100,8 @@ fn draw_panel(text: &mut String, figures: &Figures, what: &str, left: f64) {
     }
 }
 
-/// Returns what one more cost a server, by how many there were.
-fn points(figures: &Figures, what: &str, which: Which) -> BTreeMap<u64, f64> {
+/// Returns a server's marginal cost by the number of stored items.
+fn points(figures: &Figures, what: &str, which: Implementation) -> BTreeMap<u64, f64> {
     let rows = figures.rows.iter().filter(|row| row.scenario == "growth");
     let point = |(name, value): (&str, f64)| {
         let count = name.strip_prefix(what)?.strip_prefix(", at ")?.parse().ok()?;
@@ -113,7 +116,7 @@ fn scaled(value: f64, powers: [i32; 2], from: f64, to: f64) -> f64 {
 }
 
 fn put(text: &mut String, part: std::fmt::Arguments<'_>) {
-    text.write_fmt(part).expect("a string takes everything");
+    text.write_fmt(part).expect("writing to a string cannot fail");
 }
 
 #[cfg(test)]
@@ -121,14 +124,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_was_measured_is_drawn_at_its_place() {
+    fn measurements_are_drawn_at_their_coordinates() {
         let mut figures = Figures::default();
         for (what, value) in
             [("additional alert, at 1000", 10.0), ("additional alert, at 10000", 1.0)]
         {
-            figures.note("growth", what, "µs", Which::Campana, value);
+            figures.note("growth", what, "µs", Implementation::Campana, value);
         }
-        let points = points(&figures, "additional alert", Which::Campana);
+        let points = points(&figures, "additional alert", Implementation::Campana);
         assert_eq!(points.into_iter().collect::<Vec<_>>(), [(1000, 10.0), (10_000, 1.0)]);
         let picture = draw_growth(&figures);
         assert_eq!(picture.matches("<circle").count(), 2);

@@ -1,4 +1,4 @@
-//! What it would save and cost to store each label and annotation once for all alerts.
+//! Measures the memory savings and CPU cost of interning labels and annotations.
 
 use std::{hint::black_box, time::Instant};
 
@@ -11,15 +11,15 @@ use super::{
 
 const ALERTS: usize = 100_000;
 
-/// Bytes of the number by which an alert names a pair.
+/// The size in bytes of the index by which an alert refers to a pair.
 const NUMBER: usize = 4;
 
-/// Bytes that a pair takes at least beside its texts: where they are, how many alerts have it, and
-/// its place in the table that finds it.
+/// The minimum overhead of a pair in bytes: the pointer to its strings, its reference count, and
+/// its hash table slot.
 const ENTRY: usize = 16 + 4 + 8;
 
-/// Returns bytes and microseconds for the texts of a new alert in a group of its own: packed as
-/// they are, and with a dictionary.
+/// Returns the bytes and microseconds that the strings of a new alert in its own group take:
+/// packed, and interned.
 pub fn dictionary() -> [(usize, f64); 2] {
     let texts = (0..ALERTS).map(|n| load::texts(n, Groups::Each));
     let sets: Vec<Labels> =

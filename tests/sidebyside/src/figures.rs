@@ -1,46 +1,46 @@
-//! What was measured, row by row.
+//! Benchmark results, one row per measurement.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::Which;
+use super::Implementation;
 
-/// Where figures come from.
+/// The commit and machine of a measurement.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Origin {
     /// The commit that was measured.
     pub commit: String,
-    /// The machine, in words.
+    /// A description of the machine.
     pub machine: String,
 }
 
-/// One thing that was measured on every server, round by round.
+/// One measurement, with a value for each server and round.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// The scenario.
     pub scenario: String,
-    /// What, in words.
+    /// The name of the measurement.
     pub what: String,
     /// The unit of the values.
     pub unit: String,
     /// The values of each server, by round.
-    pub values: BTreeMap<Which, Vec<f64>>,
-    /// Where they come from.
+    pub values: BTreeMap<Implementation, Vec<f64>>,
+    /// The commit and machine of the values.
     pub origin: Origin,
 }
 
 impl Row {
-    /// Returns the median, the least and the greatest value of a server.
-    pub fn spread(&self, which: Which) -> Option<[f64; 3]> {
+    /// Returns the median, minimum and maximum of a server's values.
+    pub fn spread(&self, which: Implementation) -> Option<[f64; 3]> {
         spread(self.values.get(&which)?.clone())
     }
 
-    /// Returns the median, the least and the greatest of the ratios to Alertmanager by round: how
-    /// many times less campana needs.
-    pub fn ratios(&self, which: Which) -> Option<[f64; 3]> {
+    /// Returns the median, minimum and maximum of the per-round ratios of Alertmanager's value to
+    /// this server's.
+    pub fn ratios(&self, which: Implementation) -> Option<[f64; 3]> {
         let own = self.values.get(&which)?;
-        let other = self.values.get(&Which::Alertmanager)?;
+        let other = self.values.get(&Implementation::Alertmanager)?;
         let pairs = own.iter().zip(other).filter(|(own, _)| **own > 0.0);
         spread(pairs.map(|(own, other)| other / own).collect())
     }
@@ -64,7 +64,7 @@ impl Figures {
         scenario: &str,
         what: &str,
         unit: &str,
-        which: Which,
+        which: Implementation,
         value: f64,
     ) {
         let is_it = |row: &&mut Row| row.scenario == scenario && row.what == what;
@@ -83,8 +83,8 @@ impl Figures {
         row.values.entry(which).or_default().push(value);
     }
 
-    /// Puts the rows of one scenario in the place of older ones. What was not measured this time
-    /// stays if `keep` says so: sizes that were left out.
+    /// Replaces the rows of one scenario. With `keep`, old rows that were not measured again, such
+    /// as skipped sizes, are retained.
     pub fn replace(&mut self, scenario: &str, origin: &Origin, rows: Vec<Row>, keep: bool) {
         if !keep {
             let measured = |row: &Row| rows.iter().any(|new| new.what == row.what);
@@ -103,7 +103,8 @@ impl Figures {
         }
     }
 
-    /// Adds rounds to the rows of one scenario that have the same origin; others give way.
+    /// Appends rounds to the rows of one scenario that have the same origin, and replaces rows of
+    /// another origin.
     pub fn extend(&mut self, scenario: &str, origin: &Origin, mut rows: Vec<Row>) {
         for row in &mut rows {
             let is_it = |old: &&Row| {
@@ -138,7 +139,7 @@ impl Figures {
             let mut values = BTreeMap::new();
             for (name, list) in row["values"].as_object()? {
                 let list = list.as_array()?.iter().map(Value::as_f64);
-                values.insert(Which::find(name)?, list.collect::<Option<Vec<f64>>>()?);
+                values.insert(Implementation::find(name)?, list.collect::<Option<Vec<f64>>>()?);
             }
             Some(Row {
                 scenario: text(&row["scenario"])?,
@@ -162,27 +163,27 @@ mod tests {
     }
 
     #[test]
-    fn ratios_are_taken_within_rounds_and_survive_being_written() {
+    fn ratios_are_per_round_and_results_round_trip() {
         let mut figures = Figures::default();
         for (ours, theirs) in [(1.0, 30.0), (2.0, 40.0), (1.0, 20.0)] {
-            figures.note("a", "b", "µs", Which::Alertmanager, theirs);
-            figures.note("a", "b", "µs", Which::Campana, ours);
+            figures.note("a", "b", "µs", Implementation::Alertmanager, theirs);
+            figures.note("a", "b", "µs", Implementation::Campana, ours);
         }
         figures.rows[0].origin = origin("c1", "m");
         let row = &figures.rows[0];
-        assert_eq!(row.ratios(Which::Campana), Some([20.0, 20.0, 30.0]));
-        assert_eq!(row.ratios(Which::CampanaStd), None);
+        assert_eq!(row.ratios(Implementation::Campana), Some([20.0, 20.0, 30.0]));
+        assert_eq!(row.ratios(Implementation::CampanaStd), None);
         let again = Figures::from_json(&figures.to_json()).expect("it was just written");
         assert_eq!(again.rows[0].values, row.values);
         assert_eq!(again.rows[0].origin, row.origin);
     }
 
     #[test]
-    fn sizes_that_were_left_out_keep_their_figures() {
+    fn skipped_sizes_keep_their_results() {
         let measured = |whats: &[&str]| {
             let mut figures = Figures::default();
             for what in whats {
-                figures.note("a", what, "µs", Which::Campana, 1.0);
+                figures.note("a", what, "µs", Implementation::Campana, 1.0);
             }
             figures.rows
         };
@@ -197,11 +198,11 @@ mod tests {
         figures.replace("a", &origin("c3", "m"), measured(&["10"]), false);
         assert_eq!(at(&figures), ["10 c3"]);
         figures.extend("a", &origin("c3", "m"), measured(&["10"]));
-        assert_eq!(figures.rows[0].values[&Which::Campana], [1.0, 1.0]);
+        assert_eq!(figures.rows[0].values[&Implementation::Campana], [1.0, 1.0]);
         figures.extend("a", &origin("c4", "m"), measured(&["10"]));
-        assert_eq!(figures.rows[0].values[&Which::Campana], [1.0]);
+        assert_eq!(figures.rows[0].values[&Implementation::Campana], [1.0]);
         assert_eq!(at(&figures), ["10 c4"]);
         figures.extend("a", &origin("c4", "another"), measured(&["10"]));
-        assert_eq!(figures.rows[0].values[&Which::Campana], [1.0]);
+        assert_eq!(figures.rows[0].values[&Implementation::Campana], [1.0]);
     }
 }

@@ -1,5 +1,5 @@
-//! What this machine takes at least: to read the JSON of posts and answer them, and to post
-//! notifications, with nothing behind it.
+//! The lower bound on this machine: the cost of only parsing and acknowledging posts, and of only
+//! posting notifications.
 
 use std::{
     io::{self, BufRead as _, BufReader, Read as _, Write as _},
@@ -25,14 +25,14 @@ const NOTIFICATIONS: usize = 20_000;
 /// Bytes of a notification of one alert with ten labels.
 const NOTIFICATION: usize = 1500;
 
-/// Returns the processor time, in microseconds, of an alert that is taken in and of a notification.
+/// Returns the CPU time in microseconds per ingested alert and per notification.
 ///
 /// # Errors
-/// What the network did not do.
+/// If a network operation fails.
 pub fn floor() -> Result<(f64, f64), String> {
     let ends = load::from_now(Duration::from_secs(3600));
     let bodies = load::alerts(0, ALERTS, Groups::Some(1000), &ends);
-    let bare = Bare::open(CONNECTIONS)?;
+    let bare = BaselineServer::open(CONNECTIONS)?;
     post_all(bare.address, "/api/v2/alerts", &bodies, CONNECTIONS)?;
     let taken = bare.close()?;
 
@@ -41,42 +41,42 @@ pub fn floor() -> Result<(f64, f64), String> {
     let mut client =
         Client::connect(to.map_err(|_| "a sink has an address")?).map_err(|e| e.to_string())?;
     let body = "x".repeat(NOTIFICATION);
-    let began = processor_time();
+    let began = cpu_time();
     for _ in 0..NOTIFICATIONS {
         client.post("/hook", body.as_bytes()).map_err(|e| e.to_string())?;
     }
-    let told = processor_time() - began;
-    Ok((micros_each(taken, ALERTS), micros_each(told, NOTIFICATIONS)))
+    let notified = cpu_time() - began;
+    Ok((micros_each(taken, ALERTS), micros_each(notified, NOTIFICATIONS)))
 }
 
-/// A server that reads the JSON of posts, answers, and does nothing else.
-pub(crate) struct Bare {
+/// A baseline server that only parses the JSON of posts and responds.
+pub(crate) struct BaselineServer {
     pub(crate) address: SocketAddr,
     thread: JoinHandle<io::Result<f64>>,
 }
 
-impl Bare {
-    /// Starts one that takes so many connections.
+impl BaselineServer {
+    /// Starts a server that accepts this many connections.
     pub(crate) fn open(connections: usize) -> Result<Self, String> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(|e| e.to_string())?;
         let address = listener.local_addr().map_err(|e| e.to_string())?;
         let thread = thread::spawn(move || {
             let answering: io::Result<Vec<_>> = (0..connections)
-                .map(|_| listener.accept().map(|(stream, _)| thread::spawn(|| answer(stream))))
+                .map(|_| listener.accept().map(|(stream, _)| thread::spawn(|| serve_posts(stream))))
                 .collect();
             answering?.into_iter().map(|one| one.join().expect("it does not panic")).sum()
         });
         Ok(Self { address, thread })
     }
 
-    /// Waits until all clients have left, and returns the seconds of processor time it took.
+    /// Waits until all clients have disconnected, and returns the server's CPU time in seconds.
     pub(crate) fn close(self) -> Result<f64, String> {
         self.thread.join().expect("it does not panic").map_err(|e| e.to_string())
     }
 }
 
-/// Answers the posts of a connection, whose JSON it reads, and returns the processor time.
-fn answer(stream: TcpStream) -> io::Result<f64> {
+/// Parses and responds to the posts of one connection, and returns the CPU time used.
+fn serve_posts(stream: TcpStream) -> io::Result<f64> {
     stream.set_nodelay(true)?;
     let mut stream = BufReader::with_capacity(1 << 17, stream);
     let (mut line, mut body) = (String::new(), Vec::new());
@@ -85,7 +85,7 @@ fn answer(stream: TcpStream) -> io::Result<f64> {
         loop {
             line.clear();
             if stream.read_line(&mut line)? == 0 {
-                return Ok(processor_time());
+                return Ok(cpu_time());
             }
             if line == "\r\n" {
                 break;
@@ -101,8 +101,8 @@ fn answer(stream: TcpStream) -> io::Result<f64> {
     }
 }
 
-/// Returns the seconds of processor time that this thread has taken.
-fn processor_time() -> f64 {
+/// Returns this thread's CPU time in seconds.
+fn cpu_time() -> f64 {
     let time = clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).expect("every Linux has this clock");
     Duration::from(time).as_secs_f64()
 }

@@ -1,8 +1,7 @@
-//! campana and Alertmanager side by side: the same work, by turns, on one machine.
+//! Benchmarks campana against Alertmanager, with the same workload on one machine.
 //!
-//! A scenario does its work on every server once a round, one server after the other, so that what
-//! disturbs the machine disturbs all of them alike. What counts is the ratio within a round; the
-//! page shows its median and its range.
+//! In each round, a scenario runs on every server in turn, so that noise on the machine affects all
+//! of them alike. The result is the ratio within a round; the page shows its median and range.
 
 pub mod client;
 mod curve;
@@ -33,23 +32,23 @@ pub use self::{
     page::write_page,
     picture::draw,
     scenarios::{Scenario, find, names},
-    server::{Server, Which},
+    server::{Implementation, Server},
 };
 
-/// How a run of scenarios is made.
+/// The settings of a benchmark run.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// Rounds of every scenario.
+    /// The number of rounds per scenario.
     pub rounds: usize,
-    /// Sizes outside are left out.
+    /// The sizes to measure; others are skipped.
     pub sizes: RangeInclusive<usize>,
-    /// The programs, by what they are.
-    pub programs: BTreeMap<Which, PathBuf>,
-    /// `campana-std` built for small hosts, if that is to be measured, too.
+    /// The binary of each server.
+    pub programs: BTreeMap<Implementation, PathBuf>,
+    /// The small-profile build of `campana-std`, if it is to be measured too.
     pub small: Option<PathBuf>,
 }
 
-/// A run under way: what was measured so far, and how the user hears of it.
+/// A benchmark run in progress, which collects results and prints its progress.
 #[derive(Debug)]
 pub struct Bench {
     plan: Plan,
@@ -64,24 +63,24 @@ impl Bench {
         Self { plan, figures: Figures::default(), scenario: "", began: Instant::now() }
     }
 
-    /// Plays a scenario and returns what it measured.
+    /// Runs a scenario and returns its results.
     ///
     /// # Errors
-    /// What a server did not do as it should.
+    /// If a server fails or behaves incorrectly.
     pub fn play(&mut self, scenario: Scenario) -> Result<Figures, String> {
         self.scenario = scenario.name;
         (scenario.play)(self).map_err(|error| format!("{}: {error}", scenario.name))?;
         Ok(std::mem::take(&mut self.figures))
     }
 
-    /// Does some work on each server, by turns, in every round.
+    /// Runs `work` on each server in turn, in every round.
     fn each(
         &mut self,
         what: &str,
-        mut work: impl FnMut(&mut Self, Which) -> Result<(), String>,
+        mut work: impl FnMut(&mut Self, Implementation) -> Result<(), String>,
     ) -> Result<(), String> {
         let rounds = self.plan.rounds;
-        let servers: Vec<Which> = self.plan.programs.keys().copied().collect();
+        let servers: Vec<Implementation> = self.plan.programs.keys().copied().collect();
         for round in 1..=rounds {
             for &which in &servers {
                 self.say(&format!("{what}, round {round} of {rounds}, {which}"));
@@ -96,24 +95,29 @@ impl Bench {
         self.plan.sizes.contains(&size)
     }
 
-    /// Starts a server with a configuration and flags besides the usual ones.
-    fn start(&self, which: Which, config: &str, flags: &[&str]) -> Result<Server, String> {
+    /// Starts a server with a configuration and extra flags.
+    fn start(&self, which: Implementation, config: &str, flags: &[&str]) -> Result<Server, String> {
         Server::start(which, &self.plan.programs[&which], config, flags)
     }
 
-    /// As [`Self::start`], in a folder that was prepared.
-    fn start_in(&self, which: Which, folder: TempDir, flags: &[&str]) -> Result<Server, String> {
-        Server::start_in(which, &self.plan.programs[&which], folder, flags)
+    /// As [`Self::start`], in a prepared directory.
+    fn start_in(
+        &self,
+        which: Implementation,
+        directory: TempDir,
+        flags: &[&str],
+    ) -> Result<Server, String> {
+        Server::start_in(which, &self.plan.programs[&which], directory, flags)
     }
 
-    /// Starts the program for small hosts, when it is the turn of the one that it is a build of.
-    fn start_small(&self, which: Which, config: &str) -> Result<Option<Server>, String> {
-        let small = self.plan.small.as_ref().filter(|_| which == Which::CampanaStd);
+    /// Starts the small-profile binary, if there is one and `which` is `campana-std`.
+    fn start_small(&self, which: Implementation, config: &str) -> Result<Option<Server>, String> {
+        let small = self.plan.small.as_ref().filter(|_| which == Implementation::CampanaStd);
         small.map(|path| Server::start(which, path, config, &[])).transpose()
     }
 
-    /// Notes a figure.
-    fn note(&mut self, what: &str, unit: &'static str, which: Which, value: f64) {
+    /// Records a measured value.
+    fn note(&mut self, what: &str, unit: &'static str, which: Implementation, value: f64) {
         self.say(&format!("  {what}: {} {unit}", page::short(value)));
         self.figures.note(self.scenario, what, unit, which, value);
     }
@@ -124,12 +128,12 @@ impl Bench {
     }
 }
 
-/// Returns microseconds for one of so many things.
+/// Returns the microseconds per item.
 fn micros_each(seconds: f64, count: usize) -> f64 {
     seconds * 1e6 / count.max(1) as f64
 }
 
-/// Returns a value so that a part of all values is not above it; `part` is in percent.
+/// Returns a percentile of the values; `part` is in percent.
 fn percentile(values: &mut [Duration], part: usize) -> Duration {
     values.sort_unstable();
     let place = (values.len() * part / 100).min(values.len().saturating_sub(1));

@@ -1,4 +1,4 @@
-//! What is posted: alerts of a realistic size, and silences.
+//! The benchmark workload: alerts of a realistic size, and silences.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,24 +11,24 @@ use campana_core::{
     time::{Stamp, Timestamp, rfc3339::write_millis},
 };
 
-/// Alerts of a POST, as Prometheus sends them.
+/// The number of alerts per POST, as in Prometheus.
 pub(super) const BATCH: usize = 64;
 
 /// How alerts are spread over groups.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Groups {
-    /// So many, with the alerts spread evenly.
+    /// This many groups, with the alerts spread evenly.
     Some(usize),
-    /// One for each alert.
+    /// One group per alert.
     Each,
 }
 
-/// Returns a time from now, as JSON has it.
+/// Returns the RFC 3339 timestamp that lies `span` in the future.
 pub(super) fn from_now(span: Duration) -> String {
     at(SystemTime::now() + span)
 }
 
-/// Returns a time before now, as JSON has it.
+/// Returns the RFC 3339 timestamp that lies `span` in the past.
 pub(super) fn before_now(span: Duration) -> String {
     at(SystemTime::now() - span)
 }
@@ -46,7 +46,7 @@ fn timestamp(time: SystemTime) -> Timestamp {
 
 type Pairs<const N: usize> = [(&'static str, String); N];
 
-/// Ten labels and two annotations of 100 bytes: the texts of an alert.
+/// Returns an alert's ten labels and its two annotations of 100 bytes.
 pub(super) fn texts(n: usize, groups: Groups) -> (Pairs<10>, Pairs<2>) {
     let group = match groups {
         Groups::Some(count) => n % count,
@@ -72,12 +72,12 @@ pub(super) fn texts(n: usize, groups: Groups) -> (Pairs<10>, Pairs<2>) {
     (labels, annotations)
 }
 
-/// Returns the bodies of POSTs of alerts number `from` to `to`, [`BATCH`] each, that end at a time.
+/// Returns the POST bodies for the alerts `from..to`, [`BATCH`] per body, with the end time `ends`.
 pub(super) fn alerts(from: usize, to: usize, groups: Groups, ends: &str) -> Vec<Vec<u8>> {
     since(from, to, groups, &before_now(Duration::from_secs(60)), ends)
 }
 
-/// As [`alerts`], which began at a time.
+/// As [`alerts`], with a start time.
 pub(super) fn since(
     from: usize,
     to: usize,
@@ -89,14 +89,14 @@ pub(super) fn since(
     numbers.chunks(BATCH).map(|part| body(part, groups, starts, ends, "")).collect()
 }
 
-/// Returns the bodies of POSTs which say that these alerts have just ended.
+/// Returns the POST bodies that resolve these alerts.
 pub(super) fn ended(numbers: impl Iterator<Item = usize>, groups: Groups) -> Vec<Vec<u8>> {
     let [starts, ends] = [2000, 1].map(|millis| before_now(Duration::from_millis(millis)));
     let numbers: Vec<usize> = numbers.collect();
     numbers.chunks(BATCH).map(|part| body(part, groups, &starts, &ends, "")).collect()
 }
 
-/// As [`alerts`], with a label more on each: ` "name":"value",`.
+/// As [`alerts`], with an extra label on each, given as `"name":"value",`.
 pub(super) fn marked(from: usize, to: usize, ends: &str, label: &str) -> Vec<Vec<u8>> {
     let starts = before_now(Duration::from_secs(60));
     let numbers: Vec<usize> = (from..to).collect();
@@ -130,11 +130,11 @@ fn body(numbers: &[usize], groups: Groups, starts: &str, ends: &str, more: &str)
         text.push(']');
         Ok(())
     };
-    fill(numbers).expect("a string takes everything");
+    fill(numbers).expect("writing to a string cannot fail");
     text.into_bytes()
 }
 
-/// Returns the bytes of the distinct texts of so many alerts: what must be kept at least.
+/// Returns the size of the distinct strings of `count` alerts, a lower bound for their memory.
 pub(super) fn distinct_bytes(count: usize, groups: Groups) -> usize {
     let mut seen = BTreeSet::new();
     let mut sum = 0;
@@ -150,8 +150,8 @@ pub(super) fn distinct_bytes(count: usize, groups: Groups) -> usize {
     sum
 }
 
-/// Returns the bodies of silences with two matchers each, one of them a pattern, that match no
-/// alert.
+/// Returns the bodies of silences that match no alert. Each has two matchers, one of them a regular
+/// expression.
 pub(super) fn silences(from: usize, to: usize) -> Vec<Vec<u8>> {
     let starts = before_now(Duration::from_secs(1));
     let ends = from_now(Duration::from_secs(86_400));
@@ -169,9 +169,9 @@ pub(super) fn silences(from: usize, to: usize) -> Vec<Vec<u8>> {
     (from..to).map(silence).collect()
 }
 
-/// Returns a notification log as Alertmanager leaves it, with so many records of groups that are
-/// gone. `told_at` says when each was written.
-pub(super) fn log(records: usize, told_at: impl Fn(usize) -> SystemTime) -> Vec<u8> {
+/// Returns an Alertmanager notification log file with entries for groups that no longer exist.
+/// `notified_at` returns the timestamp of each entry.
+pub(super) fn log(records: usize, notified_at: impl Fn(usize) -> SystemTime) -> Vec<u8> {
     let mut file = Vec::new();
     for n in 0..records {
         let key = nflog::Key {
@@ -180,7 +180,7 @@ pub(super) fn log(records: usize, told_at: impl Fn(usize) -> SystemTime) -> Vec<
             integration: "webhook".into(),
             index: 0,
         };
-        let at = timestamp(told_at(n));
+        let at = timestamp(notified_at(n));
         let until = at + Duration::from_secs(86_400);
         let entry = nflog::Entry::new(at, until, Vec::new(), vec![n as u64], BTreeMap::new());
         nflog::wire::to_wire(&key, &entry).encode(&mut file);

@@ -1,4 +1,4 @@
-//! `sidebyside`: measures campana beside Alertmanager and writes `BENCHMARKS.md`.
+//! `sidebyside`: benchmarks campana against Alertmanager and writes `BENCHMARKS.md`.
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
 use std::{
@@ -12,8 +12,8 @@ use std::{
 };
 
 use campana_sidebyside::{
-    Bench, Figures, Origin, Plan, Row, Which, dictionary, draw, draw_growth, find, floor, names,
-    write_page,
+    Bench, Figures, Implementation, Origin, Plan, Row, dictionary, draw, draw_growth, find, floor,
+    names, write_page,
 };
 use campana_tests::drivers::{PEERS, built_program, peer};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -37,14 +37,14 @@ options: --rounds N    rounds per scenario (5)
          --dictionary  measure the memory and CPU cost of interning labels
          --list        list the scenarios";
 
-/// The sizes that are measured unless some are left out.
+/// The sizes that are measured by default.
 const SIZES: RangeInclusive<usize> = 0..=1_000_000;
 
 struct Arguments {
     scenarios: Vec<String>,
     rounds: usize,
     sizes: RangeInclusive<usize>,
-    only: Vec<Which>,
+    only: Vec<Implementation>,
     small: Option<PathBuf>,
     more: bool,
     dry: bool,
@@ -61,7 +61,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns what is to be done; `None` when everything was said.
+/// Parses the command line. Returns `None` if an option such as `--help` was handled completely.
 fn read_arguments() -> Result<Option<Arguments>, String> {
     let mut arguments = Arguments {
         scenarios: Vec::new(),
@@ -84,8 +84,10 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
                 return Ok(None);
             }
             "--floor" => {
-                let (taken, told) = floor()?;
-                println!("{taken:.2} µs for an alert taken in, {told:.1} µs for a notification");
+                let (taken, notified) = floor()?;
+                println!(
+                    "{taken:.2} µs for an alert taken in, {notified:.1} µs for a notification"
+                );
                 return Ok(None);
             }
             "--dictionary" => {
@@ -105,7 +107,8 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
             "--size-max" => arguments.sizes = *arguments.sizes.start()..=number(value()?)?,
             "--only" => {
                 let name = value()?;
-                let which = Which::find(&name).ok_or(format!("unknown server {name:?}"))?;
+                let which =
+                    Implementation::find(&name).ok_or(format!("unknown server {name:?}"))?;
                 arguments.only.push(which);
             }
             "--more" => arguments.more = true,
@@ -126,13 +129,13 @@ fn read_arguments() -> Result<Option<Arguments>, String> {
 }
 
 fn run(arguments: &Arguments) -> Result<(), String> {
-    // Servers inherit it, and the sinks keep a connection for each notification under way.
+    // Servers inherit the limit, and the sinks keep a connection per notification in flight.
     let most = getrlimit(Resource::Nofile).maximum;
     setrlimit(Resource::Nofile, Rlimit { current: most, maximum: most })
         .map_err(|e| format!("cannot open many files: {e}"))?;
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).ok_or("no folder above")?;
     let kept = root.join("docs/benchmarks.json");
-    let mut figures = read_kept(&kept)?;
+    let mut figures = read_stored(&kept)?;
     let place = |row: &Row| names().position(|name| name == row.scenario);
     figures.rows.sort_by_key(place);
     if arguments.page {
@@ -165,12 +168,12 @@ fn run(arguments: &Arguments) -> Result<(), String> {
     Ok(())
 }
 
-fn programs(only: &[Which]) -> Result<BTreeMap<Which, PathBuf>, String> {
-    let wanted = |which: &Which| only.is_empty() || only.contains(which);
+fn programs(only: &[Implementation]) -> Result<BTreeMap<Implementation, PathBuf>, String> {
+    let wanted = |which: &Implementation| only.is_empty() || only.contains(which);
     let mut programs = BTreeMap::new();
-    for which in Which::ALL.into_iter().filter(wanted) {
+    for which in Implementation::ALL.into_iter().filter(wanted) {
         let path = match which {
-            Which::Alertmanager => peer(which.name()).ok_or(format!(
+            Implementation::Alertmanager => peer(which.name()).ok_or(format!(
                 "set {PEERS} to a directory with alertmanager; see CONTRIBUTING.md"
             ))?,
             _ => built_program(which.name()),
@@ -180,8 +183,8 @@ fn programs(only: &[Which]) -> Result<BTreeMap<Which, PathBuf>, String> {
     Ok(programs)
 }
 
-/// Returns the older figures. A file that cannot be read is an error, since it will be replaced.
-fn read_kept(path: &Path) -> Result<Figures, String> {
+/// Reads the stored results. An unreadable file is an error, because it would be overwritten.
+fn read_stored(path: &Path) -> Result<Figures, String> {
     let wrong = |why: &dyn Display| {
         format!("{}: {why}; restore it, or remove it to start over", path.display())
     };
@@ -208,7 +211,7 @@ fn write(root: &Path, kept: &Path, figures: &Figures) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns the commit of the working tree, marked if its code is no longer that.
+/// Returns the commit of the working tree, with a suffix if the code has uncommitted changes.
 fn commit(root: &Path) -> String {
     let git = |arguments: &[&str]| Command::new("git").current_dir(root).args(arguments).output();
     let head = git(&["rev-parse", "--short", "HEAD"]).map(|output| output.stdout);
@@ -239,17 +242,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn kept_figures_may_be_missing_but_not_damaged() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("benchmarks.json");
-        assert!(read_kept(&path).expect("a first run").rows.is_empty());
+    fn stored_results_may_be_missing_but_not_corrupt() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("benchmarks.json");
+        assert!(read_stored(&path).expect("a first run").rows.is_empty());
         for (text, why) in [
             ("<<<<<<<", "expected value at line 1 column 1"),
             (r#"{"rows": [{}]}"#, "not the rows that this program writes"),
         ] {
             fs::write(&path, text).expect("written");
             assert_eq!(
-                read_kept(&path).expect_err("damaged"),
+                read_stored(&path).expect_err("damaged"),
                 format!("{}: {why}; restore it, or remove it to start over", path.display())
             );
         }

@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
-use super::{Figures, Row, Which, scenarios, summary::headlines};
+use super::{Figures, Implementation, Row, scenarios, summary::headlines};
 
-/// Writes a figure with three digits that count.
+/// Formats a value with three significant digits.
 pub(super) fn short(value: f64) -> String {
     match value.abs() {
         large if large >= 99.95 => format!("{value:.0}"),
@@ -111,7 +111,7 @@ pub fn write_page(figures: &Figures) -> String {
         if !machines.contains(&machine) {
             machines.push(machine);
             writeln!(text, "- Machine {}: {machine}", machines.len())
-                .expect("a string takes everything");
+                .expect("writing to a string cannot fail");
         }
     }
     let mut scenario = "";
@@ -126,7 +126,7 @@ pub fn write_page(figures: &Figures) -> String {
                  | Ratio | Commit | Machine |\n\
                  |---|---|--:|--:|--:|--:|--:|--:|---|--:|\n"
             )
-            .expect("a string takes everything");
+            .expect("writing to a string cannot fail");
         }
         let place = machines.iter().position(|machine| **machine == row.origin.machine);
         write_row(&mut text, row, place.expect("all were listed") + 1);
@@ -135,13 +135,13 @@ pub fn write_page(figures: &Figures) -> String {
 }
 
 fn write_headline(text: &mut String, label: &str, row: &Row) {
-    let values = Which::ALL.map(|which| {
+    let values = Implementation::ALL.map(|which| {
         let median = row.spread(which).map(|[median, ..]| short(median));
         median.map_or_else(|| "–".into(), |median| format!("{median} {}", row.unit))
     });
     let scenario = &row.scenario;
     writeln!(text, "| {label} | {} | [{scenario}](#{scenario}) |", values.join(" | "))
-        .expect("a string takes everything");
+        .expect("writing to a string cannot fail");
 }
 
 fn write_row(text: &mut String, row: &Row, machine: usize) {
@@ -164,14 +164,14 @@ fn write_row(text: &mut String, row: &Row, machine: usize) {
         row.what,
         row.unit,
         row.values.values().map(Vec::len).max().unwrap_or_default(),
-        value(Which::Alertmanager),
-        value(Which::Campana),
-        ratio(Which::Campana),
-        value(Which::CampanaStd),
-        ratio(Which::CampanaStd),
+        value(Implementation::Alertmanager),
+        value(Implementation::Campana),
+        ratio(Implementation::Campana),
+        value(Implementation::CampanaStd),
+        ratio(Implementation::CampanaStd),
         row.origin.commit
     )
-    .expect("a string takes everything");
+    .expect("writing to a string cannot fail");
 }
 
 #[cfg(test)]
@@ -184,7 +184,7 @@ mod tests {
         let mut figures = Figures::default();
         for (what, machine) in [("x", "slow"), ("y", "fast"), ("z", "slow")] {
             let mut new = Figures::default();
-            new.note("a", what, "µs", Which::Campana, 1.0);
+            new.note("a", what, "µs", Implementation::Campana, 1.0);
             let origin = Origin { commit: format!("at-{what}"), machine: machine.into() };
             figures.replace("a", &origin, new.rows, true);
         }

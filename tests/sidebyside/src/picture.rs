@@ -1,8 +1,8 @@
-//! A picture of the results: one bar a row and program, as long as the ratio is large.
+//! The summary chart: one bar per row and server, which shows the ratio to Alertmanager.
 
 use std::fmt::Write as _;
 
-use super::{Figures, Row, Which, page::short, summary::headlines};
+use super::{Figures, Implementation, Row, page::short, summary::headlines};
 
 const WIDTH: f64 = 860.0;
 const LEFT: f64 = 330.0;
@@ -14,7 +14,7 @@ const SCALE: [f64; 2] = [-1.0, 2.0];
 /// Draws the headline rows as ratios to Alertmanager, on a logarithmic scale.
 pub fn draw(figures: &Figures) -> String {
     let mut rows = headlines(figures);
-    rows.retain(|(_, row)| row.ratios(Which::Campana).is_some());
+    rows.retain(|(_, row)| row.ratios(Implementation::Campana).is_some());
     let height = TOP + LINE * rows.len() as f64 + 30.0;
     let mut text = format!(
         "<svg xmlns=\"http://www.w3.org/2000/svg\" viewBox=\"0 0 {WIDTH} {height}\" \
@@ -52,7 +52,7 @@ fn draw_scale(text: &mut String, height: f64) {
              </text>",
             height - 8.0
         )
-        .expect("a string takes everything");
+        .expect("writing to a string cannot fail");
     }
 }
 
@@ -65,7 +65,7 @@ fn draw_row(text: &mut String, label: &str, row: &Row, top: f64) {
         escape(label)
     ));
     for (which, color, offset) in
-        [(Which::Campana, "#0b7285", 2.0), (Which::CampanaStd, "#74b816", 15.0)]
+        [(Implementation::Campana, "#0b7285", 2.0), (Implementation::CampanaStd, "#74b816", 15.0)]
     {
         let Some([ratio, ..]) = row.ratios(which) else { continue };
         let (start, end) = (x(ratio.min(1.0)), x(ratio.max(1.0)));

@@ -1,4 +1,4 @@
-//! The scenarios: what is done, and what has to come out.
+//! The benchmark scenarios.
 
 mod gossip;
 mod growth;
@@ -16,11 +16,11 @@ use super::Bench;
 /// A scenario.
 #[derive(Clone, Copy, Debug)]
 pub struct Scenario {
-    /// Its name, as the user says it.
+    /// The name on the command line.
     pub name: &'static str,
-    /// Its method, for the page.
+    /// The description of the method, for `BENCHMARKS.md`.
     pub about: &'static str,
-    /// Does it on every server, by turns.
+    /// Runs the scenario on every server in turn.
     pub play: fn(&mut Bench) -> Result<(), String>,
 }
 
@@ -159,10 +159,10 @@ fn config(url: &str, wait: &str, interval: &str) -> String {
     )
 }
 
-/// A configuration under which nothing is told while a scenario lasts.
+/// A configuration that sends no notification during a scenario.
 fn quiet() -> String {
     config("http://127.0.0.1:9/", "10h", "10h")
 }
 
-/// One megabyte, as memory is counted.
+/// The number of bytes in a mebibyte.
 const MIB: f64 = 1024.0 * 1024.0;

@@ -1,4 +1,4 @@
-//! A server under measurement, and what the kernel says about it.
+//! A server under measurement, and its resource usage.
 
 use std::{
     fmt, fs,
@@ -20,12 +20,12 @@ use super::client::Client;
 use campana_core::persist::CHECKPOINT_FILE;
 use campana_tests::drivers::Program;
 
-/// How long a server may take from its start until it is ready.
-const PATIENCE: Duration = Duration::from_secs(120);
+/// The timeout for a server to become ready.
+const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Who is measured.
+/// A server implementation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Which {
+pub enum Implementation {
     /// Alertmanager.
     Alertmanager,
     /// campana on smol.
@@ -34,11 +34,11 @@ pub enum Which {
     CampanaStd,
 }
 
-impl Which {
-    /// All of them.
+impl Implementation {
+    /// All implementations.
     pub const ALL: [Self; 3] = [Self::Alertmanager, Self::Campana, Self::CampanaStd];
 
-    /// Returns the name of the program.
+    /// Returns the name of the binary.
     pub fn name(self) -> &'static str {
         match self {
             Self::Alertmanager => "alertmanager",
@@ -47,13 +47,13 @@ impl Which {
         }
     }
 
-    /// Returns who has a name.
+    /// Returns the implementation with this binary name.
     pub fn find(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|which| which.name() == name)
     }
 }
 
-impl fmt::Display for Which {
+impl fmt::Display for Implementation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
@@ -62,13 +62,13 @@ impl fmt::Display for Which {
 /// A running server with its files.
 #[derive(Debug)]
 pub struct Server {
-    /// Who it is.
-    pub which: Which,
+    /// The implementation.
+    pub which: Implementation,
     /// The process.
     pub program: Program,
-    /// From the start of the process until it said that it is ready.
+    /// The time from the start of the process until it reported ready.
     pub ready_after: Duration,
-    folder: TempDir,
+    directory: TempDir,
     path: std::path::PathBuf,
     flags: Vec<String>,
 }
@@ -77,64 +77,68 @@ impl Server {
     /// Starts a server without a cluster and waits until it is ready.
     ///
     /// # Errors
-    /// Why it did not come up.
-    pub fn start(which: Which, path: &Path, config: &str, flags: &[&str]) -> Result<Self, String> {
+    /// If the server does not start.
+    pub fn start(
+        which: Implementation,
+        path: &Path,
+        config: &str,
+        flags: &[&str],
+    ) -> Result<Self, String> {
         Self::start_in(which, path, Self::prepare(config, &[])?, flags)
     }
 
-    /// Makes the folder of a server. `log` is a notification log as Alertmanager leaves it, or
-    /// empty.
+    /// Creates a server's directory. `log` is an Alertmanager notification log file, or empty.
     pub(crate) fn prepare(config: &str, log: &[u8]) -> Result<TempDir, String> {
         let prepare = || -> io::Result<TempDir> {
-            let folder = tempfile::tempdir()?;
-            fs::write(folder.path().join("config.yml"), config)?;
+            let directory = tempfile::tempdir()?;
+            fs::write(directory.path().join("config.yml"), config)?;
             if !log.is_empty() {
-                fs::create_dir(folder.path().join("data"))?;
-                let mut file = fs::File::create(folder.path().join("data/nflog"))?;
+                fs::create_dir(directory.path().join("data"))?;
+                let mut file = fs::File::create(directory.path().join("data/nflog"))?;
                 file.write_all(log)?;
-                // Or the system would write it while something is measured.
+                // Otherwise the kernel would write the file back during a measurement.
                 file.sync_all()?;
             }
-            Ok(folder)
+            Ok(directory)
         };
         prepare().map_err(|e| e.to_string())
     }
 
-    /// As [`Self::start`], in a folder that was [prepared](Self::prepare).
+    /// As [`Self::start`], in a [prepared](Self::prepare) directory.
     pub(crate) fn start_in(
-        which: Which,
+        which: Implementation,
         path: &Path,
-        folder: TempDir,
+        directory: TempDir,
         flags: &[&str],
     ) -> Result<Self, String> {
         let mut flags: Vec<String> = flags.iter().map(|&flag| flag.to_owned()).collect();
         if !flags.iter().any(|flag| flag.starts_with("--cluster.listen-address")) {
             flags.push("--cluster.listen-address=".into());
         }
-        if which != Which::Alertmanager {
-            // Nobody waits for known senders: Alertmanager does not, either.
+        if which != Implementation::Alertmanager {
+            // Disable the warm-up, which Alertmanager does not have.
             flags.push("--dispatch.warm-up=0s".into());
         }
-        let (program, ready_after) = spawn(path, folder.path(), &flags)?;
-        Ok(Self { which, program, ready_after, folder, path: path.to_owned(), flags })
+        let (program, ready_after) = spawn(path, directory.path(), &flags)?;
+        Ok(Self { which, program, ready_after, directory, path: path.to_owned(), flags })
     }
 
-    /// Ends the server, with or without a warning, and starts it again on its files.
+    /// Stops or kills the server, and restarts it on the same files.
     ///
     /// # Errors
-    /// As [`Self::start`], or that it does not end.
+    /// As [`Self::start`], or if the server does not exit.
     pub fn restart(&mut self, is_clean: bool) -> Result<(), String> {
         if is_clean {
             self.program.stop()?;
         } else {
             self.program.kill();
         }
-        (self.program, self.ready_after) = spawn(&self.path, self.folder.path(), &self.flags)?;
+        (self.program, self.ready_after) = spawn(&self.path, self.directory.path(), &self.flags)?;
         Ok(())
     }
 
-    /// Lets it run only while nothing else wants to, as if it were on another machine.
-    pub(crate) fn stand_back(&self) -> Result<(), String> {
+    /// Gives the server idle scheduling priority, to approximate running it on another machine.
+    pub(crate) fn set_idle_priority(&self) -> Result<(), String> {
         let pid = self.program.id().to_string();
         let status =
             Command::new("chrt").args(["--idle", "--all-tasks", "--pid", "0", &pid]).status();
@@ -145,27 +149,28 @@ impl Server {
     /// Replaces the configuration file, for the next reload.
     ///
     /// # Errors
-    /// That it cannot be written.
+    /// If the file cannot be written.
     pub fn write_config(&self, config: &str) -> Result<(), String> {
-        fs::write(self.folder.path().join("config.yml"), config).map_err(|e| e.to_string())
+        fs::write(self.directory.path().join("config.yml"), config).map_err(|e| e.to_string())
     }
 
-    /// Returns when it last wrote down its log: Alertmanager in a file of its own, campana in its
-    /// checkpoint.
+    /// Returns when the server last saved its notification log: Alertmanager to `nflog`, campana to
+    /// its checkpoint.
     pub fn saved_at(&self) -> Option<SystemTime> {
-        let file = if self.which == Which::Alertmanager { "nflog" } else { CHECKPOINT_FILE };
-        fs::metadata(self.folder.path().join("data").join(file)).ok()?.modified().ok()
+        let file =
+            if self.which == Implementation::Alertmanager { "nflog" } else { CHECKPOINT_FILE };
+        fs::metadata(self.directory.path().join("data").join(file)).ok()?.modified().ok()
     }
 
-    /// Returns where it listens.
+    /// Returns the listen address.
     pub fn address(&self) -> SocketAddr {
         self.program.address()
     }
 
-    /// Opens a connection to it.
+    /// Opens a connection to the server.
     ///
     /// # Errors
-    /// That it does not take one.
+    /// If the connection fails.
     pub fn connect(&self) -> Result<Client, String> {
         Client::connect(self.address()).map_err(|e| e.to_string())
     }
@@ -173,16 +178,16 @@ impl Server {
     /// Returns the CPU time that the process used so far, in seconds.
     ///
     /// # Errors
-    /// That the process has ended.
+    /// If the process has exited.
     pub fn cpu(&self) -> Result<f64, String> {
-        // The clock of another process counts nanoseconds; /proc has hundredths of a second.
+        // A process's CPU clock has nanosecond resolution, while /proc has only 10 ms.
         let used = clock_getcpuclockid(Pid::from_raw(self.program.id() as i32))
             .and_then(clock_gettime)
             .map_err(|error| format!("the CPU time of {}: {error}", self.which))?;
         Ok(Duration::from(used).as_secs_f64())
     }
 
-    /// Returns the memory that it occupies now, in bytes.
+    /// Returns the current resident memory, in bytes.
     ///
     /// # Errors
     /// As [`Self::cpu`].
@@ -190,7 +195,7 @@ impl Server {
         self.status("VmRSS:")
     }
 
-    /// Returns the most memory that it ever occupied, in bytes.
+    /// Returns the peak resident memory, in bytes.
     ///
     /// # Errors
     /// As [`Self::cpu`].
@@ -198,7 +203,7 @@ impl Server {
         self.status("VmHWM:")
     }
 
-    /// Returns the size of the program's file, in bytes.
+    /// Returns the size of the binary, in bytes.
     ///
     /// # Errors
     /// As [`Self::cpu`].
@@ -207,12 +212,12 @@ impl Server {
         Ok(fs::metadata(path).map_err(|e| e.to_string())?.len() as f64)
     }
 
-    /// Waits until the server is at rest: it uses less than a twentieth of a CPU.
+    /// Waits until the server is idle, using less than 5% of a CPU.
     ///
     /// # Errors
     /// As [`Self::cpu`].
-    pub fn rest(&self) -> Result<(), String> {
-        let end = Instant::now() + PATIENCE;
+    pub fn wait_idle(&self) -> Result<(), String> {
+        let end = Instant::now() + TIMEOUT;
         let mut before = self.cpu()?;
         while Instant::now() < end {
             thread::sleep(Duration::from_millis(400));
@@ -238,12 +243,12 @@ impl Server {
     }
 }
 
-fn spawn(path: &Path, folder: &Path, flags: &[String]) -> Result<(Program, Duration), String> {
+fn spawn(path: &Path, directory: &Path, flags: &[String]) -> Result<(Program, Duration), String> {
     let address = campana_tests::cluster::free_address();
     let mut command = Command::new(path);
     command
-        .arg(format!("--config.file={}", folder.join("config.yml").display()))
-        .arg(format!("--storage.path={}", folder.join("data").display()))
+        .arg(format!("--config.file={}", directory.join("config.yml").display()))
+        .arg(format!("--storage.path={}", directory.join("data").display()))
         .arg(format!("--web.listen-address={address}"))
         .arg("--log.level=warn")
         .args(flags);
@@ -252,11 +257,11 @@ fn spawn(path: &Path, folder: &Path, flags: &[String]) -> Result<(Program, Durat
     loop {
         let is_ready = Client::connect(address)
             .and_then(|mut client| client.get("/-/ready"))
-            .is_ok_and(|answer| answer.status == 200);
+            .is_ok_and(|response| response.status == 200);
         if is_ready {
             return Ok((program, began.elapsed()));
         }
-        if began.elapsed() > PATIENCE || program.has_ended() {
+        if began.elapsed() > TIMEOUT || program.has_ended() {
             return Err(format!("it is not ready:\n{}", program.log().join("\n")));
         }
         thread::sleep(Duration::from_micros(500));

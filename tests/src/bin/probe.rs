@@ -1,7 +1,7 @@
-//! `campana-probe`: answers questions about core, one JSON object a line.
+//! `campana-probe`: evaluates requests against core, one JSON object per line.
 //!
-//! Reads questions on standard input and writes one answer a line, in order. A line that is no
-//! question is answered with an error; nothing but the end of the input ends the program.
+//! Reads requests from standard input and writes one response per line, in order. An invalid line
+//! gets an error response; only the end of the input stops the process.
 
 use std::io::{self, BufRead as _, Write as _};
 

@@ -1,4 +1,4 @@
-//! Plays scenarios on a real program, in real time.
+//! Runs scenarios against a real process, in real time.
 
 use std::{
     path::Path,
@@ -15,14 +15,14 @@ use campana_sim::scenario::{
 
 use crate::host::Host;
 
-/// A loaded machine is late by this much now and then; scenarios leave more room between events.
-/// Early is only what the clocks' reading costs.
+/// The allowed timing error. A loaded machine is occasionally this late, and scenarios leave more
+/// room between events. An event can be early only by the time that reading the clocks takes.
 pub const TOLERANCE: Tolerance = Tolerance { early: 0.05, late: 0.4 };
 
-/// Plays a scenario on an executable.
+/// Runs a scenario against a binary.
 ///
 /// # Errors
-/// The timeline of what went wrong, with the program's log.
+/// The timeline of the failure, with the server's log.
 pub fn run(scenario: &Scenario, executable: &Path, oracle: bool) -> Result<(), String> {
     let is_campana = !executable.ends_with("alertmanager");
     let exact = super::EXACT.iter().filter(|_| is_campana).copied();
@@ -33,7 +33,7 @@ pub fn run(scenario: &Scenario, executable: &Path, oracle: bool) -> Result<(), S
         .map_err(|timeline| format!("{}\nlog:\n{}\n", show(&timeline), target.0.log().join("\n")))
 }
 
-/// A program whose time is that of the world.
+/// A scenario target that runs in real time.
 #[derive(Debug)]
 struct Process(Host);
 
@@ -52,8 +52,8 @@ impl Target for Process {
     }
 
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Result<(u16, Vec<u8>), String> {
-        let answer = self.0.program().request(method, path, body).map_err(|e| e.to_string())?;
-        Ok((answer.status, answer.body))
+        let response = self.0.program().request(method, path, body).map_err(|e| e.to_string())?;
+        Ok((response.status, response.body))
     }
 
     fn behave(&mut self, sink: &str, behaviour: Behaviour) {
@@ -61,7 +61,7 @@ impl Target for Process {
     }
 
     fn write_config(&mut self, text: &str) {
-        self.0.write_config(text).expect("the folder is ours");
+        self.0.write_config(text).expect("the directory is writable");
     }
 
     fn restart(&mut self, clean: bool) -> Result<(), String> {

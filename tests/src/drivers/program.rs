@@ -1,4 +1,4 @@
-//! Real programs under test: starting, watching and ending them.
+//! Starting, observing and stopping the processes under test.
 
 use std::{
     env,
@@ -15,25 +15,25 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::http;
 
-/// How long a program may take to listen, or to end.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout for a process to start listening or to exit.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// A running program. Dropping it kills it.
+/// A running process, which is killed on drop.
 #[derive(Debug)]
 pub struct Program {
     child: Child,
     log: Arc<Mutex<Vec<String>>>,
-    /// Reads the log, to its end.
+    /// The thread that reads the log until EOF.
     reader: Option<thread::JoinHandle<()>>,
     address: SocketAddr,
 }
 
 impl Program {
-    /// Starts an alert manager with a configuration file and a data directory, on a free port, and
-    /// waits until it listens.
+    /// Starts a server with a configuration file and a data directory on a free port, and waits
+    /// until it listens.
     ///
     /// # Errors
-    /// Why it did not come up, with its log.
+    /// The reason why the server did not start, with its log.
     pub fn start(
         executable: &Path,
         config: &Path,
@@ -49,8 +49,8 @@ impl Program {
         Self::spawn(command, "msg=\"Listening on\"")
     }
 
-    /// Starts a program and waits for the line of its log that holds a text, which ends with
-    /// ` address=` and its address.
+    /// Starts a process and waits for a log line that contains `listening`, followed by ` address=`
+    /// and the listen address.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -58,7 +58,7 @@ impl Program {
         Self::spawn_with(command, Stdio::null(), listening)
     }
 
-    /// The same with a standard input.
+    /// Like [`Self::spawn`], with a standard input.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -73,10 +73,10 @@ impl Program {
         Ok(program)
     }
 
-    /// Starts a program that was told where to listen, and does not wait for it.
+    /// Starts a process whose listen address is already known, without waiting for it.
     ///
     /// # Errors
-    /// That there is no such program.
+    /// If the process cannot be spawned.
     pub fn spawn_at(
         mut command: Command,
         standard_input: Stdio,
@@ -99,34 +99,34 @@ impl Program {
         Ok(Self { child, log, reader: Some(reader), address })
     }
 
-    /// Tells whether it has ended.
+    /// Returns whether the process has exited.
     pub fn has_ended(&mut self) -> bool {
         !matches!(self.child.try_wait(), Ok(None))
     }
 
-    /// Returns where it listens.
+    /// Returns the listen address.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// Returns its base URL.
+    /// Returns the server's base URL.
     pub fn url(&self) -> String {
         format!("http://{}", self.address)
     }
 
-    /// Returns the number of its process.
+    /// Returns the process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Returns the lines of its log so far.
+    /// Returns the log lines so far.
     pub fn log(&self) -> Vec<String> {
         self.log.lock().expect("no thread panics with the lock held").clone()
     }
 
-    /// Waits until the log has a line that holds a text.
-    pub fn wait_log(&self, text: &str, patience: Duration) -> bool {
-        let end = Instant::now() + patience;
+    /// Waits for a log line that contains `text`. Returns `false` on timeout.
+    pub fn wait_log(&self, text: &str, timeout: Duration) -> bool {
+        let end = Instant::now() + timeout;
         while Instant::now() < end {
             if self.log().iter().any(|line| line.contains(text)) {
                 return true;
@@ -136,12 +136,12 @@ impl Program {
         false
     }
 
-    /// Makes a request. A post of alerts is repeated, as a sender would, while the disk of a loaded
-    /// machine is too slow to confirm it.
+    /// Makes a request. Like a real sender, it retries a post of alerts while the disk of a loaded
+    /// machine is too slow for the server to acknowledge it.
     ///
     /// # Errors
     /// As [`http::request`].
-    pub fn request(&self, method: &str, path: &str, body: &[u8]) -> io::Result<http::Answer> {
+    pub fn request(&self, method: &str, path: &str, body: &[u8]) -> io::Result<http::Response> {
         for _ in 0..50 {
             let response = self.request_once(method, path, body)?;
             let text = || String::from_utf8_lossy(&response.body);
@@ -157,11 +157,16 @@ impl Program {
     ///
     /// # Errors
     /// As [`http::request`].
-    pub fn request_once(&self, method: &str, path: &str, body: &[u8]) -> io::Result<http::Answer> {
+    pub fn request_once(
+        &self,
+        method: &str,
+        path: &str,
+        body: &[u8],
+    ) -> io::Result<http::Response> {
         http::request(self.address, method, path, body)
     }
 
-    /// Returns the process's id.
+    /// Returns the process id.
     pub fn id(&self) -> u32 {
         self.child.id()
     }
@@ -169,25 +174,25 @@ impl Program {
     /// Sends a signal.
     pub fn signal(&self, signal: Signal) {
         let pid = Pid::from_child(&self.child);
-        // It may have ended by itself, which the caller will notice.
+        // The process may already have exited, which the caller will notice.
         let _ = kill_process(pid, signal);
     }
 
-    /// Asks it to end and returns its exit code.
+    /// Sends SIGTERM and returns the exit code.
     ///
     /// # Errors
-    /// That it does not end in time.
+    /// If the process does not exit in time.
     pub fn stop(&mut self) -> Result<i32, String> {
         self.signal(Signal::TERM);
         self.wait()
     }
 
-    /// Waits for its end and returns its exit code; -1 for a signal.
+    /// Waits for the process to exit and returns its exit code, or -1 if a signal killed it.
     ///
     /// # Errors
-    /// That it does not end in time.
+    /// If the process does not exit in time.
     pub fn wait(&mut self) -> Result<i32, String> {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         while Instant::now() < end {
             if let Some(status) = self.child.try_wait().map_err(|e| e.to_string())? {
                 return Ok(status.code().unwrap_or(-1));
@@ -197,15 +202,15 @@ impl Program {
         Err("it does not end".into())
     }
 
-    /// Ends it without a warning.
+    /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
-        // Both fail only when it has ended already.
+        // Both calls fail only if the process has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 
     fn wait_listening(&mut self, listening: &str) -> Result<(), String> {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         while Instant::now() < end {
             let ended = self.child.try_wait().map_err(|e| e.to_string())?;
             let log = self.log();
@@ -217,7 +222,7 @@ impl Program {
                 return Ok(());
             }
             if let Some(status) = ended {
-                // All it said is read; what cannot be joined has been before.
+                // Wait until the whole log is read, unless the reader was already joined.
                 self.reader.take().map(thread::JoinHandle::join);
                 return Err(format!("it ended with {status}:\n{}", self.log().join("\n")));
             }
@@ -233,40 +238,40 @@ impl Drop for Program {
     }
 }
 
-/// Returns one of our own programs: from the folder that `CAMPANA_BIN` names, or built here, so
-/// that no test plays on an old one.
+/// Returns the path of a workspace binary. It comes from the directory in `CAMPANA_BIN`, or is
+/// built first so that no test runs a stale one.
 ///
 /// # Panics
-/// When it cannot be built.
+/// If the binary cannot be built.
 pub fn built_program(name: &str) -> PathBuf {
-    static FOLDER: OnceLock<PathBuf> = OnceLock::new();
-    let folder = FOLDER.get_or_init(|| match env::var_os("CAMPANA_BIN") {
-        Some(folder) => folder.into(),
+    static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
+    let directory = DIRECTORY.get_or_init(|| match env::var_os("CAMPANA_BIN") {
+        Some(directory) => directory.into(),
         None => build(),
     });
-    let path = folder.join(name);
+    let path = directory.join(name);
     assert!(path.is_file(), "there is no {}", path.display());
     path
 }
 
-/// Builds the programs with the profile of this test, and returns their folder.
+/// Builds the binaries with this test's profile, and returns their directory.
 fn build() -> PathBuf {
     let test = env::current_exe().expect("a process knows its file");
     // target/<profile>/deps/<test>, or target/<profile>/<program>
-    let folder = test.parent().expect("a file lies in a folder");
-    let folder = if folder.ends_with("deps") {
-        folder.parent().expect("tests lie in target/<profile>/deps")
+    let directory = test.parent().expect("a file has a parent directory");
+    let directory = if directory.ends_with("deps") {
+        directory.parent().expect("tests lie in target/<profile>/deps")
     } else {
-        folder
+        directory
     };
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let mut command = Command::new(cargo);
     command.current_dir(env!("CARGO_MANIFEST_DIR")).args(["build", "--quiet"]);
     command.args(["--workspace", "--bins"]);
-    if folder.ends_with("release") {
+    if directory.ends_with("release") {
         command.arg("--release");
     }
-    // What cargo tells this test of its package would make other packages build anew.
+    // The package variables that cargo sets for this test would trigger rebuilds of other packages.
     let is_of_package =
         |name: &str| name.starts_with("CARGO_PKG_") || name.starts_with("CARGO_MANIFEST_");
     for (name, _) in env::vars_os().filter(|(name, _)| name.to_str().is_some_and(is_of_package)) {
@@ -274,5 +279,5 @@ fn build() -> PathBuf {
     }
     let status = command.status().expect("cargo runs this test, so it is there");
     assert!(status.success(), "the programs do not build");
-    folder.to_owned()
+    directory.to_owned()
 }

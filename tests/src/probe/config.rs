@@ -1,4 +1,4 @@
-//! Configurations and calendar rules.
+//! Probe operations for configurations and time intervals.
 
 use std::time::Duration;
 
@@ -9,22 +9,22 @@ use campana_core::{
 use campana_host::{files, trust};
 use serde_json::{Map, Value as Json, json};
 
-use super::{Answer, Failure, Question, fields, time};
+use super::{Answer, Failure, ProbeRequest, fields, time};
 
-/// Loads the question's configuration with its templates.
-pub(super) fn load(question: &Question) -> Result<Config, Failure> {
-    let rules = Rules { mode: question.mode()?, retention: Duration::from_secs(120 * 3600) };
+/// Loads the configuration in the request's `yaml` field.
+pub(super) fn load(request: &ProbeRequest) -> Result<Config, Failure> {
+    let rules = Rules { mode: request.mode()?, retention: Duration::from_secs(120 * 3600) };
     let origin = Origin { file: "config.yml", directory: "" };
-    let text = question.bytes("yaml")?;
+    let text = request.bytes("yaml")?;
     config::load(&text, &origin, &rules).map_err(|error| Failure::at("load", error))
 }
 
 /// `config`: reads a configuration and prints it again.
-pub(super) fn config(question: &Question) -> Answer {
-    let mut config = load(question)?;
+pub(super) fn config(request: &ProbeRequest) -> Answer {
+    let mut config = load(request)?;
     let names: Vec<&str> = config.receivers.iter().map(|receiver| &*receiver.name).collect();
     let mut answer = fields([("yaml", (&*config.original).into()), ("receivers", names.into())]);
-    if question.flag("build") {
+    if request.flag("build") {
         let fail = |error: String| Failure::at("templates", error);
         let found = files::glob(&config.template_globs).map_err(fail)?;
         config = config.complete(&found).map_err(|error| fail(error.to_string()))?;
@@ -44,12 +44,12 @@ pub(super) fn config(question: &Question) -> Answer {
     Ok(answer)
 }
 
-/// `timeinterval`: reads calendar rules and asks them about times.
-pub(super) fn intervals(question: &Question) -> Answer {
-    let specs = parts::intervals(&question.bytes("yaml")?).map_err(Failure::new)?;
+/// `timeinterval`: parses time intervals and tests which of them contain the given times.
+pub(super) fn intervals(request: &ProbeRequest) -> Answer {
+    let specs = parts::intervals(&request.bytes("yaml")?).map_err(Failure::new)?;
     let mut contains = Vec::new();
     let mut which = Vec::new();
-    for text in question.texts("times")? {
+    for text in request.texts("times")? {
         let at = time(&text)?.at;
         let holding: Vec<usize> =
             (0..).zip(&specs).filter(|(_, spec)| spec.contains(at)).map(|(i, _)| i).collect();

@@ -1,4 +1,4 @@
-//! Label sets, alerts, and what notifications are made of.
+//! Label sets, alerts and notification data of probe requests.
 
 use std::sync::Arc;
 
@@ -15,9 +15,9 @@ use campana_core::{
 };
 use serde_json::{Value as Json, json};
 
-use super::{Answer, Failure, Question, fields, time};
+use super::{Answer, Failure, ProbeRequest, fields, time};
 
-/// Where users reach the server, unless the question says otherwise.
+/// The external URL, unless the request sets one.
 const EXTERNAL_URL: &str = "http://am.example:9093";
 
 /// Reads a label set.
@@ -40,9 +40,9 @@ pub(super) fn label_sets(json: &Json) -> Result<Vec<Labels>, Failure> {
     json.as_array().map_or(&[][..], |list| list).iter().map(labels).collect()
 }
 
-/// Reads the question's alerts.
-pub(super) fn alerts(question: &Question) -> Result<Vec<Alert>, Failure> {
-    let list = question.get("alerts").and_then(Json::as_array).map_or(&[][..], |list| list);
+/// Reads the request's alerts.
+pub(super) fn alerts(request: &ProbeRequest) -> Result<Vec<Alert>, Failure> {
+    let list = request.get("alerts").and_then(Json::as_array).map_or(&[][..], |list| list);
     list.iter().map(alert).collect()
 }
 
@@ -65,33 +65,33 @@ fn alert(json: &Json) -> Result<Alert, Failure> {
     })
 }
 
-/// Returns the notification that the question describes, for a receiver.
+/// Returns the notification that the request describes, for a receiver.
 pub(super) fn notification(
-    question: &Question,
+    request: &ProbeRequest,
     receiver: &str,
     now: Timestamp,
 ) -> Result<Notification, Failure> {
-    let group_labels = question.get("group_labels").map_or(Ok(Labels::empty()), labels)?;
-    let told = alerts(question)?.into_iter().map(|alert| {
+    let group_labels = request.get("group_labels").map_or(Ok(Labels::empty()), labels)?;
+    let notified = alerts(request)?.into_iter().map(|alert| {
         let fingerprint = alert.labels.fingerprint();
         let hash = alert.labels.nflog_hash();
         Told::new(alert, fingerprint, hash, now)
     });
     Ok(Notification {
         receiver: receiver.into(),
-        group_key: question.text_or("group_key", &format!("{{}}:{group_labels}"))?.into(),
-        route_labels: question.get("route_labels").map_or(Ok(Labels::empty()), labels)?,
+        group_key: request.text_or("group_key", &format!("{{}}:{group_labels}"))?.into(),
+        route_labels: request.get("route_labels").map_or(Ok(Labels::empty()), labels)?,
         group_labels,
-        alerts: told.collect(),
-        external_url: question.text_or("external_url", EXTERNAL_URL)?.into(),
+        alerts: notified.collect(),
+        external_url: request.text_or("external_url", EXTERNAL_URL)?.into(),
         tick: now,
         flush: 1,
     })
 }
 
-/// Returns why the question's notification is sent.
-pub(super) fn reason(question: &Question) -> Result<Reason, Failure> {
-    let text = question.text_or("reason", Reason::FirstNotification.as_str())?;
+/// Returns the request's notification reason.
+pub(super) fn reason(request: &ProbeRequest) -> Result<Reason, Failure> {
+    let text = request.text_or("reason", Reason::FirstNotification.as_str())?;
     let all = [
         Reason::FirstNotification,
         Reason::NewAlertsAdded,
@@ -103,12 +103,12 @@ pub(super) fn reason(question: &Question) -> Result<Reason, Failure> {
     Ok(all.into_iter().find(|reason| reason.as_str() == text).unwrap_or(Reason::Unknown))
 }
 
-/// Returns the data of templates that the question's alerts make.
-pub(super) fn template_data(question: &Question) -> Result<template::Data, Failure> {
-    let receiver = question.text_or("receiver", "x")?;
+/// Builds the template data from the request's alerts.
+pub(super) fn template_data(request: &ProbeRequest) -> Result<template::Data, Failure> {
+    let receiver = request.text_or("receiver", "x")?;
     let kind = Kind::Log(Box::default());
     let job = Job {
-        notification: Arc::new(notification(question, &receiver, question.now()?)?),
+        notification: Arc::new(notification(request, &receiver, request.now()?)?),
         integration: Arc::new(Integration {
             name: kind.name(),
             kind,
@@ -116,7 +116,7 @@ pub(super) fn template_data(question: &Question) -> Result<template::Data, Failu
             send_resolved: true,
             http: Arc::new(HttpConfig::default()),
         }),
-        reason: reason(question)?,
+        reason: reason(request)?,
         user_agent: "".into(),
         hostname: "".into(),
         environment: Arc::default(),
@@ -126,7 +126,7 @@ pub(super) fn template_data(question: &Question) -> Result<template::Data, Failu
     Ok(render::template_data(&Data::new(&job, 0)))
 }
 
-/// Returns why the server would refuse an alert that a client posts.
+/// Returns the error with which the server would reject a posted alert, if any.
 fn problem(alert: &Alert, mode: Mode) -> Option<String> {
     if alert.starts_at.at.is_zero() {
         // A posted alert always has a start: the server fills it in.
@@ -136,7 +136,7 @@ fn problem(alert: &Alert, mode: Mode) -> Option<String> {
     if let Err(error) = alert::times(times.0, times.1, Default::default(), Timestamp::MAX) {
         return Some(error.into());
     }
-    // Labels without a value are dropped when they are posted; the question is about the others.
+    // Empty labels are dropped on ingestion, so give them a value to have them validated too.
     let pairs = |labels: &Labels| -> Json {
         let full = |value: &str| if value.is_empty() { " ".into() } else { value.into() };
         labels.iter().map(|(name, value)| (name.to_owned(), Json::String(full(value)))).collect()
@@ -159,11 +159,11 @@ fn problem(alert: &Alert, mode: Mode) -> Option<String> {
     }
 }
 
-/// `alert`: what is wrong with alerts, and how they are called.
-pub(super) fn alerts_checked(question: &Question) -> Answer {
-    let mode = question.mode()?;
-    let now = question.now()?;
-    let results = alerts(question)?.into_iter().map(|alert| {
+/// `alert`: validates alerts, and returns their names, fingerprints and statuses.
+pub(super) fn alerts_checked(request: &ProbeRequest) -> Answer {
+    let mode = request.mode()?;
+    let now = request.now()?;
+    let results = alerts(request)?.into_iter().map(|alert| {
         let problem = problem(&alert, mode);
         let fingerprint = alert.labels.fingerprint();
         let resolved = alert.is_resolved(now);

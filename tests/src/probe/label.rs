@@ -9,16 +9,16 @@ use campana_core::{
 };
 use serde_json::{Value as Json, json};
 
-use super::{Answer, Failure, Fields, Question, data, fields};
+use super::{Answer, Failure, Fields, ProbeRequest, data, fields};
 
-/// `matchers`: reads matchers, prints them, and asks them about label sets.
-pub(super) fn matchers(question: &Question) -> Answer {
-    let mode = question.mode()?;
-    let bytes = question.bytes("input")?;
+/// `matchers`: parses matchers, prints them, and tests them against label sets.
+pub(super) fn matchers(request: &ProbeRequest) -> Answer {
+    let mode = request.mode()?;
+    let bytes = request.bytes("input")?;
     let Ok(input) = std::str::from_utf8(&bytes) else {
         return Err(Failure::new("the matchers are not UTF-8"));
     };
-    let (list, warning) = if question.flag("single") {
+    let (list, warning) = if request.flag("single") {
         let (matcher, warning) = parse::matcher(mode, input).map_err(Failure::new)?;
         (vec![matcher], warning)
     } else {
@@ -31,10 +31,10 @@ pub(super) fn matchers(question: &Question) -> Answer {
     if let Some(warning) = warning {
         answer.insert("warnings".into(), json!([show_warning(&warning)]));
     }
-    if let Some(labels) = question.get("labels") {
+    if let Some(labels) = request.get("labels") {
         answer.insert("matches".into(), list.matches(&data::labels(labels)?).into());
     }
-    if let Some(sets) = question.get("label_sets") {
+    if let Some(sets) = request.get("label_sets") {
         let sets = data::label_sets(sets)?;
         let matches: Vec<bool> = sets.iter().map(|labels| list.matches(labels)).collect();
         answer.insert("matches_sets".into(), matches.into());
@@ -63,12 +63,12 @@ fn show_warning(warning: &Warning) -> Json {
 }
 
 /// `fingerprint`: the hashes of label sets.
-pub(super) fn fingerprint(question: &Question) -> Answer {
+pub(super) fn fingerprint(request: &ProbeRequest) -> Answer {
     let mut answer = Fields::new();
-    if let Some(labels) = question.get("labels") {
+    if let Some(labels) = request.get("labels") {
         answer = hashes(&data::labels(labels)?);
     }
-    if let Some(sets) = question.get("label_sets") {
+    if let Some(sets) = request.get("label_sets") {
         let sets = data::label_sets(sets)?;
         let results: Vec<Json> = sets.iter().map(|set| hashes(set).into()).collect();
         answer.insert("results".into(), results.into());
@@ -85,7 +85,7 @@ fn hashes(labels: &Labels) -> Fields {
     ])
 }
 
-/// Alertmanager's quicker hash, which it answers too but uses for nothing that is seen outside.
+/// Alertmanager's fast fingerprint. It is in the recordings, but has no externally visible use.
 fn fast(labels: &Labels) -> u64 {
     let hash = |(name, value): (&[u8], &[u8])| fnv1a(&[name, &[0xFF], value].concat());
     let hashes = labels.iter_bytes().map(hash);

@@ -1,12 +1,12 @@
-//! A mail as recordings show it: the envelope, and the message without what differs from one to
-//! the next.
+//! Emails in the format of the recordings: the envelope, and the message without its variable
+//! parts.
 
 use campana_core::client::smtp::Session;
 use serde_json::{Value as Json, json};
 
 use super::lossy;
 
-/// Shows what a session would hand in.
+/// Returns the email that an SMTP session would submit.
 pub(super) fn show(session: &Session) -> Json {
     let mail = session.mail();
     let to: Vec<String> = mail.to.iter().map(|to| format!("TO:<{to}>")).collect();

@@ -1,5 +1,5 @@
-//! What a receiver's integrations would send. Nothing leaves the program: every request is noted
-//! and answered by the question.
+//! The requests that a receiver's integrations would send. Nothing is sent: each one is recorded,
+//! and its response comes from the probe request.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -13,55 +13,55 @@ use campana_core::{
 use campana_host::files;
 use serde_json::{Map, Value as Json, json};
 
-use super::{Answer, Failure, Question, config, data, fields, lossy, mail, text};
+use super::{Answer, Failure, ProbeRequest, config, data, fields, lossy, mail, text};
 
-/// How the recorded program names itself.
+/// The user agent of the recorded Alertmanager.
 const USER_AGENT: &str = "Alertmanager/0.33.1";
 
 /// `notify`: one notification by every integration of a receiver.
-pub(super) fn notify(question: &Question) -> Answer {
-    let config = config::load(question)?;
+pub(super) fn notify(request: &ProbeRequest) -> Answer {
+    let config = config::load(request)?;
     let found = files::glob(&config.template_globs);
     let found = found.map_err(|error| Failure::at("templates", error))?;
     let config = config.complete(&found).map_err(|e| Failure::at("templates", e))?;
     let mut templates = config.template_set();
-    for text in question.texts("templates")? {
+    for text in request.texts("templates")? {
         templates.parse("", &text).map_err(|error| Failure::at("templates", error))?;
     }
-    if question.flag("no_defaults") {
-        templates = text::set(question)?;
+    if request.flag("no_defaults") {
+        templates = text::set(request)?;
     }
     let first = config.receivers.first().map_or("", |receiver| &*receiver.name);
-    let name = question.text_or("receiver", first)?;
+    let name = request.text_or("receiver", first)?;
     let Some(receiver) = config.receivers.iter().find(|receiver| *receiver.name == *name) else {
         return Err(Failure::at("build", format!("there is no receiver {name:?}")));
     };
-    let now = question.now()?;
-    let notification = Arc::new(data::notification(question, &name, now)?);
-    let mut told = Vec::new();
+    let now = request.now()?;
+    let notification = Arc::new(data::notification(request, &name, now)?);
+    let mut notified = Vec::new();
     for integration in &receiver.integrations {
-        told.push(tell(question, integration, &notification, &templates, now)?);
+        notified.push(run_integration(request, integration, &notification, &templates, now)?);
     }
     let group_key = Json::from(&*notification.group_key);
-    Ok(fields([("group_key", group_key), ("notifications", told.into())]))
+    Ok(fields([("group_key", group_key), ("notifications", notified.into())]))
 }
 
-fn tell(
-    question: &Question,
+fn run_integration(
+    request: &ProbeRequest,
     integration: &Arc<Integration>,
     notification: &Arc<Notification>,
     templates: &Set,
     now: Timestamp,
 ) -> Result<Json, Failure> {
     let name = format!("{}[{}]", integration.name, integration.index);
-    let stored = question.get("stores").and_then(|stores| stores.get(&name));
-    // The question is what the integration makes of these alerts. That some do not tell resolved
-    // ones is decided before.
+    let stored = request.get("stores").and_then(|stores| stores.get(&name));
+    // The probe tests how the integration renders these alerts. Filtering by `send_resolved`
+    // happens at an earlier stage.
     let asked = Integration { send_resolved: true, ..(**integration).clone() };
     let job = Job {
         notification: notification.clone(),
         integration: Arc::new(asked),
-        reason: data::reason(question)?,
+        reason: data::reason(request)?,
         user_agent: USER_AGENT.into(),
         hostname: "localhost".into(),
         environment: Arc::default(),
@@ -69,7 +69,7 @@ fn tell(
         stored: stored.map_or_else(BTreeMap::new, read_store),
     };
     let mut requests = Vec::new();
-    let mut answers = Answers::new(question, integration.name)?;
+    let mut mocks = MockResponses::new(request, integration.name)?;
     let mut attempt = Attempt::new(now, 7, Arc::default());
     let mut fed = Fed::Start;
     let outcome = loop {
@@ -86,7 +86,7 @@ fn tell(
             Step::Read(path) => Fed::File(files::read(&path)),
             Step::Send(exchange) => {
                 requests.push(show(&exchange, integration.name));
-                Fed::Sent(Ok(answers.next(&exchange)))
+                Fed::Sent(Ok(mocks.next(&exchange)))
             }
         };
     };
@@ -94,8 +94,8 @@ fn tell(
         "integration": name,
         "send_resolved": integration.send_resolved,
         "requests": requests,
-        // Opsgenie's answers always come with this flag in Alertmanager; it only means something
-        // beside an error.
+        // Alertmanager's Opsgenie integration always returns this flag. It is meaningful only
+        // together with an error.
         "retry": match &outcome {
             Outcome::Delivered => integration.name == "opsgenie",
             Outcome::Retry { .. } => true,
@@ -136,7 +136,7 @@ fn show_store(store: &BTreeMap<String, nflog::Value>) -> Json {
     store.iter().map(|(key, value)| (key.clone(), show(value))).collect::<Map<_, _>>().into()
 }
 
-/// Shows a request with the header lines that the client adds.
+/// Returns a request as JSON, including the headers that the HTTP client adds.
 fn show(exchange: &Exchange, integration: &str) -> Json {
     let mut headers: BTreeMap<String, String> = BTreeMap::new();
     let mut put = |name: &str, value: &str| {
@@ -168,17 +168,17 @@ fn show(exchange: &Exchange, integration: &str) -> Json {
     })
 }
 
-/// What the other side answers: the question's responses in order, the last one again and again,
-/// or what the service says when all is well.
-struct Answers {
+/// The scripted responses of the probe request, in order, with the last one repeating. Without any,
+/// the service's success response is used.
+struct MockResponses {
     list: Vec<Reply>,
     next: usize,
     integration: &'static str,
 }
 
-impl Answers {
-    fn new(question: &Question, integration: &'static str) -> Result<Self, Failure> {
-        let responses = question.get("responses").and_then(Json::as_array);
+impl MockResponses {
+    fn new(request: &ProbeRequest, integration: &'static str) -> Result<Self, Failure> {
+        let responses = request.get("responses").and_then(Json::as_array);
         let list = responses.into_iter().flatten().map(|response| {
             let status = response.get("status").and_then(Json::as_u64).unwrap_or(200);
             let headers = response.get("headers").and_then(Json::as_object);
@@ -198,7 +198,8 @@ impl Answers {
                     .flatten()
                     .map(|(name, value)| (name.to_ascii_lowercase(), text(value)))
                     .collect(),
-                body: Question(response.as_object().cloned().unwrap_or_default()).bytes("body")?,
+                body: ProbeRequest(response.as_object().cloned().unwrap_or_default())
+                    .bytes("body")?,
             })
         });
         Ok(Self { list: list.collect::<Result<_, Failure>>()?, next: 0, integration })
@@ -211,11 +212,11 @@ impl Answers {
     }
 }
 
-/// How SNS says that it published.
+/// The response of SNS to a successful publish.
 const SNS: &str = "<PublishResponse><PublishResult><MessageId>1</MessageId></PublishResult>\
                    </PublishResponse>";
 
-/// Returns what a service answers when all is well.
+/// Returns a service's success response.
 fn success(integration: &str, url: &str) -> Reply {
     let (status, body) = match integration {
         "pagerduty" | "opsgenie" => (202, "{}"),

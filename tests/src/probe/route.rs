@@ -1,4 +1,4 @@
-//! Routes and inhibition: where an alert goes, and what mutes it.
+//! Probe operations for routing and inhibition.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,17 +13,17 @@ use campana_core::{
 };
 use serde_json::{Value as Json, json};
 
-use super::{Answer, Question, config, data, fields};
+use super::{Answer, ProbeRequest, config, data, fields};
 
-/// `route`: the routes that label sets go to, and the whole tree if asked for.
-pub(super) fn route(question: &Question) -> Answer {
-    let tree = config::load(question)?.tree;
+/// `route`: returns the routes that match each label set, and optionally the whole tree.
+pub(super) fn route(request: &ProbeRequest) -> Answer {
+    let tree = config::load(request)?.tree;
     let order = numbers(&tree);
     let mut sets = Vec::new();
-    if let Some(labels) = question.get("labels") {
+    if let Some(labels) = request.get("labels") {
         sets.push(data::labels(labels)?);
     }
-    if let Some(more) = question.get("label_sets") {
+    if let Some(more) = request.get("label_sets") {
         sets.extend(data::label_sets(more)?);
     }
     let matches = sets.iter().map(|labels| {
@@ -36,7 +36,7 @@ pub(super) fn route(question: &Question) -> Answer {
         routes.collect::<Vec<Json>>()
     });
     let mut answer = fields([("matches", json!(matches.collect::<Vec<_>>()))]);
-    if question.flag("single") {
+    if request.flag("single") {
         let all: Vec<Json> = tree.iter().map(|route| show(route, &order)).collect();
         answer.insert("tree".into(), all.into());
     }
@@ -92,12 +92,12 @@ fn matched(mut shown: Json, route: &Route, labels: &Labels) -> Json {
     shown
 }
 
-/// `inhibit`: which label sets are muted, given alerts that may mute them.
-pub(super) fn inhibit(question: &Question) -> Answer {
-    let rules = parts::inhibit_rules(&question.bytes("yaml")?, question.mode()?)
+/// `inhibit`: returns which label sets the given alerts inhibit.
+pub(super) fn inhibit(request: &ProbeRequest) -> Answer {
+    let rules = parts::inhibit_rules(&request.bytes("yaml")?, request.mode()?)
         .map_err(|error| super::Failure::at("load", error))?;
-    let alerts = data::alerts(question)?;
-    let now = question.now()?;
+    let alerts = data::alerts(request)?;
+    let now = request.now()?;
     let id = |at: usize| AlertId(u32::try_from(at).unwrap_or(u32::MAX));
     let mut inhibitor = Inhibitor::new(rules);
     let mut live = BTreeSet::new();
@@ -108,7 +108,7 @@ pub(super) fn inhibit(question: &Question) -> Answer {
         }
     }
     let mut sets: Vec<Labels> = alerts.iter().map(|alert| alert.labels.clone()).collect();
-    if let Some(more) = question.get("label_sets") {
+    if let Some(more) = request.get("label_sets") {
         sets.extend(data::label_sets(more)?);
     }
     let index = inhibitor.index();

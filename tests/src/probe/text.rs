@@ -1,4 +1,4 @@
-//! Templates, structures of templates, durations and cuts.
+//! Probe operations for templates, templated structures, durations and truncation.
 
 use campana_core::{
     notify::{json::write_value, render::structure},
@@ -9,15 +9,15 @@ use campana_core::{
 };
 use serde_json::{Map, Value as Json};
 
-use super::{Answer, Failure, Question, data, fields};
+use super::{Answer, Failure, ProbeRequest, data, fields};
 
-/// `template`: renders a text with data.
-pub(super) fn template(question: &Question) -> Answer {
-    let set = set(question)?;
-    let (value, data) = value(question)?;
-    let env = Env { now: question.now()?, ..Env::default() };
-    let text = question.text("text")?;
-    let output = if question.flag("html") {
+/// `template`: renders a template with data.
+pub(super) fn template(request: &ProbeRequest) -> Answer {
+    let set = set(request)?;
+    let (value, data) = value(request)?;
+    let env = Env { now: request.now()?, ..Env::default() };
+    let text = request.text("text")?;
+    let output = if request.flag("html") {
         set.render_html(&text, &value, &env)
     } else {
         set.render(&text, &value, &env)
@@ -35,21 +35,21 @@ pub(super) fn template(question: &Question) -> Answer {
     }
 }
 
-/// `deepcopy`: renders every text of a structure.
-pub(super) fn deepcopy(question: &Question) -> Answer {
-    let set = set(question)?;
-    let (value, _) = value(question)?;
-    let env = Env { now: question.now()?, ..Env::default() };
-    let json = if question.has("yaml") {
-        let text = question.text("yaml")?;
+/// `deepcopy`: renders every string in a structure.
+pub(super) fn deepcopy(request: &ProbeRequest) -> Answer {
+    let set = set(request)?;
+    let (value, _) = value(request)?;
+    let env = Env { now: request.now()?, ..Env::default() };
+    let json = if request.has("yaml") {
+        let text = request.text("yaml")?;
         let node = yaml::load(&text).map_err(|problem| Failure::at("load", problem.text))?;
         node.map_or(Ok(Json::Null), |node| Any::of(&node).to_json()).map_err(Failure::new)?
     } else {
-        question.0.get("value").cloned().unwrap_or_default()
+        request.0.get("value").cloned().unwrap_or_default()
     };
     match structure(&json, &set, &value, &env) {
         Ok(value) => {
-            // Numbers as requests carry them: 1000, not 1000.0.
+            // Format numbers as in notification requests: 1000, not 1000.0.
             let mut text = String::new();
             write_value(&mut text, &value);
             Ok(fields([("value", serde_json::from_str(&text).map_err(Failure::new)?)]))
@@ -58,42 +58,42 @@ pub(super) fn deepcopy(question: &Question) -> Answer {
     }
 }
 
-/// Returns the named templates: the defaults, unless `no_defaults`, and the question's own.
-pub(super) fn set(question: &Question) -> Result<Set, Failure> {
-    let mut set = if question.flag("no_defaults") { Set::new() } else { Set::with_defaults() };
-    for text in question.texts("templates")? {
+/// Returns the named templates: the defaults, unless `no_defaults` is set, and the request's own.
+pub(super) fn set(request: &ProbeRequest) -> Result<Set, Failure> {
+    let mut set = if request.flag("no_defaults") { Set::new() } else { Set::with_defaults() };
+    for text in request.texts("templates")? {
         set.parse("", &text).map_err(|error| Failure::at("templates", error))?;
     }
     Ok(set)
 }
 
-/// Returns what a template sees, and for data made of alerts how it looks as JSON.
-fn value(question: &Question) -> Result<(Value, Option<Json>), Failure> {
-    if let Some(raw) = question.get("raw") {
+/// Returns the template data and, if it was built from alerts, its JSON form.
+fn value(request: &ProbeRequest) -> Result<(Value, Option<Json>), Failure> {
+    if let Some(raw) = request.get("raw") {
         return Ok((Value::from_json(raw), None));
     }
-    if let Some(data) = question.get("data") {
+    if let Some(data) = request.get("data") {
         let data = template::Data::from_json(&data.to_string()).map_err(Failure::new)?;
         return Ok((Value::Data(data.into()), None));
     }
-    if question.get("alerts").is_none() {
+    if request.get("alerts").is_none() {
         return Ok((Value::Nil, None));
     }
-    let value = Value::Data(data::template_data(question)?.into());
+    let value = Value::Data(data::template_data(request)?.into());
     let shown = Set::new().render("{{ toJson . }}", &value, &Env::default());
     let shown = shown.map_err(Failure::new)?;
     let mut shown: Json = serde_json::from_str(&shown).map_err(Failure::new)?;
     if let Some(data) = shown.as_object_mut() {
-        // Recordings of 0.33 do not know them.
+        // Recordings of 0.33 have no route labels.
         data.retain(|key, value| key != "routeLabels" || value.as_object() != Some(&Map::new()));
     }
     Ok((value, Some(shown)))
 }
 
-/// `duration`: reads a span of time and prints it again.
-pub(super) fn duration(question: &Question) -> Answer {
-    let input = question.text("input")?;
-    let result = if question.text("unit")? == "go" {
+/// `duration`: parses a duration and prints it again.
+pub(super) fn duration(request: &ProbeRequest) -> Answer {
+    let input = request.text("input")?;
+    let result = if request.text("unit")? == "go" {
         duration::parse_go(&input).map(|ns| (ns, duration::format_go(ns)))
     } else {
         duration::parse_prometheus(&input).map(|span| {
@@ -107,12 +107,12 @@ pub(super) fn duration(question: &Question) -> Answer {
     }
 }
 
-/// `truncate`: cuts a text.
-pub(super) fn truncate(question: &Question) -> Answer {
-    let input = question.text("input")?;
-    let max = question.get("n").and_then(Json::as_i64).unwrap_or(0);
+/// `truncate`: truncates a string.
+pub(super) fn truncate(request: &ProbeRequest) -> Answer {
+    let input = request.text("input")?;
+    let max = request.get("n").and_then(Json::as_i64).unwrap_or(0);
     let max = usize::try_from(max).unwrap_or(0);
-    let (output, truncated) = match &*question.text("unit")? {
+    let (output, truncated) = match &*request.text("unit")? {
         "bytes" => truncate_bytes(&input, max),
         "" | "runes" => truncate_chars(&input, max),
         unit => return Err(Failure::new(format!("there is no unit {unit:?}"))),

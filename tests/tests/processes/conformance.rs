@@ -1,9 +1,9 @@
-//! Our answers beside recorded ones of Alertmanager, and a table of how many are equal.
+//! Compares campana's results with recorded results of Alertmanager, and tabulates how many agree.
 //!
-//! `tests/golden/*.jsonl` holds questions with the answers of Alertmanager, one pair a line. An
-//! answer of ours must be equal, or the difference must be one of those in [`ACCEPTED`], each with
-//! its reason. Texts of errors are not compared: ours say more. With `UPDATE_GOLDEN=1` the table is
-//! written to `docs/CONFORMANCE.md`.
+//! Each line of `tests/golden/*.jsonl` has a request and Alertmanager's response. campana's
+//! response must be equal, or the difference must be listed with its reason in [`ACCEPTED`]. Error
+//! messages are not compared, because campana's are more detailed. With `UPDATE_GOLDEN=1` the table
+//! is written to `docs/CONFORMANCE.md`.
 #![allow(clippy::disallowed_methods, reason = "tests read and write golden files")]
 
 use std::{
@@ -17,21 +17,21 @@ use std::{
 use campana_tests::probe;
 use serde_json::{Map, Value as Json, json};
 
-/// A difference that is meant.
+/// An intended difference.
 struct Accepted {
     /// The op.
     op: &'static str,
-    /// What the place of the difference ends with, such as `.error`.
+    /// A suffix of the JSON path of the difference, such as `.error`.
     place: &'static str,
-    /// What the question holds, as JSON.
+    /// A substring of the request's JSON.
     question: &'static str,
-    /// What the recorded or our value holds, as JSON.
+    /// A substring of the JSON of the recorded value or of campana's.
     value: &'static str,
-    /// Why ours is right.
+    /// The reason why campana's result is correct.
     reason: &'static str,
 }
 
-/// All differences that are meant; of several that fit the first one counts.
+/// All intended differences. The first match applies.
 const ACCEPTED: &[Accepted] = &[
     Accepted {
         op: "notify",
@@ -90,53 +90,53 @@ const ACCEPTED: &[Accepted] = &[
     },
 ];
 
-/// Why a difference is meant.
+/// The reason for differences in SNS retries.
 const SNS: &str = "SNS: a non-XML response is classified by its status alone, and 429 is retried; \
      Alertmanager retries a non-XML 403 and does not retry 429";
 
-/// Why a difference is meant.
+/// The reason for differences that follow a newer Alertmanager.
 const NEWER: &str = "As in Alertmanager 0.35, weekday ranges can wrap around the week and `join` accepts any \
      list";
 
-/// Why a difference is meant.
+/// The reason for differences after status 429.
 const RATE_LIMIT: &str = "Every integration retries after status 429; in Alertmanager some do not";
 
-/// Why a difference is meant.
+/// The reason for differences that follow a service's documentation.
 const SERVICES: &str = "As the services document, Discord requests use `wait=true`, Pushover emergency messages \
      carry a cancellation tag, a 503 from WeChat's token endpoint is retried, and Rocket.Chat \
      is retried after 429";
 
-/// Why a difference is meant.
+/// The reason for differences in printed template data.
 const DATA: &str = "Since 0.34, template data includes `RouteLabels`, which appears when the whole value is \
      printed";
 
-/// Why a difference is meant.
+/// The reason for differences in printed URLs.
 const PASSWORD: &str = "The password in a URL is masked";
 
-/// Why a difference is meant.
+/// The reason for differences in YAML parsing.
 const YAML: &str = "YAML edge cases: a directive after the document, U+2028 in a comment, two byte-order \
      marks, and `?a` as a scalar in a flow collection";
 
-/// Why a difference is meant.
+/// The reason for differences in the printed configuration.
 const DUMP: &str =
     "An empty regular expression is printed as a string, so that the output can be loaded again";
 
-/// Why a difference is meant.
+/// The reason for differences in rendered structures.
 const DEEP: &str =
     "Since 0.34, strings inside a rendered structure stay strings; 0.33 parsed them again";
 
-/// What is taken out of both sides before they are compared, for the table.
+/// The parts that are removed from both sides before the comparison, as listed on the page.
 const NORMALISED: &[&str] = &[
     "Empty `routeLabels` in JSON bodies, which 0.34 added",
     "The wording of errors; their presence and stage are compared",
 ];
 
-fn folder(name: &str) -> PathBuf {
+fn directory(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(name)
 }
 
-/// Takes what must differ out of an answer.
-fn normal(mut answer: Json) -> Json {
+/// Removes the parts of a response that are expected to differ.
+fn normalize(mut answer: Json) -> Json {
     let Some(map) = answer.as_object_mut() else { return answer };
     map.remove("id");
     map.remove("warnings");
@@ -162,13 +162,13 @@ fn normal(mut answer: Json) -> Json {
 fn without_route_labels(request: &mut Json) {
     let Some(body) = request["body"].as_str().map(str::to_owned) else { return };
     if let Some(length) = request.get_mut("headers").and_then(|h| h.get_mut("Content-Length")) {
-        // Whether it is right; the bodies are compared anyway.
+        // Compare only whether the length is correct; the bodies are compared separately.
         *length = (length.as_str() == Some(&body.len().to_string())).into();
     }
     request["body"] = body.replace("\"routeLabels\":{},", "").into();
 }
 
-/// Lists the places where two values differ, with both values.
+/// Lists the JSON paths at which two values differ, with both values.
 fn differences(place: &str, theirs: &Json, ours: &Json, out: &mut Vec<(String, Json, Json)>) {
     match (theirs, ours) {
         (Json::Object(a), Json::Object(b)) => {
@@ -190,14 +190,14 @@ fn differences(place: &str, theirs: &Json, ours: &Json, out: &mut Vec<(String, J
     }
 }
 
-/// How one thing that was asked came out.
+/// The result of one test case.
 enum Verdict {
     Equal,
-    Meant(&'static str),
+    Intended(&'static str),
     Wrong(String),
 }
 
-fn judge(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdict {
+fn compare_case(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdict {
     let mut found = Vec::new();
     differences("", theirs, ours, &mut found);
     let asked = question.to_string();
@@ -224,16 +224,16 @@ fn judge(op: &str, question: &Json, theirs: &Json, ours: &Json) -> Verdict {
             }
         }
     }
-    reason.map_or(Verdict::Equal, Verdict::Meant)
+    reason.map_or(Verdict::Equal, Verdict::Intended)
 }
 
-/// What came out for one op.
+/// The results for one op.
 #[derive(Default)]
 struct Tally {
     asked: usize,
     equal: usize,
-    /// How many differ for a reason.
-    meant: BTreeMap<&'static str, usize>,
+    /// The number of intended differences, by reason.
+    intended: BTreeMap<&'static str, usize>,
     wrong: Vec<String>,
 }
 
@@ -242,45 +242,45 @@ impl Tally {
         self.asked += 1;
         match verdict {
             Verdict::Equal => self.equal += 1,
-            Verdict::Meant(reason) => *self.meant.entry(reason).or_default() += 1,
+            Verdict::Intended(reason) => *self.intended.entry(reason).or_default() += 1,
             Verdict::Wrong(text) => self.wrong.push(text),
         }
     }
 }
 
-/// Splits an answer about a notification into one part for each integration, and one for the rest.
+/// Splits a `notify` response into its common fields and one part per integration.
 fn parts(mut answer: Json) -> (Json, Vec<Json>) {
     let list = answer.as_object_mut().and_then(|map| map.remove("notifications"));
     let list = list.and_then(|list| list.as_array().cloned()).unwrap_or_default();
     (answer, list)
 }
 
-fn ask(question: &Json) -> Json {
+fn evaluate(question: &Json) -> Json {
     let answer = probe::answer(question.to_string().as_bytes());
-    serde_json::from_str(&answer).expect("an answer is JSON")
+    serde_json::from_str(&answer).expect("the response is JSON")
 }
 
-/// Asks what becomes of a notification after each status and body that was recorded.
+/// Compares the outcome of a notification for each recorded response status and body.
 fn retries() -> Tally {
-    let text = fs::read_to_string(folder("golden/retries.json")).expect("readable");
-    let table: Json = serde_json::from_str(&text).expect("recorded answers");
+    let text = fs::read_to_string(directory("golden/retries.json")).expect("readable");
+    let table: Json = serde_json::from_str(&text).expect("recorded results");
     let map = |value: &Json| value.as_object().expect("a map").clone();
     let mut tally = Tally::default();
     for (kind, verdicts) in map(&table["answers"]) {
         for (verdict, cases) in map(&verdicts) {
             for case in cases.as_array().expect("a list") {
                 let (status, body) = case.as_str().and_then(|c| c.split_once(' ')).expect("a pair");
-                let ours = after(&table, &kind, status.parse().expect("a status"), body);
+                let ours = outcome_after(&table, &kind, status.parse().expect("a status"), body);
                 let asked = json!({"kind": kind, "status": status, "body": body});
-                tally.add(judge("retry", &asked, &verdict.clone().into(), &ours.into()));
+                tally.add(compare_case("retry", &asked, &verdict.clone().into(), &ours.into()));
             }
         }
     }
     tally
 }
 
-/// Says what becomes of a notification that is answered so.
-fn after(table: &Json, kind: &str, status: u16, body: &str) -> &'static str {
+/// Returns the outcome of a notification that gets this response.
+fn outcome_after(table: &Json, kind: &str, status: u16, body: &str) -> &'static str {
     let settings = table["settings"][kind].as_str().expect("settings");
     let body = &table["bodies"][body];
     // This status has no body.
@@ -293,7 +293,7 @@ fn after(table: &Json, kind: &str, status: u16, body: &str) -> &'static str {
         // The first request asks for a token.
         responses.insert(0, json!({"status": 200, "body": "{\"access_token\":\"T\"}"}));
     }
-    let answer = ask(&json!({
+    let answer = evaluate(&json!({
         "op": "notify",
         "yaml": format!("route: {{receiver: x}}\nreceivers:\n- name: x\n  {settings}\n"),
         "receiver": "x",
@@ -306,14 +306,14 @@ fn after(table: &Json, kind: &str, status: u16, body: &str) -> &'static str {
         (false, _) => "delivered",
         (true, Some(false)) => "final",
         (true, Some(true)) => "retry",
-        _ => panic!("no answer: {answer}"),
+        _ => panic!("unexpected result: {answer}"),
     }
 }
 
 fn replay() -> BTreeMap<String, Tally> {
     let mut tallies: BTreeMap<String, Tally> = BTreeMap::new();
     tallies.insert("retry".into(), retries());
-    let mut files: Vec<PathBuf> = fs::read_dir(folder("golden"))
+    let mut files: Vec<PathBuf> = fs::read_dir(directory("golden"))
         .expect("the recordings are there")
         .map(|entry| entry.expect("readable").path())
         .filter(|path| path.extension().is_some_and(|extension| extension == "jsonl"))
@@ -323,23 +323,26 @@ fn replay() -> BTreeMap<String, Tally> {
         for line in fs::read_to_string(&path).expect("readable").lines() {
             let pair: Map<String, Json> = serde_json::from_str(line).expect("a recorded pair");
             let question = &pair["request"];
-            let ours = ask(question);
+            let ours = evaluate(question);
             let op = question["op"].as_str().expect("an op");
-            let (theirs, their_parts) = parts(normal(pair["response"].clone()));
-            let (mut ours, our_parts) = parts(normal(ours));
+            let (theirs, their_parts) = parts(normalize(pair["response"].clone()));
+            let (mut ours, our_parts) = parts(normalize(ours));
             for key in ["integrations", "stage"] {
-                // What the running program was asked does not say these.
+                // Cases that were recorded from a running Alertmanager lack these fields.
                 if theirs.get(key).is_none()
                     && let Some(map) = ours.as_object_mut()
                 {
                     map.remove(key);
                 }
             }
-            tallies.entry(op.to_owned()).or_default().add(judge(op, question, &theirs, &ours));
+            tallies
+                .entry(op.to_owned())
+                .or_default()
+                .add(compare_case(op, question, &theirs, &ours));
             let one = format!("{op}, each integration");
             for theirs in &their_parts {
                 let ours = our_parts.iter().find(|o| o["integration"] == theirs["integration"]);
-                let verdict = judge(op, question, theirs, ours.unwrap_or(&Json::Null));
+                let verdict = compare_case(op, question, theirs, ours.unwrap_or(&Json::Null));
                 tallies.entry(one.clone()).or_default().add(verdict);
             }
         }
@@ -348,25 +351,25 @@ fn replay() -> BTreeMap<String, Tally> {
 }
 
 #[test]
-fn recorded_answers_are_ours() {
+fn results_match_alertmanager_recordings() {
     let tallies = replay();
     let table = table(&tallies);
     println!("{table}");
     let wrong: Vec<&str> =
         tallies.values().flat_map(|tally| &tally.wrong).map(String::as_str).collect();
     let shown = wrong.iter().take(20).copied().collect::<Vec<_>>().join("\n\n");
-    assert!(wrong.is_empty(), "{} answers differ without a reason:\n\n{shown}", wrong.len());
+    assert!(wrong.is_empty(), "{} results differ without a reason:\n\n{shown}", wrong.len());
     if env::var_os("UPDATE_GOLDEN").is_some() {
-        fs::write(folder("../docs/CONFORMANCE.md"), table).expect("written");
+        fs::write(directory("../docs/CONFORMANCE.md"), table).expect("written");
     }
 }
 
 fn table(tallies: &BTreeMap<String, Tally>) -> String {
     let mut out = String::from(HEAD);
     let mut row = |name: &str, tally: &Tally| {
-        let meant: usize = tally.meant.values().sum();
-        writeln!(out, "| {name} | {} | {} | {meant} |", tally.asked, tally.equal)
-            .expect("a String takes every write");
+        let intended: usize = tally.intended.values().sum();
+        writeln!(out, "| {name} | {} | {} | {intended} |", tally.asked, tally.equal)
+            .expect("writing to a string cannot fail");
     };
     let mut all = Tally::default();
     for (op, tally) in tallies {
@@ -374,15 +377,15 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
         if !op.contains(',') {
             all.asked += tally.asked;
             all.equal += tally.equal;
-            for (reason, count) in &tally.meant {
-                *all.meant.entry(reason).or_default() += count;
+            for (reason, count) in &tally.intended {
+                *all.intended.entry(reason).or_default() += count;
             }
         }
     }
     row("**Total**, without the breakdown by integration", &all);
     let files = |kind: &str| {
-        let folder = folder("../core/testdata/config").join(kind);
-        let entries = fs::read_dir(folder).expect("the files are there").flatten();
+        let directory = directory("../core/testdata/config").join(kind);
+        let entries = fs::read_dir(directory).expect("the files are there").flatten();
         entries.filter(|entry| entry.path().extension().is_some_and(|e| e == "yml")).count()
     };
     let good = files("good");
@@ -392,22 +395,22 @@ fn table(tallies: &BTreeMap<String, Tally>) -> String {
         "\n`core/testdata/config` also has {good} valid and {bad} invalid configurations with their \
          expected output."
     )
-    .expect("a String takes every write");
+    .expect("writing to a string cannot fail");
     out.push_str("\n## Intended differences\n\n");
     for (op, tally) in tallies {
-        for (reason, count) in &tally.meant {
-            writeln!(out, "- {op} ({count}): {reason}").expect("a String takes every write");
+        for (reason, count) in &tally.intended {
+            writeln!(out, "- {op} ({count}): {reason}").expect("writing to a string cannot fail");
         }
     }
     out.push_str(TAIL);
     out.push_str("\n## Not compared\n\n");
     for text in NORMALISED {
-        writeln!(out, "- {text}").expect("a String takes every write");
+        writeln!(out, "- {text}").expect("writing to a string cannot fail");
     }
     out
 }
 
-/// What the document begins with.
+/// The beginning of the generated page.
 const HEAD: &str = "\
 # Conformance
 
@@ -419,7 +422,7 @@ With `UPDATE_GOLDEN=1` it rewrites this file.
 |---|--:|--:|--:|
 ";
 
-/// What stands at the end of the document.
+/// The fixed section after the generated results.
 const TAIL: &str = "
 ## Differences found by randomized tests
 

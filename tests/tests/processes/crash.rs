@@ -1,16 +1,14 @@
-//! Programs that are killed at random moments under load, against a model of what they confirmed.
+//! Kills servers under load at random times, and checks them against a model of what they
+//! acknowledged.
 //!
-//! * A silence whose creation or end was answered with 200 is there, or has ended, after the next
-//!   start.
-//! * A notification is *confirmed* when the program says so in its log (`Notify success`). Its log
-//!   entry is on the disk then, and the same notification is not sent again. One that the receiver
-//!   took and that was not confirmed before the kill may be sent again.
-//! * An alert whose post was answered with 200 is there after the next start where
-//!   `--storage.sync=always` promises that.
+//! * If creating or expiring a silence returned 200, the change is there after the next start.
+//! * A notification is *confirmed* once the server logs `Notify success`. Its log entry is then on
+//!   disk, and the notification is not sent again. One that the receiver accepted but that was not
+//!   confirmed before the kill may be sent again.
+//! * With `--storage.sync=always`, an alert whose post returned 200 is there after the next start.
 //!
-//! `CAMPANA_KILLS=200` makes as many kills as it says instead of a few, and
-//! `CAMPANA_CRASH_SECONDS=100` as many as fit into that time. The figures are printed, and kept in
-//! `target/tmp/crash-*.txt`.
+//! `CAMPANA_KILLS=200` sets the number of kills, and `CAMPANA_CRASH_SECONDS=100` kills for that
+//! long instead. The results are printed, and saved in `target/tmp/crash-*.txt`.
 #![allow(clippy::print_stderr, reason = "the figures are the result")]
 
 use std::{
@@ -33,22 +31,22 @@ use campana_tests::{
 };
 use tempfile::TempDir;
 
-/// Kills of the short version.
+/// The default number of kills.
 const KILLS: usize = 12;
 
 #[test]
-fn campana_keeps_what_it_confirmed() {
+fn campana_keeps_acknowledged_writes() {
     let figures = run(&built_program("campana"), 1);
     figures.assert_nothing_is_lost();
 }
 
 #[test]
-fn campana_std_keeps_what_it_confirmed() {
+fn campana_std_keeps_acknowledged_writes() {
     let figures = run(&built_program("campana-std"), 2);
     figures.assert_nothing_is_lost();
 }
 
-/// Nothing is asserted: this is the measurement that the others are compared with.
+/// Asserts nothing: this is the baseline for the other measurements.
 #[test]
 #[ignore = "a measurement of another program"]
 fn alertmanager_for_comparison() {
@@ -58,8 +56,8 @@ fn alertmanager_for_comparison() {
     }
 }
 
-/// Tells whether there is to be one more kill.
-fn goes_on(kills: usize, began: Instant) -> bool {
+/// Returns whether another kill is due.
+fn wants_another_kill(kills: usize, began: Instant) -> bool {
     let number = |name| env::var(name).ok().and_then(|text| text.parse::<u64>().ok());
     match (number("CAMPANA_KILLS"), number("CAMPANA_CRASH_SECONDS")) {
         (Some(wanted), _) => (kills as u64) < wanted,
@@ -68,7 +66,7 @@ fn goes_on(kills: usize, began: Instant) -> bool {
     }
 }
 
-/// What was counted.
+/// The counters of a run.
 #[derive(Debug, Default)]
 struct Figures {
     kills: usize,
@@ -78,20 +76,20 @@ struct Figures {
     ends_lost: usize,
     alerts: usize,
     alerts_lost: usize,
-    /// Of these, those that were promised.
-    promised_lost: usize,
-    told: usize,
+    /// The lost alerts that had a durable acknowledgement.
+    durable_lost: usize,
+    notified: usize,
     confirmed: usize,
     entries_lost: usize,
     repeated: usize,
     repeated_in_flight: usize,
-    untold: usize,
+    unnotified: usize,
 }
 
 impl Figures {
     fn table(&self, name: &str, took: Duration) -> String {
         let kept = self.silences + self.ends + self.confirmed;
-        let lost = self.silences_lost + self.ends_lost + self.entries_lost + self.promised_lost;
+        let lost = self.silences_lost + self.ends_lost + self.entries_lost + self.durable_lost;
         let rows = [
             ("kills", self.kills),
             ("acknowledged records", kept + self.alerts),
@@ -105,9 +103,9 @@ impl Figures {
             ("  log entries of these lost", self.entries_lost),
             ("  repeated, in flight at the kill", self.repeated_in_flight),
             ("  alerts answered with 200", self.alerts),
-            ("  of these lost, promised", self.promised_lost),
-            ("  of these lost, not promised", self.alerts_lost - self.promised_lost),
-            ("  alerts that nobody was told of", self.untold),
+            ("  of these lost, promised", self.durable_lost),
+            ("  of these lost, not promised", self.alerts_lost - self.durable_lost),
+            ("  alerts that nobody was told of", self.unnotified),
         ];
         let mut table = format!("\n{:<36}{:>10}\n", format!("{name}, {} s", took.as_secs()), "");
         for (what, count) in rows {
@@ -119,23 +117,23 @@ impl Figures {
     fn assert_nothing_is_lost(&self) {
         assert!(self.silences > self.kills && self.confirmed > self.kills, "too little load");
         let Self {
-            silences_lost, ends_lost, promised_lost, entries_lost, repeated, untold, ..
+            silences_lost, ends_lost, durable_lost, entries_lost, repeated, unnotified, ..
         } = self;
-        let bad = [silences_lost, ends_lost, promised_lost, entries_lost, repeated, untold];
+        let bad = [silences_lost, ends_lost, durable_lost, entries_lost, repeated, unnotified];
         assert_eq!(bad, [&0; 6], "{self:#?}");
     }
 }
 
-/// A program and everything that it confirmed.
-struct Trial {
+/// A server and everything that it acknowledged.
+struct CrashTest {
     executable: PathBuf,
-    folder: TempDir,
+    directory: TempDir,
     sink: Sink,
     is_campana: bool,
     began: Instant,
-    /// Silences that were confirmed, and whether their end was.
+    /// The acknowledged silences, and whether their expiry was acknowledged.
     silences: BTreeMap<String, bool>,
-    /// Alerts whose post was answered, and by which run.
+    /// The acknowledged alerts, with the run that acknowledged each.
     alerts: BTreeMap<String, usize>,
     /// Groups whose notification was confirmed, and by which run.
     confirmed: BTreeMap<String, usize>,
@@ -144,35 +142,35 @@ struct Trial {
     figures: Figures,
 }
 
-/// What clients of one run were told.
+/// The acknowledgements that clients received in one run.
 #[derive(Default)]
-struct Heard {
+struct Acknowledged {
     created: Vec<String>,
     ended: Vec<String>,
-    /// Ends that were asked for; those not in `ended` may hold or not.
+    /// The requested expiries. Those not in `ended` may or may not have taken effect.
     maybe_ended: Vec<String>,
     posted: Vec<String>,
 }
 
 fn run(executable: &Path, seed: u64) -> Figures {
-    let mut trial = Trial::new(executable);
-    let mut chance = Chance(seed);
-    while goes_on(trial.figures.kills, trial.began) {
-        trial.round(trial.figures.kills, &mut chance);
+    let mut test = CrashTest::new(executable);
+    let mut rng = Rng(seed);
+    while wants_another_kill(test.figures.kills, test.began) {
+        test.round(test.figures.kills, &mut rng);
     }
-    trial.end();
+    test.end();
     let name = executable.file_name().unwrap_or_default().to_string_lossy();
-    let table = trial.figures.table(&name, trial.began.elapsed());
+    let table = test.figures.table(&name, test.began.elapsed());
     let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("crash-{name}.txt"));
-    fs::write(kept, &table).expect("the folder is the tests' own");
+    fs::write(kept, &table).expect("the target directory is writable");
     eprintln!("{table}");
-    trial.figures
+    test.figures
 }
 
-impl Trial {
+impl CrashTest {
     fn new(executable: &Path) -> Self {
         let sink = Sink::open().expect("a free port");
-        let folder = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a directory");
         let config = format!(
             "global: {{resolve_timeout: 48h}}\n\
              route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, \
@@ -180,11 +178,11 @@ impl Trial {
              receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}]\n",
             sink.url()
         );
-        fs::write(folder.path().join("config.yml"), config).expect("the folder is ours");
+        fs::write(directory.path().join("config.yml"), config).expect("the directory is writable");
         Self {
             is_campana: !executable.ends_with("alertmanager"),
             executable: executable.to_owned(),
-            folder,
+            directory,
             sink,
             began: Instant::now(),
             silences: BTreeMap::new(),
@@ -196,65 +194,65 @@ impl Trial {
     }
 
     fn data(&self) -> PathBuf {
-        self.folder.path().join("data")
+        self.directory.path().join("data")
     }
 
     fn start(&mut self, flags: &[&str]) -> Program {
         let mut all = vec!["--log.level=debug".to_owned()];
         if self.is_campana {
-            // Checkpoints come in between kills, and at the same time as they.
+            // Checkpoints happen between kills and during them.
             all.extend(
                 ["--data.maintenance-interval=150ms", "--dispatch.warm-up=0s"].map(Into::into),
             );
             all.extend(flags.iter().map(|flag| (*flag).to_owned()));
         }
         self.runs.push(Instant::now());
-        let config = self.folder.path().join("config.yml");
+        let config = self.directory.path().join("config.yml");
         Program::start(&self.executable, &config, &self.data(), &all).expect("it starts")
     }
 
-    /// One run: start, load, kill; then a look at what is left.
-    fn round(&mut self, round: usize, chance: &mut Chance) {
-        let is_always = chance.below(2) == 0;
+    /// Runs one round: start, load, kill, and check the files on disk.
+    fn round(&mut self, round: usize, rng: &mut Rng) {
+        let is_always = rng.below(2) == 0;
         let mode = if is_always { "--storage.sync=always" } else { "--storage.sync=mixed" };
         let mut program = self.start(&[mode]);
         self.check_silences(&program);
         let old: Vec<String> = self.silences.keys().cloned().collect();
         let known: Vec<String> = self.alerts.keys().cloned().collect();
-        let heard = Mutex::new(Heard::default());
+        let acknowledged = Mutex::new(Acknowledged::default());
         let over = AtomicBool::new(false);
-        let life = Duration::from_millis(150 + chance.below(850));
-        let seeds = [chance.bits(), chance.bits()];
+        let life = Duration::from_millis(150 + rng.below(850));
+        let seeds = [rng.bits(), rng.bits()];
         thread::scope(|scope| {
             let to = program.address();
-            let heard = &heard;
+            let acknowledged = &acknowledged;
             let over = &over;
             for seed in seeds {
                 let old = &old;
-                scope.spawn(move || silence(to, seed, old, heard, over));
+                scope.spawn(move || silence(to, seed, old, acknowledged, over));
             }
-            scope.spawn(move || post(to, round, &known, heard, over));
+            scope.spawn(move || post(to, round, &known, acknowledged, over));
             thread::sleep(life);
             program.kill();
             over.store(true, Relaxed);
         });
         self.figures.kills += 1;
-        // The pipe holds what was written before the end.
+        // Let the reader drain the log lines that were written before the kill.
         thread::sleep(Duration::from_millis(50));
-        self.note(round, &heard.into_inner().expect("no thread panics"), &program.log());
+        self.note(round, &acknowledged.into_inner().expect("no thread panics"), &program.log());
         self.check_disk(round, is_always);
     }
 
-    fn note(&mut self, round: usize, heard: &Heard, log: &[String]) {
-        self.silences.extend(heard.created.iter().map(|id| (id.clone(), false)));
-        for id in &heard.maybe_ended {
+    fn note(&mut self, round: usize, acknowledged: &Acknowledged, log: &[String]) {
+        self.silences.extend(acknowledged.created.iter().map(|id| (id.clone(), false)));
+        for id in &acknowledged.maybe_ended {
             self.silences.remove(id);
         }
-        self.silences.extend(heard.ended.iter().map(|id| (id.clone(), true)));
-        self.figures.silences += heard.created.len();
-        self.figures.ends += heard.ended.len();
-        self.figures.alerts += heard.posted.len();
-        self.alerts.extend(heard.posted.iter().map(|name| (name.clone(), round)));
+        self.silences.extend(acknowledged.ended.iter().map(|id| (id.clone(), true)));
+        self.figures.silences += acknowledged.created.len();
+        self.figures.ends += acknowledged.ended.len();
+        self.figures.alerts += acknowledged.posted.len();
+        self.alerts.extend(acknowledged.posted.iter().map(|name| (name.clone(), round)));
         for line in log.iter().filter(|line| line.contains("msg=\"Notify success\"")) {
             if let Some(name) = name_in(line) {
                 self.confirmed.entry(name).or_insert(round);
@@ -263,10 +261,10 @@ impl Trial {
         }
     }
 
-    /// Asks for every silence that was ever confirmed.
+    /// Checks every silence that was ever acknowledged.
     fn check_silences(&mut self, program: &Program) {
-        let answer = program.request("GET", "/api/v2/silences", b"").expect("it answers");
-        let list: serde_json::Value = serde_json::from_slice(&answer.body).expect("JSON");
+        let response = program.request("GET", "/api/v2/silences", b"").expect("a response");
+        let list: serde_json::Value = serde_json::from_slice(&response.body).expect("JSON");
         let state = |silence: &serde_json::Value| {
             let id = silence["id"].as_str()?.to_owned();
             Some((id, silence["status"]["state"].as_str()? == "expired"))
@@ -284,7 +282,7 @@ impl Trial {
                 lost.push(id.clone());
             }
         }
-        // What is lost is counted once.
+        // Count each loss only once.
         for id in lost {
             self.silences.remove(&id);
         }
@@ -302,10 +300,10 @@ impl Trial {
         let posted = self.alerts.iter().filter(|(_, run)| **run == round);
         let lost = posted.filter(|(name, _)| !alerts.contains(&***name)).count();
         self.figures.alerts_lost += lost;
-        self.figures.promised_lost += if is_always { lost } else { 0 };
+        self.figures.durable_lost += if is_always { lost } else { 0 };
     }
 
-    /// Lets the program tell what is left to tell, and compares with what the receiver got.
+    /// Lets the server send the remaining notifications, and checks what the receiver got.
     fn end(&mut self) {
         let program = self.start(&[]);
         self.check_silences(&program);
@@ -313,12 +311,12 @@ impl Trial {
         for names in known.chunks(500) {
             post_alerts(program.address(), names);
         }
-        let patience = Instant::now() + Duration::from_secs(20);
-        while self.untold() > 0 && Instant::now() < patience {
+        let deadline = Instant::now() + Duration::from_secs(20);
+        while self.unnotified() > 0 && Instant::now() < deadline {
             thread::sleep(Duration::from_millis(100));
         }
         thread::sleep(Duration::from_secs(1));
-        self.figures.untold = self.untold();
+        self.figures.unnotified = self.unnotified();
         let mut copies: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for notice in self.sink.received() {
             let run = self.runs.iter().rposition(|began| *began <= notice.at).unwrap_or(0);
@@ -328,7 +326,7 @@ impl Trial {
             }
         }
         for (name, runs) in copies {
-            self.figures.told += runs.len();
+            self.figures.notified += runs.len();
             for pair in runs.windows(2) {
                 let was_confirmed = self.confirmed.get(&name).is_some_and(|run| *run < pair[1]);
                 if was_confirmed || pair[0] == pair[1] {
@@ -340,18 +338,18 @@ impl Trial {
         }
     }
 
-    /// Counts the alerts that nobody was told of.
-    fn untold(&self) -> usize {
+    /// Counts the alerts that were never notified.
+    fn unnotified(&self) -> usize {
         let bodies = self.sink.received();
-        let told: BTreeSet<String> = bodies
+        let notified: BTreeSet<String> = bodies
             .iter()
             .filter_map(|notice| name_in(&String::from_utf8_lossy(&notice.body)))
             .collect();
-        self.alerts.keys().filter(|name| !told.contains(*name)).count()
+        self.alerts.keys().filter(|name| !notified.contains(*name)).count()
     }
 }
 
-/// Reads the files of either program.
+/// Reads the data files of campana or Alertmanager.
 fn read(data: &Path) -> Saved {
     let files = fs::read_dir(data).expect("it is there").map(|entry| entry.expect("it is ours"));
     let found = files.filter_map(|entry| {
@@ -369,42 +367,42 @@ fn name_in(text: &str) -> Option<String> {
     Some(name[..end].to_owned()).filter(|name| name.starts_with('N'))
 }
 
-/// Makes silences, and ends some of them, as fast as the answers come.
+/// Creates silences and expires some of them, as fast as the server responds.
 fn silence(
     to: std::net::SocketAddr,
     seed: u64,
     old: &[String],
-    heard: &Mutex<Heard>,
+    acknowledged: &Mutex<Acknowledged>,
     over: &AtomicBool,
 ) {
-    let mut chance = Chance(seed);
+    let mut rng = Rng(seed);
     let body = br#"{"matchers":[{"name":"nothing","value":"at all","isRegex":false}],
         "startsAt":"2020-01-01T00:00:00Z","endsAt":"2120-01-01T00:00:00Z",
         "createdBy":"crash","comment":"to be kept"}"#;
     while !over.load(Relaxed) {
-        let victim = old.get(chance.below(old.len() as u64 * 2) as usize);
-        if let Some(id) = victim.filter(|_| chance.below(4) == 0) {
-            heard.lock().expect("no thread panics").maybe_ended.push(id.clone());
-            let answer = http::request(to, "DELETE", &format!("/api/v2/silence/{id}"), b"");
-            if answer.is_ok_and(|answer| answer.status == 200) {
-                heard.lock().expect("no thread panics").ended.push(id.clone());
+        let victim = old.get(rng.below(old.len() as u64 * 2) as usize);
+        if let Some(id) = victim.filter(|_| rng.below(4) == 0) {
+            acknowledged.lock().expect("no thread panics").maybe_ended.push(id.clone());
+            let response = http::request(to, "DELETE", &format!("/api/v2/silence/{id}"), b"");
+            if response.is_ok_and(|response| response.status == 200) {
+                acknowledged.lock().expect("no thread panics").ended.push(id.clone());
             }
             continue;
         }
-        let Ok(answer) = http::request(to, "POST", "/api/v2/silences", body) else { continue };
-        let json: serde_json::Value = serde_json::from_slice(&answer.body).unwrap_or_default();
-        if let Some(id) = json["silenceID"].as_str().filter(|_| answer.status == 200) {
-            heard.lock().expect("no thread panics").created.push(id.to_owned());
+        let Ok(response) = http::request(to, "POST", "/api/v2/silences", body) else { continue };
+        let json: serde_json::Value = serde_json::from_slice(&response.body).unwrap_or_default();
+        if let Some(id) = json["silenceID"].as_str().filter(|_| response.status == 200) {
+            acknowledged.lock().expect("no thread panics").created.push(id.to_owned());
         }
     }
 }
 
-/// Posts what is known again, as Prometheus does after a restart, and then new alerts.
+/// Reposts existing alerts, as Prometheus does after a restart, and then posts new ones.
 fn post(
     to: std::net::SocketAddr,
     round: usize,
     known: &[String],
-    heard: &Mutex<Heard>,
+    acknowledged: &Mutex<Acknowledged>,
     over: &AtomicBool,
 ) {
     let newest = known.len().saturating_sub(200);
@@ -415,7 +413,7 @@ fn post(
         }
         let name = format!("N{round}x{n}");
         if post_alerts(to, std::slice::from_ref(&name)) {
-            heard.lock().expect("no thread panics").posted.push(name);
+            acknowledged.lock().expect("no thread panics").posted.push(name);
         }
         thread::sleep(Duration::from_millis(8));
     }
@@ -433,13 +431,13 @@ fn post_alerts(to: std::net::SocketAddr, names: &[String]) -> bool {
         .collect();
     let body = format!("[{}]", alerts.join(","));
     http::request(to, "POST", "/api/v2/alerts", body.as_bytes())
-        .is_ok_and(|answer| answer.status == 200)
+        .is_ok_and(|response| response.status == 200)
 }
 
-/// Chance from a seed (SplitMix64).
-struct Chance(u64);
+/// A seeded random number generator (SplitMix64).
+struct Rng(u64);
 
-impl Chance {
+impl Rng {
     fn bits(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut z = self.0;

@@ -1,5 +1,5 @@
-//! campanactl: every command next to the real amtool on the same server and the same files, what is
-//! better than there, and what happens when a server misbehaves.
+//! campanactl: every command compared with the real amtool on the same server and files, the
+//! features that amtool lacks, and the handling of misbehaving servers.
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod import;
@@ -19,44 +19,44 @@ use std::{
 use campana_tests::drivers::built_program;
 use tempfile::TempDir;
 
-/// A folder to work in, with our program under the name of Alertmanager.
-struct Desk {
-    folder: TempDir,
+/// A working directory in which campanactl is linked as `amtool`.
+struct Workdir {
+    directory: TempDir,
     ours: PathBuf,
 }
 
-/// What a call did.
+/// The exit code and output of a command.
 #[derive(Debug)]
-struct Did {
+struct RunResult {
     code: i32,
     out: String,
     err: String,
 }
 
-/// How far two calls agree.
+/// The expected agreement between campanactl and amtool.
 enum Expect {
-    /// Output, exit code, and whether there is an error or a warning.
+    /// The output, the exit code and the presence of an error or warning are equal.
     Same,
-    /// All but the named output, for this reason.
+    /// The results differ, for this reason.
     Differs(&'static str),
 }
 
-impl Desk {
+impl Workdir {
     fn new() -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        let ours = folder.path().join("amtool");
+        let directory = tempfile::tempdir().expect("a directory");
+        let ours = directory.path().join("amtool");
         symlink(built_program("campanactl"), &ours).expect("a link");
         for (name, text) in FILES {
-            fs::write(folder.path().join(name), text).expect("the folder is ours");
+            fs::write(directory.path().join(name), text).expect("the directory is writable");
         }
-        Self { folder, ours }
+        Self { directory, ours }
     }
 
-    fn run(&self, program: &Path, args: &[&str], input: &str) -> Did {
+    fn run(&self, program: &Path, args: &[&str], input: &str) -> RunResult {
         let mut child = Command::new(program)
             .args(args)
-            .current_dir(self.folder.path())
-            .env("HOME", self.folder.path())
+            .current_dir(self.directory.path())
+            .env("HOME", self.directory.path())
             .env_remove("NO_COLOR")
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -64,23 +64,23 @@ impl Desk {
             .spawn()
             .unwrap_or_else(|e| panic!("{}: {e}", program.display()));
         let mut stdin = child.stdin.take().expect("it is piped");
-        // A program that does not read its input may be gone already.
+        // A process that does not read its input may already have exited.
         stdin.write_all(input.as_bytes()).ok();
         drop(stdin);
         let output = child.wait_with_output().expect("it runs");
         let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("UTF-8");
-        Did {
+        RunResult {
             code: output.status.code().unwrap_or(-1),
             out: text(output.stdout),
             err: text(output.stderr),
         }
     }
 
-    fn ours(&self, args: &[&str]) -> Did {
+    fn ours(&self, args: &[&str]) -> RunResult {
         self.run(&self.ours, args, "")
     }
 
-    /// Compares a call with Alertmanager's and returns what is wrong.
+    /// Runs a command with both tools, and returns a description of any unexpected result.
     fn compare(
         &self,
         amtool: &Path,
@@ -109,7 +109,7 @@ impl Desk {
     }
 }
 
-/// Whether a call was silent, warned, or failed.
+/// Classifies standard error as empty, a warning or an error.
 fn class(err: &str) -> &'static str {
     match err {
         err if err.contains("error") || err.contains("Error") => "error",
@@ -118,7 +118,7 @@ fn class(err: &str) -> &'static str {
     }
 }
 
-/// A text without what differs from call to call: ids, and times to the second.
+/// Masks the parts of the output that vary between runs: ids and times.
 fn plain(text: &str) -> String {
     let is_id =
         |word: &str| word.len() == 36 && word.bytes().all(|b| b.is_ascii_hexdigit() || b == b'-');

@@ -1,6 +1,6 @@
-//! Hosts that misbehave under real programs: disks that are full, broken or slow and come back,
-//! and wall clocks that step by an hour. What was confirmed holds, nothing is told twice, and the
-//! program says what is wrong.
+//! Host faults under real processes: disks that are full, failing or slow and then recover, and
+//! wall clocks that step by an hour. Acknowledged writes survive, no duplicates are sent, and the
+//! server reports the fault.
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 use std::{
@@ -22,12 +22,12 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// Errors of the system, by Linux's numbers.
+/// Linux `errno` values.
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
 
-/// How long anything may take on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout for any step on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 const CONFIG: &str = "
 route: {receiver: hook, group_by: [alertname], group_wait: 100ms, group_interval: 1s,
@@ -36,7 +36,7 @@ receivers: [{name: hook, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
 campana_tests::on_both! {
-    a_full_disk_that_gets_room_again,
+    a_full_disk_that_recovers,
     a_disk_that_fails_and_recovers,
     a_small_file_system_that_fills_up,
     a_slow_disk_delays_neither_posts_nor_notifications,
@@ -44,47 +44,47 @@ campana_tests::on_both! {
     clocks_that_step_by_an_hour,
 }
 
-/// A program on a host of its own.
+/// A server with its own directory, sink and fault injection.
 struct Test {
     executable: PathBuf,
-    folder: TempDir,
+    directory: TempDir,
     sink: Sink,
     shim: Option<Shim>,
     program: Program,
-    /// Silences whose creation was answered with 200.
+    /// The silences whose creation returned 200.
     confirmed: Vec<String>,
 }
 
 impl Test {
-    /// Starts a program behind a shim; `None` where there is none.
+    /// Starts a server with the shim, or returns `None` if the shim is not available.
     fn with_shim(executable: &Path) -> Option<Self> {
         Self::with_flags(executable, &[])
     }
 
     fn with_flags(executable: &Path, flags: &[&str]) -> Option<Self> {
-        let shim = Shim::new().expect("a folder")?;
-        let (folder, sink) = prepare();
-        let mut command = command(executable, folder.path(), &folder.path().join("data"));
-        shim.apply(command.args(flags), folder.path());
+        let shim = Shim::new().expect("a directory")?;
+        let (directory, sink) = prepare();
+        let mut command = command(executable, directory.path(), &directory.path().join("data"));
+        shim.apply(command.args(flags), directory.path());
         let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
         let executable = executable.to_owned();
-        Some(Self { executable, folder, sink, shim: Some(shim), program, confirmed: Vec::new() })
+        Some(Self { executable, directory, sink, shim: Some(shim), program, confirmed: Vec::new() })
     }
 
     fn data(&self) -> PathBuf {
-        self.folder.path().join("data")
+        self.directory.path().join("data")
     }
 
     fn shim(&self) -> &Shim {
         self.shim.as_ref().expect("it was started with one")
     }
 
-    /// Starts the program again on the same data; by the host's clock as it is.
+    /// Kills the server and restarts it on `data`, keeping the current clock offset.
     fn restart(&mut self, data: &Path) {
         self.program.kill();
-        let mut command = command(&self.executable, self.folder.path(), data);
+        let mut command = command(&self.executable, self.directory.path(), data);
         if let Some(shim) = &self.shim {
-            shim.apply(&mut command, self.folder.path());
+            shim.apply(&mut command, self.directory.path());
         }
         self.program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs again");
     }
@@ -98,38 +98,39 @@ impl Test {
         let body = Value::from(names.iter().map(alert).collect::<Vec<_>>()).to_string();
         self.program
             .request_once("POST", "/api/v2/alerts", body.as_bytes())
-            .expect("it answers")
+            .expect("a response")
             .status
     }
 
-    /// Makes a silence, notes it where that is confirmed, and returns the status.
+    /// Creates a silence, records its id if it is acknowledged, and returns the status.
     fn silence(&mut self, name: &str) -> u16 {
         let body = json!({
             "matchers": [{"name": "alertname", "value": name, "isRegex": false}],
             "startsAt": "2020-01-01T00:00:00Z", "endsAt": "2099-01-01T00:00:00Z",
             "createdBy": "me", "comment": "x".repeat(200),
         });
-        let answer = self.program.request("POST", "/api/v2/silences", body.to_string().as_bytes());
-        let answer = answer.expect("it answers");
-        let id: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
-        if answer.status == 200 {
+        let response =
+            self.program.request("POST", "/api/v2/silences", body.to_string().as_bytes());
+        let response = response.expect("a response");
+        let id: Value = serde_json::from_slice(&response.body).unwrap_or_default();
+        if response.status == 200 {
             self.confirmed.push(id["silenceID"].as_str().expect("an id").to_owned());
         }
-        answer.status
+        response.status
     }
 
     fn states(&self) -> Vec<(String, String)> {
-        let answer = self.program.request("GET", "/api/v2/silences", b"").expect("it answers");
-        let list: Value = serde_json::from_slice(&answer.body).expect("JSON");
+        let response = self.program.request("GET", "/api/v2/silences", b"").expect("a response");
+        let list: Value = serde_json::from_slice(&response.body).expect("JSON");
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let list = list.as_array().expect("a list").iter();
         list.map(|it| (text(&it["id"]), text(&it["status"]["state"]))).collect()
     }
 
-    /// All confirmed silences are there and have not ended. By a clock that went back one may not
-    /// have begun.
+    /// Asserts that all acknowledged silences exist and have not expired. One may be pending if the
+    /// clock went back.
     #[track_caller]
-    fn has_all_silences(&self) {
+    fn assert_all_silences_exist(&self) {
         let states = self.states();
         for id in &self.confirmed {
             let state = states.iter().find(|(known, _)| known == id).map(|(_, state)| &**state);
@@ -139,77 +140,80 @@ impl Test {
     }
 
     fn metric(&self, name: &str) -> f64 {
-        let page = self.program.request("GET", "/metrics", b"").expect("it answers").text();
+        let page = self.program.request("GET", "/metrics", b"").expect("a response").text();
         let value = page.lines().find_map(|line| line.strip_prefix(&format!("{name} ")));
         value.and_then(|value| value.parse().ok()).expect("it has this metric")
     }
 
-    /// How often a group was told.
-    fn told(&self, name: &str) -> usize {
+    /// Returns how often a group was notified.
+    fn notification_count(&self, name: &str) -> usize {
         let key = format!("\"groupLabels\":{{\"alertname\":\"{name}\"}}");
         let received = self.sink.received();
         received.iter().filter(|it| String::from_utf8_lossy(&it.body).contains(&key)).count()
     }
 
     #[track_caller]
-    fn wait(&self, what: &str, is_so: impl Fn(&Self) -> bool) {
-        let end = Instant::now() + PATIENCE;
-        while !is_so(self) {
+    fn wait(&self, what: &str, holds: impl Fn(&Self) -> bool) {
+        let end = Instant::now() + TIMEOUT;
+        while !holds(self) {
             assert!(Instant::now() < end, "{what}: {:#?}", self.program.log());
             thread::sleep(Duration::from_millis(50));
         }
     }
 
-    /// The disk has failed: changes hold and are told, but nothing is confirmed, and it says so.
+    /// Asserts the behaviour of a failed disk: changes apply and are notified, nothing is
+    /// acknowledged, and the server reports the failure.
     #[track_caller]
-    fn is_loud(&mut self, error: &str, news: &str) {
+    fn assert_disk_failed(&mut self, error: &str, news: &str) {
         assert_eq!(self.silence("Unconfirmed"), 503, "{:#?}", self.program.log());
-        assert!(self.program.wait_log(error, PATIENCE), "{:#?}", self.program.log());
-        self.wait("the metric says it", |test| test.metric("campana_journal_healthy") == 0.0);
-        // Alerts are what it is there for: they are taken and told all the same.
+        assert!(self.program.wait_log(error, TIMEOUT), "{:#?}", self.program.log());
+        self.wait("the metric reports the failure", |test| {
+            test.metric("campana_journal_healthy") == 0.0
+        });
+        // Alerting is the server's purpose, so alerts are still accepted and notified.
         assert_eq!(self.post(&[news]), 503);
-        self.wait("it tells", |test| test.told(news) == 1);
-        assert_eq!(self.program.request("GET", "/-/healthy", b"").expect("it answers").status, 200);
+        self.wait("it notifies", |test| test.notification_count(news) == 1);
+        assert_eq!(self.program.request("GET", "/-/healthy", b"").expect("a response").status, 200);
     }
 
-    /// The disk is well again: promises are given again, and kept.
+    /// Asserts that writes are acknowledged and kept again once the disk has recovered.
     #[track_caller]
-    fn recovers(&mut self) {
+    fn assert_recovers(&mut self) {
         self.wait("it is healthy", |test| test.metric("campana_journal_healthy") == 1.0);
         assert_eq!(self.silence("After"), 200);
-        self.has_all_silences();
+        self.assert_all_silences_exist();
     }
 
-    /// After the next start nothing is missing, and nothing is told again.
+    /// Asserts that nothing is missing after a restart, and that nothing is notified again.
     #[track_caller]
-    fn kept(&self, names: &[&str]) {
-        self.has_all_silences();
+    fn assert_persisted(&self, names: &[&str]) {
+        self.assert_all_silences_exist();
         self.post(names);
         thread::sleep(Duration::from_secs(3));
         for name in names {
-            assert_eq!(self.told(name), 1, "{name}: {:#?}", self.program.log());
+            assert_eq!(self.notification_count(name), 1, "{name}: {:#?}", self.program.log());
         }
     }
 }
 
 fn prepare() -> (TempDir, Sink) {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let sink = Sink::open().expect("a port");
     let config = CONFIG.replace("{{sink}}", &sink.url());
-    fs::write(folder.path().join("config.yml"), config).expect("the folder is ours");
-    fs::create_dir(folder.path().join("data")).expect("the folder is ours");
-    (folder, sink)
+    fs::write(directory.path().join("config.yml"), config).expect("the directory is writable");
+    fs::create_dir(directory.path().join("data")).expect("the directory is writable");
+    (directory, sink)
 }
 
-fn command(executable: &Path, folder: &Path, data: &Path) -> Command {
+fn command(executable: &Path, directory: &Path, data: &Path) -> Command {
     let mut command = Command::new(executable);
-    command.args(arguments(folder, data));
+    command.args(arguments(directory, data));
     command
 }
 
-fn arguments(folder: &Path, data: &Path) -> Vec<String> {
+fn arguments(directory: &Path, data: &Path) -> Vec<String> {
     vec![
-        format!("--config.file={}", folder.join("config.yml").display()),
+        format!("--config.file={}", directory.join("config.yml").display()),
         format!("--storage.path={}", data.display()),
         "--web.listen-address=127.0.0.1:0".into(),
         "--cluster.listen-address=".into(),
@@ -217,28 +221,28 @@ fn arguments(folder: &Path, data: &Path) -> Vec<String> {
     ]
 }
 
-/// Both a write that breaks off in the middle and a sync that fails.
+/// Tests recovery from writes that fail partway, from failing syncs, or from both.
 fn disk(executable: &Path, (writes, syncs): (i32, i32), error: &str) {
     let Some(mut test) = Test::with_shim(executable) else { return };
     assert_eq!((test.silence("Before"), test.post(&["A"])), (200, 200));
-    test.wait("it tells", |test| test.told("A") == 1);
+    test.wait("it notifies", |test| test.notification_count("A") == 1);
     test.shim().fail(writes, syncs);
-    test.is_loud(error, "B");
-    // Killed while the disk is bad: what was confirmed before is there.
-    let copy = test.folder.path().join("copy");
+    test.assert_disk_failed(error, "B");
+    // The copy simulates a kill during the fault. Earlier acknowledged writes must be in it.
+    let copy = test.directory.path().join("copy");
     copy_all(&test.data(), &copy);
     test.shim().fail(0, 0);
-    test.recovers();
+    test.assert_recovers();
     let data = test.data();
     test.restart(&data);
-    test.kept(&["A", "B"]);
+    test.assert_persisted(&["A", "B"]);
     let only_first = test.confirmed.drain(..).next();
     test.confirmed.extend(only_first);
     test.restart(&copy);
-    test.has_all_silences();
+    test.assert_all_silences_exist();
 }
 
-fn a_full_disk_that_gets_room_again(executable: &Path) {
+fn a_full_disk_that_recovers(executable: &Path) {
     disk(executable, (ENOSPC, 0), "No space left on device");
 }
 
@@ -265,7 +269,9 @@ fn a_slow_disk_delays_neither_posts_nor_notifications(executable: &Path) {
             // One full wait, and time for a loaded machine; not one wait for each post.
             assert!(begun.elapsed() < Duration::from_secs(4), "{sync}: {:?}", begun.elapsed());
         }
-        test.wait("all are notified", |test| names.iter().all(|name| test.told(name) == 1));
+        test.wait("all are notified", |test| {
+            names.iter().all(|name| test.notification_count(name) == 1)
+        });
         assert!(begun.elapsed() < STALL / 2, "{sync}: {:?}", begun.elapsed());
 
         test.shim().slow_down(Duration::ZERO);
@@ -301,66 +307,67 @@ fn slow_history_reads_delay_no_post(executable: &Path) {
     body.insert_str(1, &" ".repeat(campana_core::limits::LARGE_BODY_BYTES));
     let response = test.program.request_once("POST", "/api/v2/alerts", body.as_bytes());
     assert_eq!(response.expect("a response").status, 503);
-    test.wait("it is notified", |test| test.told("Large") == 1);
+    test.wait("it is notified", |test| test.notification_count("Large") == 1);
     assert!(begun.elapsed() < STALL / 2, "{:?}", begun.elapsed());
 }
 
 fn copy_all(from: &Path, to: &Path) {
-    fs::create_dir(to).expect("the folder is ours");
+    fs::create_dir(to).expect("the directory is writable");
     for entry in fs::read_dir(from).expect("it is there") {
         let path = entry.expect("it is there").path();
         fs::copy(&path, to.join(path.file_name().expect("a file"))).expect("there is room");
     }
 }
 
-/// A real file system of half a megabyte, in a name space of the program's own.
+/// Uses a real file system of 512 KiB in a private mount namespace.
 fn a_small_file_system_that_fills_up(executable: &Path) {
     let may_mount = Command::new("unshare").args(["-m", "true"]).output();
     if !may_mount.is_ok_and(|output| output.status.success()) {
         eprintln!("skipped: no file system can be mounted here");
         return;
     }
-    let (folder, sink) = prepare();
-    let data = folder.path().join("data");
+    let (directory, sink) = prepare();
+    let data = directory.path().join("data");
     let mut command = Command::new("unshare");
     let script = r#"mount -t tmpfs -o size=512k tmpfs "$1" && shift && exec "$@""#;
     command.args(["-m", "sh", "-c", script, "sh"]).arg(&data).arg(executable);
-    command.args(arguments(folder.path(), &data));
+    command.args(arguments(directory.path(), &data));
     let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
     let executable = executable.to_owned();
-    let mut test = Test { executable, folder, sink, shim: None, program, confirmed: Vec::new() };
+    let mut test = Test { executable, directory, sink, shim: None, program, confirmed: Vec::new() };
     assert_eq!((test.silence("Before"), test.post(&["A"])), (200, 200));
-    test.wait("it tells", |test| test.told("A") == 1);
-    // What another program leaves there, as seen from outside.
+    test.wait("it notifies", |test| test.notification_count("A") == 1);
+    // Fill the file system from outside the namespace, as another process would.
     let pid = test.program.pid();
     let inside = PathBuf::from(format!("/proc/{pid}/root{}", data.display()));
     let ballast = inside.join("ballast");
     let mut file = fs::File::create(&ballast).expect("we may look into it");
     while file.write_all(&[b'x'; 4096]).is_ok() {}
     drop(file);
-    // What is left of the last page is soon used up.
+    // The free space in the last page is soon used up.
     let full = (0..100).any(|n| test.silence(&format!("Fills{n}")) == 503);
     assert!(full, "100 silences of 200 bytes fit into one page");
-    test.is_loud("No space left on device", "B");
+    test.assert_disk_failed("No space left on device", "B");
     fs::remove_file(&ballast).expect("it is ours");
-    test.recovers();
-    // As a kill would leave it: the file system goes with the program.
+    test.assert_recovers();
+    // Copy the files as a kill would leave them, because the file system vanishes with the process.
     test.program.signal(Signal::STOP);
-    let copy = test.folder.path().join("copy");
+    let copy = test.directory.path().join("copy");
     copy_all(&inside, &copy);
     test.restart(&copy);
-    test.kept(&["A", "B"]);
+    test.assert_persisted(&["A", "B"]);
 }
 
 fn clocks_that_step_by_an_hour(executable: &Path) {
     const HOUR: i64 = 3600;
     let Some(mut test) = Test::with_shim(executable) else { return };
-    // Begun long ago, so that it mutes by all clocks that follow: its begin is a time of the clock.
+    // A silence's start comes from the wall clock, so create it early enough to be active at every
+    // later offset.
     test.shim().step_clock(-2 * HOUR);
     assert_eq!((test.silence("Quiet"), test.post(&["A", "Quiet"])), (200, 200));
-    test.wait("it tells", |test| test.told("A") == 1);
+    test.wait("it notifies", |test| test.notification_count("A") == 1);
     let mut names = vec!["A".to_owned()];
-    // Forth, back, further back than it began, and right again; once more over restarts.
+    // Step forward, back, further back and to the correct time; then repeat across restarts.
     for (round, hours) in [1, 0, -1, 0, 1, -1, 0].into_iter().enumerate() {
         test.shim().step_clock(hours * HOUR);
         if round >= 4 {
@@ -371,20 +378,25 @@ fn clocks_that_step_by_an_hour(executable: &Path) {
         names.push(name.clone());
         let all: Vec<&str> = names.iter().map(|name| &**name).chain(["Quiet"]).collect();
         assert_eq!(test.post(&all), 200, "{hours} h");
-        test.wait("what is new is told", |test| test.told(&name) == 1);
+        test.wait("the new alert is notified", |test| test.notification_count(&name) == 1);
         assert_eq!(test.silence(&format!("Other{round}")), 200, "{hours} h");
-        // Some ticks of every group go by.
+        // Let every group flush several times.
         thread::sleep(Duration::from_millis(2500));
         for name in &names {
-            assert_eq!(test.told(name), 1, "{name} at {hours} h: {:#?}", test.program.log());
+            assert_eq!(
+                test.notification_count(name),
+                1,
+                "{name} at {hours} h: {:#?}",
+                test.program.log()
+            );
         }
-        assert_eq!(test.told("Quiet"), 0, "{hours} h");
-        test.has_all_silences();
-        // A change of this moment counts, whatever the clock said before.
+        assert_eq!(test.notification_count("Quiet"), 0, "{hours} h");
+        test.assert_all_silences_exist();
+        // A new change must apply, whatever the clock showed before.
         let id = test.confirmed.remove(1);
         let path = format!("/api/v2/silence/{id}");
-        let answer = test.program.request("DELETE", &path, b"").expect("it answers");
-        assert_eq!(answer.status, 200, "{hours} h");
+        let response = test.program.request("DELETE", &path, b"").expect("a response");
+        assert_eq!(response.status, 200, "{hours} h");
         let states = test.states();
         let state = states.iter().find(|(known, _)| *known == id).map(|(_, state)| &**state);
         assert_eq!(state, Some("expired"), "{hours} h");

@@ -1,9 +1,9 @@
-//! How long the first page of alerts takes and how large it is, on both programs.
+//! Measures the latency and size of the first page of alerts, on both servers.
 //!
 //! ```sh
 //! cargo build --release
 //! export CAMPANA_BIN=$PWD/target/release
-//! cargo test -p campana-tests --test first_page -- --ignored --nocapture
+//! cargo test -p campana-tests --test processes first_page -- --ignored --nocapture
 //! ```
 //!
 //! It prints the figures for `BENCHMARKS.md`, and fails if the page is too slow or too large.
@@ -24,19 +24,19 @@ use campana_tests::{
 };
 use serde_json::{Value, json};
 
-/// How many times each page is asked for.
+/// The number of requests per page.
 const TIMES: usize = 15;
 
-/// What the first page of [`MANY`] alerts may take at most, at the median.
+/// The maximum median latency of the first page with [`MANY`] alerts.
 const BOUND: Duration = Duration::from_millis(300);
 
-/// The most alerts of the measurement.
+/// The largest number of alerts that is measured.
 const MANY: usize = 50_000;
 
-/// What the first page and everything it loads may have at most, unpacked.
+/// The maximum uncompressed size of the first page and its assets.
 const BYTES_MAX: usize = 150_000;
 
-/// Nothing is sent while pages are measured, and groups have 20 alerts at the mean.
+/// A configuration that sends nothing during the measurement. Groups average 20 alerts.
 const CONFIG: &str = "
 route:
   receiver: on-call
@@ -52,7 +52,7 @@ inhibit_rules:
     equal: [cluster, instance]
 ";
 
-/// The pages that are measured: what each shows, and its address.
+/// The description and URL of each measured page.
 const PAGES: [(&str, &str); 8] = [
     ("first page", "/"),
     ("two words", "/?q=host-0123+slow"),
@@ -98,11 +98,12 @@ fn alert(n: usize, groups: usize) -> Value {
 }
 
 fn post(to: SocketAddr, path: &str, body: &Value) {
-    let answer = http::request(to, "POST", path, body.to_string().as_bytes()).expect("it answers");
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    let response =
+        http::request(to, "POST", path, body.to_string().as_bytes()).expect("a response");
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
-/// Fills a server with alerts, some of which silences and others mute.
+/// Fills a server with alerts, some of them silenced or inhibited.
 fn fill(to: SocketAddr, count: usize) {
     let groups = (count / 20).max(5);
     for from in (0..count).step_by(1000) {
@@ -125,15 +126,15 @@ fn fill(to: SocketAddr, count: usize) {
     }
 }
 
-fn fetch(to: SocketAddr, path: &str, packed: bool) -> http::Answer {
+fn fetch(to: SocketAddr, path: &str, packed: bool) -> http::Response {
     let coding = if packed { "Accept-Encoding: gzip\r\n" } else { "" };
     let text = format!("GET {path} HTTP/1.1\r\nHost: {to}\r\nConnection: close\r\n{coding}\r\n");
-    let answer = http::raw(to, text.as_bytes()).expect("it answers");
-    assert_eq!(answer.status, 200, "{path}: {}", answer.text());
-    answer
+    let response = http::raw(to, text.as_bytes()).expect("a response");
+    assert_eq!(response.status, 200, "{path}: {}", response.text());
+    response
 }
 
-/// Returns the addresses of all files that a page loads.
+/// Returns the URLs of all assets that a page loads.
 fn loaded(page: &str) -> BTreeSet<String> {
     ["script src=\"", "link rel=\"stylesheet\" href=\"", "svg+xml\" href=\""]
         .iter()
@@ -142,21 +143,21 @@ fn loaded(page: &str) -> BTreeSet<String> {
         .collect()
 }
 
-/// What a page took of [`TIMES`] requests.
+/// The timings of [`TIMES`] requests for a page.
 #[derive(Clone, Copy)]
 struct Took {
     median: Duration,
     slowest: Duration,
-    /// Of the processor, at the mean: what others do on the machine does not count.
+    /// The mean CPU time, which excludes other load on the machine.
     cpu: Duration,
 }
 
-/// Returns the processor time that a process has had.
+/// Returns the CPU time of a process.
 fn cpu(pid: u32) -> Duration {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).expect("it runs");
     let (_, rest) = stat.rsplit_once(')').expect("the name stands in brackets");
     let ticks = rest.split_whitespace().skip(11).take(2).filter_map(|it| it.parse::<u64>().ok());
-    // Linux tells programs of hundredths of a second, whatever its own tick.
+    // Linux reports CPU time in hundredths of a second, whatever the kernel's tick rate.
     Duration::from_millis(ticks.sum::<u64>() * 10)
 }
 
@@ -179,10 +180,10 @@ fn shown(took: Took) -> String {
     format!("{median:.1} / {slowest:.1} / {cpu:.1} ms")
 }
 
-/// Measures servers with this many alerts, adds a line to each table, and returns what is wrong.
+/// Measures both servers with `count` alerts, adds rows to the tables, and returns the failures.
 fn measure(count: usize, sizes: &mut String, kinds: &mut String) -> Vec<String> {
     let mut wrong = Vec::new();
-    let data = tempfile::tempdir().expect("a folder for data");
+    let data = tempfile::tempdir().expect("a data directory");
     let config = data.path().join("config.yml");
     fs::write(&config, CONFIG).expect("it can be written");
     let mut firsts = Vec::new();

@@ -1,5 +1,4 @@
-//! The past: recorded by both programs, asked for, compared with another configuration, played
-//! again, and turned into tests; and what is said of what comes.
+//! History on both servers: recording, queries, what-if, replay and generated tests; and forecasts.
 
 mod mutations;
 mod recording;
@@ -37,13 +36,13 @@ use campana_tests::{
 use serde_json::{Value, json};
 
 campana_tests::on_both! {
-    the_past_answers_and_the_future_is_foreseen,
+    history_forecasts_and_what_if_work_on_a_live_server,
 }
 
-/// How long history may take to be on disk.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for history to reach the disk.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Runs `campanactl`: its exit status, what it prints, and what it complains about.
+/// Runs `campanactl`, and returns its exit code, standard output and standard error.
 fn ctl(home: &Path, words: &[&str]) -> (Option<i32>, String, String) {
     let mut command = Command::new(built_program("campanactl"));
     let output = command.env("HOME", home).args(words).output().expect("it runs");
@@ -55,9 +54,9 @@ fn json_of(body: &[u8]) -> Value {
     serde_json::from_slice(body).expect("JSON")
 }
 
-fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let home = folder.path();
+fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let home = directory.path();
     let config = home.join("c.yml");
     let sink = Sink::open().expect("a port");
     let text = format!(
@@ -65,7 +64,7 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
          receivers: [{{name: team, webhook_configs: [{{url: '{}'}}]}}]\n",
         sink.url()
     );
-    fs::write(&config, text).expect("the folder is ours");
+    fs::write(&config, text).expect("the directory is writable");
     let mut command = Command::new(executable);
     command
         .arg(format!("--config.file={}", config.display()))
@@ -74,24 +73,24 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
     let program = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
     let ask = |method: &str, path: &str, body: &Value| {
         let body = if body.is_null() { Vec::new() } else { body.to_string().into_bytes() };
-        let answer = program.request(method, path, &body).expect("it answers");
-        (answer.status, answer.body)
+        let response = program.request(method, path, &body).expect("a response");
+        (response.status, response.body)
     };
     let alert = json!([{"labels": {"alertname": "DiskFull", "team": "db"}}]);
     assert_eq!(ask("POST", "/api/v2/alerts", &alert).0, 200);
-    let until = Instant::now() + PATIENCE;
-    let told = loop {
+    let until = Instant::now() + TIMEOUT;
+    let notified = loop {
         let (status, body) = ask("GET", "/api/v2/history?since=1h&kind=notification", &Value::Null);
         assert_eq!(status, 200);
         let events = json_of(&body)["events"].clone();
         if events.as_array().is_some_and(|events| !events.is_empty()) {
             break events;
         }
-        assert!(Instant::now() < until, "nothing is remembered");
+        assert!(Instant::now() < until, "nothing is recorded in history");
         thread::sleep(Duration::from_millis(100));
     };
-    assert_eq!(told[0]["receiver"], "team");
-    assert_eq!(told[0]["alerts"][0]["labels"]["team"], "db");
+    assert_eq!(notified[0]["receiver"], "team");
+    assert_eq!(notified[0]["alerts"][0]["labels"]["team"], "db");
 
     // The server started within the hour, and is recording.
     for route in ["history", "history/problems", "history/report"] {
@@ -108,14 +107,14 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
     assert!(String::from_utf8_lossy(&csv).contains("\r\nalert,team,DiskFull,1,"), "{csv:?}");
     assert_eq!(ask("GET", "/api/v2/history/report?timezone=Mars", &Value::Null).0, 422);
 
-    // What comes next, of the alert and of a silence that is being written.
+    // The forecasts for the alert and for a draft silence.
     let alerts = json_of(&ask("GET", "/api/v2/alerts", &Value::Null).1);
     let print = alerts[0]["fingerprint"].as_str().expect("a fingerprint");
     let path = format!("/api/v2/alerts/{print}/explain");
     let forecast = json_of(&ask("GET", &path, &Value::Null).1)["forecast"].clone();
     let reasons = |list: &Value| -> Vec<String> {
-        let told = list.as_array().expect("a list").iter();
-        told.map(|it| it["reason"].as_str().expect("a text").to_owned()).collect()
+        let notified = list.as_array().expect("a list").iter();
+        notified.map(|it| it["reason"].as_str().expect("a string").to_owned()).collect()
     };
     assert_eq!(reasons(&forecast["ifItEndsNow"]), ["all alerts resolved"], "{forecast}");
     let repeats = reasons(&forecast["ifNothingChanges"]);
@@ -129,28 +128,28 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
     assert!(out.contains("These notifications would be suppressed:"), "{out}");
     assert_eq!(json_of(&ask("GET", "/api/v2/silences", &Value::Null).1), json!([]));
 
-    // Another configuration, asked of the server.
+    // What-if through the API.
     let changed = "route: {receiver: nobody}\nreceivers: [{name: nobody}]\n";
     let (status, body) = ask("POST", "/api/v2/what-if?since=1h", &json!({"config": changed}));
     assert_eq!(status, 200, "{}", String::from_utf8_lossy(&body));
     let path = format!("/api/v2/what-if/{}", json_of(&body)["id"].as_str().expect("an id"));
-    let answer = loop {
+    let response = loop {
         let state = json_of(&ask("GET", &path, &Value::Null).1);
         if state["state"] != "running" {
             break state;
         }
-        assert!(Instant::now() < until + PATIENCE, "{state}");
+        assert!(Instant::now() < until + TIMEOUT, "{state}");
         thread::sleep(Duration::from_millis(50));
     };
-    assert_eq!((&answer["state"], &answer["answer"]["lost"]), (&json!("done"), &json!(1)));
+    assert_eq!((&response["state"], &response["answer"]["lost"]), (&json!("done"), &json!(1)));
     let (status, body) = ask("POST", "/api/v2/what-if", &json!({"config": "route: {}"}));
     assert_eq!(status, 400);
     assert!(String::from_utf8_lossy(&body).contains("receiver"));
     assert_eq!(ask("GET", "/api/v2/what-if/77", &Value::Null).0, 404);
 
-    // The same by the tool, and as a check before a change.
+    // What-if through campanactl, as a check before a configuration change.
     let new = home.join("new.yml");
-    fs::write(&new, changed).expect("the folder is ours");
+    fs::write(&new, changed).expect("the directory is writable");
     let new = new.to_str().expect("a plain path");
     let (code, out, err) = ctl(home, &[&url, "what-if", new, "--since=1h", "--fail-if=lost"]);
     assert!(code == Some(1) && out.contains("1 OF THEM WOULD REACH NOBODY"), "{out}{err}");
@@ -163,7 +162,7 @@ fn the_past_answers_and_the_future_is_foreseen(executable: &Path) {
 }
 
 #[test]
-fn a_period_before_the_first_record_is_not_called_quiet() {
+fn a_period_before_the_first_record_is_a_gap() {
     let config = "route: {receiver: a}\nreceivers: [{name: a}]";
     let directory = recording::Recording::begin(config, 60).stop();
     let history = format!("--history={}", directory.path().display());
@@ -178,11 +177,12 @@ fn afternoon(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon").join(name)
 }
 
-/// What a real Prometheus with forty rules posted to both programs, once around the whole road.
+/// Runs every history command on recordings that both servers made of a real Prometheus with forty
+/// rules.
 #[test]
-fn a_recorded_afternoon_is_played_again_compared_and_tested() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let home = folder.path();
+fn a_real_recording_is_replayed_compared_and_tested() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let home = directory.path();
     // Version 0.1.0 recorded both. In the second it held a page for the warm-up although no rule
     // could inhibit it, which shifted that group's ticks, and it never delivered a `TargetDown`
     // that resolved during an outage of the receiver. The replay reports exactly that.
@@ -200,7 +200,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
         let (code, out, err) = ctl(home, &[&["replay"], &all[..]].concat());
         assert_eq!((code, &*out), replayed, "{err}");
 
-        // A route that takes pages away from those on duty.
+        // This configuration has a route that diverts pages from the on-call receiver.
         let changed = afternoon("changed.yml");
         let changed = changed.to_str().expect("a plain path");
         let (code, out, err) =
@@ -212,7 +212,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
             ctl(home, &[&["history", "test", "team=db", "severity=page"], &all[..]].concat());
         assert_eq!((code, &*err), (Some(0), ""));
         let file = home.join("incident.test.yml");
-        fs::write(&file, test).expect("the folder is ours");
+        fs::write(&file, test).expect("the directory is writable");
         let file = file.to_str().expect("a plain path");
         let on = |config: &str| {
             let config = format!("--config.file={}", afternoon(config).display());
@@ -225,7 +225,7 @@ fn a_recorded_afternoon_is_played_again_compared_and_tested() {
     }
 }
 
-/// Writes down the history of a node.
+/// Collects the history files of a node in memory.
 #[derive(Default)]
 struct Files(BTreeMap<String, Vec<u8>>);
 
@@ -250,7 +250,7 @@ impl World for Files {
 fn a_week_of_history() {
     const DAYS: u64 = 7;
     const BEGINS: i64 = 1_767_571_200;
-    // The afternoon was in a hurry.
+    // Replace the short intervals of the recording with realistic ones.
     let at_ease = |name: &str| {
         let text = fs::read_to_string(afternoon(name)).expect("it is there");
         text.replace("interval: 20s", "interval: 5m").replace("interval: 4m", "interval: 4h")
@@ -300,13 +300,14 @@ fn a_week_of_history() {
         call += 1;
         run.input(Input::Call(CallId(call), Call::PostAlerts(batch)));
     }
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("week");
-    fs::create_dir_all(&folder).expect("the folder is ours");
-    fs::write(folder.with_extension("yml"), at_ease("changed.yml")).expect("the folder is ours");
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join("week");
+    fs::create_dir_all(&directory).expect("the directory is writable");
+    fs::write(directory.with_extension("yml"), at_ease("changed.yml"))
+        .expect("the directory is writable");
     let files = &run.world.0;
     let bytes: usize = files.values().map(Vec::len).sum();
-    println!("{DAYS} days: {bytes} bytes in {} files in {}", files.len(), folder.display());
+    println!("{DAYS} days: {bytes} bytes in {} files in {}", files.len(), directory.display());
     for (name, bytes) in files {
-        fs::write(folder.join(name), bytes).expect("the folder is ours");
+        fs::write(directory.join(name), bytes).expect("the directory is writable");
     }
 }

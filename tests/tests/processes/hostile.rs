@@ -1,5 +1,4 @@
-//! Bad input, bad clients, bad files and bad times: both programs stay up, say what is wrong, and
-//! go on.
+//! Bad input, clients, files and timing: both servers stay up, report the problem and keep working.
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 use std::{
@@ -22,21 +21,21 @@ use rustix::process::Signal;
 use tempfile::TempDir;
 
 campana_tests::on_both! {
-    bodies_that_are_no_alerts_are_refused,
-    odd_but_valid_bodies_are_taken,
+    invalid_alert_bodies_are_rejected,
+    unusual_but_valid_bodies_are_accepted,
     large_bodies_are_refused,
     heads_that_are_too_large_or_ambiguous_are_refused,
-    slow_and_broken_clients_are_cut_off,
-    long_answers_arrive_whole_at_the_clients_pace,
-    many_connections_do_not_stop_it,
-    what_hangs_holds_up_nothing_else,
-    a_bad_start_is_explained,
+    slow_and_broken_clients_are_disconnected,
+    long_responses_arrive_complete_at_the_clients_pace,
+    many_idle_connections_do_not_block_the_server,
+    hanging_receivers_do_not_delay_others,
+    startup_errors_are_explained,
     help_and_version_are_printed,
     a_bad_reload_is_explained_and_changes_nothing,
-    signals_reload_and_end_it,
-    a_lost_data_directory_is_loud_and_survived,
-    a_full_disk_is_loud_and_survived,
-    a_damaged_checkpoint_is_not_taken_for_none,
+    signals_reload_and_stop_the_server,
+    a_lost_data_directory_is_logged_and_survived,
+    a_full_disk_is_logged_and_survived,
+    a_corrupt_checkpoint_prevents_startup,
 }
 
 const CONFIG: &str = "
@@ -44,52 +43,52 @@ route: {receiver: team, group_wait: 1h}
 receivers: [{name: team}]
 ";
 
-/// A program in a folder of its own.
+/// A server in its own directory.
 struct Test {
-    folder: TempDir,
+    directory: TempDir,
     program: Program,
 }
 
 impl Test {
     fn start(executable: &Path, flags: &[&str]) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        fs::write(folder.path().join("config.yml"), CONFIG).expect("the folder is ours");
-        Self { program: run(executable, folder.path(), flags).expect("it runs"), folder }
+        let directory = tempfile::tempdir().expect("a directory");
+        fs::write(directory.path().join("config.yml"), CONFIG).expect("the directory is writable");
+        Self { program: run(executable, directory.path(), flags).expect("it runs"), directory }
     }
 
     fn config(&self) -> PathBuf {
-        self.folder.path().join("config.yml")
+        self.directory.path().join("config.yml")
     }
 
     fn data(&self) -> PathBuf {
-        self.folder.path().join("data")
+        self.directory.path().join("data")
     }
 
     #[track_caller]
-    fn post(&self, body: &[u8]) -> http::Answer {
-        self.program.request("POST", "/api/v2/alerts", body).expect("it answers")
+    fn post(&self, body: &[u8]) -> http::Response {
+        self.program.request("POST", "/api/v2/alerts", body).expect("a response")
     }
 
     #[track_caller]
     fn metric(&self, sample: &str) -> f64 {
-        let page = self.program.request("GET", "/metrics", b"").expect("it answers").text();
+        let page = self.program.request("GET", "/metrics", b"").expect("a response").text();
         let line = page.lines().find_map(|line| line.strip_prefix(&format!("{sample} ")));
         let line = line.unwrap_or_else(|| panic!("there is no {sample}"));
         line.parse().expect("a number")
     }
 
-    /// It still does its work.
+    /// Asserts that the server still accepts alerts.
     #[track_caller]
-    fn is_well(&self) {
-        self.takes_alerts(200);
+    fn assert_healthy(&self) {
+        self.assert_accepts_alerts(200);
     }
 
     /// Asserts that a post gets this status and that its alert is listed.
     #[track_caller]
-    fn takes_alerts(&self, status: u16) {
+    fn assert_accepts_alerts(&self, status: u16) {
         let body = br#"[{"labels": {"alertname": "StillHere"}}]"#;
         assert_eq!(self.post(body).status, status);
-        let list = self.program.request("GET", "/api/v2/alerts", b"").expect("it answers");
+        let list = self.program.request("GET", "/api/v2/alerts", b"").expect("a response");
         assert!(list.text().contains("StillHere"), "{}", list.text());
         let log = self.program.log();
         assert!(!log.iter().any(|line| line.contains("panicked")), "{log:#?}");
@@ -102,12 +101,12 @@ impl Test {
     }
 }
 
-fn run(executable: &Path, folder: &Path, flags: &[&str]) -> Result<Program, String> {
+fn run(executable: &Path, directory: &Path, flags: &[&str]) -> Result<Program, String> {
     let flags: Vec<String> = flags.iter().map(|flag| (*flag).to_owned()).collect();
-    Program::start(executable, &folder.join("config.yml"), &folder.join("data"), &flags)
+    Program::start(executable, &directory.join("config.yml"), &directory.join("data"), &flags)
 }
 
-fn bodies_that_are_no_alerts_are_refused(executable: &Path) {
+fn invalid_alert_bodies_are_rejected(executable: &Path) {
     let test = Test::start(executable, &[]);
     let deep = "[".repeat(200_000);
     let bad: [&[u8]; 15] = [
@@ -128,28 +127,28 @@ fn bodies_that_are_no_alerts_are_refused(executable: &Path) {
         deep.as_bytes(),
     ];
     for body in bad {
-        let answer = test.post(body);
+        let response = test.post(body);
         let shown = String::from_utf8_lossy(&body[..body.len().min(80)]);
         assert!(
-            (400..500).contains(&answer.status),
+            (400..500).contains(&response.status),
             "{shown}: {} {}",
-            answer.status,
-            answer.text()
+            response.status,
+            response.text()
         );
-        assert!(answer.text().len() > 2, "{shown}: it does not say why");
+        assert!(response.text().len() > 2, "{shown}: it does not say why");
     }
     assert_eq!(
-        test.program.request("GET", "/api/v2/alerts", b"").expect("it answers").text().trim(),
+        test.program.request("GET", "/api/v2/alerts", b"").expect("a response").text().trim(),
         "[]"
     );
     let silence = br#"{"matchers": [null], "startsAt": "2099-01-01T00:00:00Z", "comment": "c",
         "endsAt": "2099-01-02T00:00:00Z", "createdBy": "x"}"#;
-    let answer = test.program.request("POST", "/api/v2/silences", silence).expect("it answers");
-    assert!((400..500).contains(&answer.status), "{} {}", answer.status, answer.text());
-    test.is_well();
+    let response = test.program.request("POST", "/api/v2/silences", silence).expect("a response");
+    assert!((400..500).contains(&response.status), "{} {}", response.status, response.text());
+    test.assert_healthy();
 }
 
-fn odd_but_valid_bodies_are_taken(executable: &Path) {
+fn unusual_but_valid_bodies_are_accepted(executable: &Path) {
     let test = Test::start(executable, &[]);
     let good: [&[u8]; 7] = [
         b"[{\"labels\": {\"alertname\": \"first\"}}] what follows the value is not looked at",
@@ -161,18 +160,18 @@ fn odd_but_valid_bodies_are_taken(executable: &Path) {
         b" [ { \"labels\" : { \"a\" : \"b\" , \"empty\" : \"\" } } ] \n",
     ];
     for body in good {
-        let answer = test.post(body);
+        let response = test.post(body);
         let shown = String::from_utf8_lossy(body);
-        assert_eq!(answer.status, 200, "{shown}: {}", answer.text());
+        assert_eq!(response.status, 200, "{shown}: {}", response.text());
     }
     let long = format!(r#"[{{"labels": {{"alertname": "{}"}}}}]"#, "x".repeat(1 << 20));
     assert_eq!(test.post(long.as_bytes()).status, 200);
     for path in ["/api/v2/alerts", "/api/v2/alerts/groups", "/metrics"] {
-        let answer = test.program.request("GET", path, b"").expect("it answers");
-        assert_eq!(answer.status, 200);
-        assert!(String::from_utf8(answer.body).is_ok(), "{path} is UTF-8");
+        let response = test.program.request("GET", path, b"").expect("a response");
+        assert_eq!(response.status, 200);
+        assert!(String::from_utf8(response.body).is_ok(), "{path} is UTF-8");
     }
-    test.is_well();
+    test.assert_healthy();
 }
 
 fn large_bodies_are_refused(executable: &Path) {
@@ -184,7 +183,7 @@ fn large_bodies_are_refused(executable: &Path) {
         )
     };
     let announced = http::raw(to, head("Content-Length: 10000000000").as_bytes());
-    assert_eq!(announced.expect("it answers").status, 413);
+    assert_eq!(announced.expect("a response").status, 413);
     let mut stream = TcpStream::connect(to).expect("it listens");
     stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a socket");
     stream.write_all(head("Transfer-Encoding: chunked").as_bytes()).expect("it reads");
@@ -193,15 +192,15 @@ fn large_bodies_are_refused(executable: &Path) {
     while sent < 200 && stream.write_all(&chunk).is_ok() {
         sent += 1;
     }
-    let mut answer = Vec::new();
-    // It may break the connection after its answer, or in place of it.
-    let _ = stream.read_to_end(&mut answer);
-    let text = String::from_utf8_lossy(&answer);
+    let mut response = Vec::new();
+    // The server may reset the connection after its response, or instead of it.
+    let _ = stream.read_to_end(&mut response);
+    let text = String::from_utf8_lossy(&response);
     assert!(sent < 200 || text.contains(" 413 "), "it read {sent} MiB and said {text:?}");
     let silence = vec![b' '; 2 << 20];
-    let answer = test.program.request("POST", "/api/v2/silences", &silence).expect("it answers");
-    assert_eq!(answer.status, 413);
-    test.is_well();
+    let response = test.program.request("POST", "/api/v2/silences", &silence).expect("a response");
+    assert_eq!(response.status, 413);
+    test.assert_healthy();
 }
 
 fn heads_that_are_too_large_or_ambiguous_are_refused(executable: &Path) {
@@ -211,9 +210,9 @@ fn heads_that_are_too_large_or_ambiguous_are_refused(executable: &Path) {
     let long = format!("GET /{} HTTP/1.1\r\nHost: x\r\n\r\n", "y".repeat(1 << 20));
     let many = format!("GET / HTTP/1.1\r\nHost: x\r\n{}\r\n", "a: b\r\n".repeat(100_000));
     for head in [&large, &long, &many] {
-        // The rest of what was sent may break the connection before the answer is read.
-        if let Ok(answer) = http::raw(to, head.as_bytes()) {
-            assert!((400..500).contains(&answer.status), "{}", answer.head);
+        // The unread rest of the request may reset the connection before the response is read.
+        if let Ok(response) = http::raw(to, head.as_bytes()) {
+            assert!((400..500).contains(&response.status), "{}", response.head);
         }
     }
     let post = "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n";
@@ -230,21 +229,21 @@ fn heads_that_are_too_large_or_ambiguous_are_refused(executable: &Path) {
         "\0\0\0\0\r\n\r\n".to_owned(),
     ];
     for request in &bad {
-        // No answer but a closed connection is as well.
-        if let Ok(answer) = http::raw(to, request.as_bytes()) {
-            assert!(answer.status >= 400, "{request:?}: {}", answer.head);
+        // Closing the connection without a response is acceptable too.
+        if let Ok(response) = http::raw(to, request.as_bytes()) {
+            assert!(response.status >= 400, "{request:?}: {}", response.head);
         }
     }
     let close = "Connection: close\r\n\r\n";
     let unknown = http::raw(to, format!("BREW / HTTP/1.1\r\nHost: x\r\n{close}").as_bytes());
-    let status = unknown.expect("it answers").status;
+    let status = unknown.expect("a response").status;
     assert!((400..502).contains(&status), "{status}");
-    let old = http::raw(to, b"GET /-/healthy HTTP/1.0\r\n\r\n").expect("it answers");
+    let old = http::raw(to, b"GET /-/healthy HTTP/1.0\r\n\r\n").expect("a response");
     assert_eq!((old.status, old.text().as_str()), (200, "OK"));
-    test.is_well();
+    test.assert_healthy();
 }
 
-fn slow_and_broken_clients_are_cut_off(executable: &Path) {
+fn slow_and_broken_clients_are_disconnected(executable: &Path) {
     let test = Test::start(executable, &[]);
     let to = test.program.address();
     let post = "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n";
@@ -255,13 +254,13 @@ fn slow_and_broken_clients_are_cut_off(executable: &Path) {
         stream.set_read_timeout(Some(Duration::from_secs(50))).expect("a socket");
         stream
     };
-    // Those who leave in the middle are forgotten at once.
+    // Clients that disconnect in mid-request are cleaned up immediately.
     for _ in 0..50 {
         open(&half).shutdown(Shutdown::Write).expect("a socket");
         drop(open(&half));
         drop(open("POST /api/v2/al"));
     }
-    // Those who stay and say no more are cut off, the head after 10 s and the body after 30 s.
+    // Stalled clients are disconnected, after 10 s in the head and after 30 s in the body.
     let began = Instant::now();
     let slow_head = open("GET /-/heal");
     let slow_body = open(&half);
@@ -275,14 +274,14 @@ fn slow_and_broken_clients_are_cut_off(executable: &Path) {
             .ok_or_else(|| format!("{ended:?} after {:?}", began.elapsed()))
         })
     });
-    test.is_well();
+    test.assert_healthy();
     for end in ends {
-        end.join().expect("no panic").expect("it is cut off");
+        end.join().expect("no panic").expect("the client is disconnected");
     }
-    test.is_well();
+    test.assert_healthy();
 }
 
-fn long_answers_arrive_whole_at_the_clients_pace(executable: &Path) {
+fn long_responses_arrive_complete_at_the_clients_pace(executable: &Path) {
     let test = Test::start(executable, &[]);
     let to = test.program.address();
     let text = "é<x>".repeat(100);
@@ -295,7 +294,7 @@ fn long_answers_arrive_whole_at_the_clients_pace(executable: &Path) {
         assert_eq!(test.post(body.as_bytes()).status, 200);
     }
     for path in ["/api/v2/alerts", "/api/v2/alerts/groups"] {
-        let whole = test.program.request("GET", path, b"").expect("it answers").text();
+        let whole = test.program.request("GET", path, b"").expect("a response").text();
         let list: serde_json::Value = serde_json::from_str(&whole).expect("valid JSON");
         assert_eq!(list.to_string().matches("fingerprint").count(), 4000);
         assert!(whole.len() > 4 << 20 && whole.ends_with("]\n"), "{}", whole.len());
@@ -307,23 +306,23 @@ fn long_answers_arrive_whole_at_the_clients_pace(executable: &Path) {
                 .expect("room");
             stream
         };
-        // Who knows no chunks gets the same, however slowly it reads.
+        // An HTTP/1.0 client gets the same body without chunking, however slowly it reads.
         let mut stream = ask(&format!("{path} HTTP/1.0"), "");
-        let mut answer = Vec::new();
+        let mut response = Vec::new();
         let mut buffer = vec![0; 50_000];
         loop {
             let n = stream.read(&mut buffer).expect("it goes on");
-            answer.extend_from_slice(&buffer[..n]);
+            response.extend_from_slice(&buffer[..n]);
             thread::sleep(Duration::from_millis(3));
             if n == 0 {
                 break;
             }
         }
-        let answer = String::from_utf8(answer).expect("UTF-8");
-        let (head, body) = answer.split_once("\r\n\r\n").expect("a head");
+        let response = String::from_utf8(response).expect("UTF-8");
+        let (head, body) = response.split_once("\r\n\r\n").expect("a head");
         assert!(!head.to_ascii_lowercase().contains("chunked"), "{head}");
         assert!(body == whole, "{head}\n{} of {} bytes", body.len(), whole.len());
-        // Who goes away is forgotten, and the connection of who stays can be used again.
+        // Clients that disconnect are cleaned up, and a connection that stays open can be reused.
         for _ in 0..20 {
             ask(&format!("{path} HTTP/1.1"), "").read_exact(&mut [0; 1000]).expect("it begins");
         }
@@ -331,36 +330,36 @@ fn long_answers_arrive_whole_at_the_clients_pace(executable: &Path) {
             &format!("{path} HTTP/1.1"),
             "\r\nGET /-/healthy HTTP/1.1\r\nHost: x\r\nConnection: close\r\n",
         );
-        answer_ends_with_ok(&mut twice);
+        assert_response_ends_with_ok(&mut twice);
     }
-    test.is_well();
+    test.assert_healthy();
 }
 
 #[track_caller]
-fn answer_ends_with_ok(stream: &mut TcpStream) {
-    let mut answer = Vec::new();
-    stream.read_to_end(&mut answer).expect("it ends");
-    assert!(answer.ends_with(b"\r\n\r\nOK"), "{}", answer.len());
+fn assert_response_ends_with_ok(stream: &mut TcpStream) {
+    let mut response = Vec::new();
+    stream.read_to_end(&mut response).expect("it ends");
+    assert!(response.ends_with(b"\r\n\r\nOK"), "{}", response.len());
 }
 
-fn many_connections_do_not_stop_it(executable: &Path) {
+fn many_idle_connections_do_not_block_the_server(executable: &Path) {
     let test = Test::start(executable, &[]);
     let to = test.program.address();
     let mut idle = Vec::new();
     for i in 0..1500 {
         let Ok(mut stream) = TcpStream::connect(to) else { break };
-        // Some say nothing, some half a head, some are between two requests.
+        // Some connections send nothing, some half a head, and some are between two requests.
         let bytes: &[u8] = match i % 3 {
             0 => b"",
             1 => b"GET / HT",
             _ => b"GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n",
         };
-        // A connection that was refused for their number may break here.
+        // A connection that the connection limit rejected may fail here.
         let _ = stream.write_all(bytes);
         idle.push(stream);
     }
     assert!(idle.len() > 1000, "{}", idle.len());
-    // A client that was turned away comes again.
+    // A rejected client retries.
     let end = Instant::now() + Duration::from_secs(20);
     while test.program.request("GET", "/-/healthy", b"").is_err() {
         assert!(Instant::now() < end, "it serves nobody while others idle");
@@ -368,19 +367,19 @@ fn many_connections_do_not_stop_it(executable: &Path) {
     }
     drop(idle);
     thread::sleep(Duration::from_millis(300));
-    test.is_well();
+    test.assert_healthy();
 }
 
-fn what_hangs_holds_up_nothing_else(executable: &Path) {
+fn hanging_receivers_do_not_delay_others(executable: &Path) {
     const RECEIVERS: usize = 6;
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = |name: &str| folder.path().join(name);
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| directory.path().join(name);
     let hangs = Sink::open().expect("a free port");
     let good = Sink::open().expect("a free port");
     hangs.behave(Behaviour::Hangs);
-    fs::write(path("good"), good.url()).expect("the folder is ours");
-    // Each reads its URL from a file; nobody ever writes to the pipe, so reading it does not end.
-    fs::write(path("pipe"), good.url()).expect("the folder is ours");
+    fs::write(path("good"), good.url()).expect("the directory is writable");
+    // The URL file becomes a pipe below. Nothing writes to it, so reading it blocks forever.
+    fs::write(path("pipe"), good.url()).expect("the directory is writable");
     let mut routes = String::new();
     let mut receivers = String::new();
     let mut add = |name: &str, place: String| {
@@ -396,11 +395,12 @@ fn what_hangs_holds_up_nothing_else(executable: &Path) {
         "route:\n  receiver: good\n  group_by: [alertname]\n  group_wait: 100ms\n  \
          group_interval: 5m\n  routes:\n{routes}receivers:\n{receivers}"
     );
-    fs::write(path("config.yml"), config).expect("the folder is ours");
+    fs::write(path("config.yml"), config).expect("the directory is writable");
     let flags = ["--dispatch.warm-up=0s"];
-    let test = Test { program: run(executable, folder.path(), &flags).expect("it runs"), folder };
-    fs::remove_file(test.folder.path().join("pipe")).expect("it is ours");
-    let made = Command::new("mkfifo").arg(test.folder.path().join("pipe")).status();
+    let test =
+        Test { program: run(executable, directory.path(), &flags).expect("it runs"), directory };
+    fs::remove_file(test.directory.path().join("pipe")).expect("it is ours");
+    let made = Command::new("mkfifo").arg(test.directory.path().join("pipe")).status();
     assert!(made.expect("it is there").success());
 
     let alerts = |to: &str, count: usize| {
@@ -412,7 +412,7 @@ fn what_hangs_holds_up_nothing_else(executable: &Path) {
         alerts(&format!("hangs{n}"), 100);
     }
     alerts("pipe", 30);
-    // As many as may be under way at once, and one for each of the others.
+    // Wait for the limit of requests in flight, plus one for each of the other receivers.
     let end = Instant::now() + Duration::from_secs(60);
     while hangs.count() < 200 {
         assert!(Instant::now() < end, "only {} are tried", hangs.count());
@@ -430,10 +430,10 @@ fn what_hangs_holds_up_nothing_else(executable: &Path) {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).expect("it runs");
     let figures = status.lines().filter(|it| it.starts_with("VmRSS") || it.starts_with("Threads"));
     eprintln!("{} under way: {:?}", hangs.count(), figures.collect::<Vec<_>>());
-    test.is_well();
+    test.assert_healthy();
 }
 
-/// Runs a program that must end by itself.
+/// Runs a process that must exit by itself.
 fn output(executable: &Path, arguments: &[&str]) -> (i32, String, String) {
     let mut child = Command::new(executable)
         .args(arguments)
@@ -455,10 +455,10 @@ fn output(executable: &Path, arguments: &[&str]) -> (i32, String, String) {
     (status.code().unwrap_or(-1), text(stdout), text(stderr))
 }
 
-fn a_bad_start_is_explained(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    fs::write(path("good.yml"), CONFIG).expect("the folder is ours");
+fn startup_errors_are_explained(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    fs::write(path("good.yml"), CONFIG).expect("the directory is writable");
     fs::write(path("bad.yml"), "route: {receiver: nobody}\nreceivers: []\n").expect("ours");
     fs::write(path("typo.yml"), format!("{CONFIG}\nbogus: 1\n")).expect("ours");
     fs::write(path("broken.yml"), "route: [\n").expect("ours");
@@ -473,7 +473,7 @@ fn a_bad_start_is_explained(executable: &Path) {
             "--cluster.listen-address=".to_owned(),
         ];
         for flag in more {
-            // The last of a name counts for the test, not for the program.
+            // The server rejects a repeated flag, so remove the default that this one overrides.
             let name = flag.split('=').next().expect("a name");
             arguments.retain(|argument| !argument.starts_with(&format!("{name}=")));
             arguments.push((*flag).to_owned());
@@ -495,10 +495,10 @@ fn a_bad_start_is_explained(executable: &Path) {
         ("good.yml", &[&listen], &taken),
         ("good.yml", &[&storage], "file"),
     ];
-    for (config, flags, said) in cases {
+    for (config, flags, expected) in cases {
         let (code, _, error) = with(config, flags);
         assert_eq!(code, 1, "{config} {flags:?}: {error}");
-        assert!(error.contains(said), "{config} {flags:?} does not say {said}: {error}");
+        assert!(error.contains(expected), "{config} {flags:?} does not say {expected}: {error}");
         assert!(!error.contains("panicked"), "{error}");
     }
 }
@@ -519,7 +519,7 @@ fn a_bad_reload_is_explained_and_changes_nothing(executable: &Path) {
     let test = Test::start(executable, &[]);
     let sample = "alertmanager_config_last_reload_successful";
     assert_eq!(test.metric(sample), 1.0);
-    let reload = || test.program.request("POST", "/-/reload", b"").expect("it answers");
+    let reload = || test.program.request("POST", "/-/reload", b"").expect("a response");
     let bad: [(&[u8], &str); 5] = [
         (b"route: {receiver: nobody}\nreceivers: []\n", "nobody"),
         (b"route: [\n", "config.yml"),
@@ -527,40 +527,40 @@ fn a_bad_reload_is_explained_and_changes_nothing(executable: &Path) {
         (b"", "route"),
         (b"a: &a [*a, *a]\n", ""),
     ];
-    for (text, said) in bad {
-        fs::write(test.config(), text).expect("the folder is ours");
-        let answer = reload();
+    for (text, expected) in bad {
+        fs::write(test.config(), text).expect("the directory is writable");
+        let response = reload();
         let shown = String::from_utf8_lossy(text);
-        assert_eq!(answer.status, 500, "{shown:?}: {}", answer.text());
-        assert!(answer.text().contains("failed to reload config"), "{}", answer.text());
-        assert!(answer.text().contains(said), "{shown:?}: {}", answer.text());
+        assert_eq!(response.status, 500, "{shown:?}: {}", response.text());
+        assert!(response.text().contains("failed to reload config"), "{}", response.text());
+        assert!(response.text().contains(expected), "{shown:?}: {}", response.text());
         assert_eq!(test.metric(sample), 0.0);
     }
-    fs::remove_file(test.config()).expect("the folder is ours");
+    fs::remove_file(test.config()).expect("the directory is writable");
     assert_eq!(reload().status, 500);
-    let status = test.program.request("GET", "/api/v2/status", b"").expect("it answers").text();
+    let status = test.program.request("GET", "/api/v2/status", b"").expect("a response").text();
     assert!(status.contains("receiver: team"), "{status}");
-    fs::write(test.config(), CONFIG).expect("the folder is ours");
+    fs::write(test.config(), CONFIG).expect("the directory is writable");
     assert_eq!(reload().status, 200);
     assert_eq!(test.metric(sample), 1.0);
-    test.is_well();
+    test.assert_healthy();
 }
 
-fn signals_reload_and_end_it(executable: &Path) {
+fn signals_reload_and_stop_the_server(executable: &Path) {
     let mut test = Test::start(executable, &[]);
-    fs::write(test.config(), CONFIG.replace("team", "crew")).expect("the folder is ours");
+    fs::write(test.config(), CONFIG.replace("team", "crew")).expect("the directory is writable");
     test.program.signal(Signal::HUP);
     let end = Instant::now() + Duration::from_secs(10);
-    let status = || test.program.request("GET", "/api/v2/status", b"").expect("it answers").text();
+    let status = || test.program.request("GET", "/api/v2/status", b"").expect("a response").text();
     while !status().contains("receiver: crew") {
         assert!(Instant::now() < end, "it does not reload");
         thread::sleep(Duration::from_millis(20));
     }
-    fs::write(test.config(), "route: [\n").expect("the folder is ours");
+    fs::write(test.config(), "route: [\n").expect("the directory is writable");
     test.program.signal(Signal::HUP);
     test.logs("level=ERROR");
-    fs::write(test.config(), CONFIG).expect("the folder is ours");
-    test.is_well();
+    fs::write(test.config(), CONFIG).expect("the directory is writable");
+    test.assert_healthy();
     for signal in [Signal::TERM, Signal::INT] {
         let began = Instant::now();
         test.program.signal(signal);
@@ -570,31 +570,31 @@ fn signals_reload_and_end_it(executable: &Path) {
         let names = files.map(|file| file.expect("it is there").file_name());
         let state = names.filter(|name| !name.to_string_lossy().starts_with("campana.history"));
         assert_eq!(state.count(), 1, "beside history the checkpoint and nothing else");
-        test.program = run(executable, test.folder.path(), &[]).expect("it runs again");
-        let list = test.program.request("GET", "/api/v2/alerts", b"").expect("it answers").text();
+        test.program = run(executable, test.directory.path(), &[]).expect("it runs again");
+        let list = test.program.request("GET", "/api/v2/alerts", b"").expect("a response").text();
         assert!(list.contains("StillHere"), "{list}");
     }
 }
 
-fn a_lost_data_directory_is_loud_and_survived(executable: &Path) {
+fn a_lost_data_directory_is_logged_and_survived(executable: &Path) {
     let mut test = Test::start(executable, &["--data.maintenance-interval=200ms"]);
-    test.is_well();
-    fs::remove_dir_all(test.data()).expect("the folder is ours");
-    // A file in its place, so that it cannot be made again.
-    fs::write(test.data(), "").expect("the folder is ours");
+    test.assert_healthy();
+    fs::remove_dir_all(test.data()).expect("the directory is writable");
+    // Put a file in its place, so that the directory cannot be recreated.
+    fs::write(test.data(), "").expect("the directory is writable");
     test.logs("level=ERROR");
-    test.is_well();
+    test.assert_healthy();
     assert!(test.metric("alertmanager_nflog_maintenance_errors_total") >= 1.0);
     test.program.signal(Signal::TERM);
-    // What could not be saved is lost, which it must say but cannot mend.
+    // The unsaved state is lost, which the server must report but cannot prevent.
     test.program.wait().expect("it ends all the same");
 }
 
-fn a_full_disk_is_loud_and_survived(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let path = |name: &str| folder.path().join(name).display().to_string();
-    fs::write(path("config.yml"), CONFIG).expect("the folder is ours");
-    fs::create_dir(path("data")).expect("the folder is ours");
+fn a_full_disk_is_logged_and_survived(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| directory.path().join(name).display().to_string();
+    fs::write(path("config.yml"), CONFIG).expect("the directory is writable");
+    fs::create_dir(path("data")).expect("the directory is writable");
     let mut command = Command::new("unshare");
     let script = r#"mount -t tmpfs -o size=64k tmpfs "$1" && shift && exec "$@""#;
     command.args(["-m", "sh", "-c", script, "sh", &path("data")]).arg(executable);
@@ -608,7 +608,7 @@ fn a_full_disk_is_loud_and_survived(executable: &Path) {
         return;
     }
     let program = Program::spawn(command, "msg=\"Listening on\"").expect("it runs");
-    let test = Test { folder, program };
+    let test = Test { directory, program };
     let text = "x".repeat(200);
     let alert = |i: u32| format!(r#"{{"labels": {{"alertname": "A{i}", "text": "{text}"}}}}"#);
     let alerts: Vec<String> = (0..1000).map(alert).collect();
@@ -616,19 +616,19 @@ fn a_full_disk_is_loud_and_survived(executable: &Path) {
     assert_eq!(response.status, 503, "they are not durable");
     assert!(String::from_utf8_lossy(&response.body).contains("the alerts were accepted"));
     test.logs("No space left on device");
-    test.takes_alerts(503);
+    test.assert_accepts_alerts(503);
 }
 
-fn a_damaged_checkpoint_is_not_taken_for_none(executable: &Path) {
+fn a_corrupt_checkpoint_prevents_startup(executable: &Path) {
     let mut test = Test::start(executable, &[]);
-    test.is_well();
+    test.assert_healthy();
     assert_eq!(test.program.stop(), Ok(0));
     let file = test.data().join("campana.checkpoint");
     let mut bytes = fs::read(&file).expect("it is ours");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 1;
     fs::write(&file, &bytes).expect("it is ours");
-    let error = run(executable, test.folder.path(), &[]).expect_err("it must not start");
+    let error = run(executable, test.directory.path(), &[]).expect_err("it must not start");
     assert!(error.contains("exit status: 1") && error.contains("checkpoint"), "{error}");
     assert_eq!(fs::read(&file).expect("it is ours"), bytes, "what is left of it is not touched");
 }

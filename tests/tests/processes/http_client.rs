@@ -1,5 +1,5 @@
-//! `http_config` on real sockets: both programs, and Alertmanager where it is at hand, talk to
-//! receivers, token servers and proxies, which write down what they hear.
+//! `http_config` on real sockets. Both servers, and Alertmanager if it is available, connect to
+//! receivers, token servers and proxies that record their requests.
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 mod redirects;
@@ -16,13 +16,13 @@ use std::{
 
 use campana_tests::drivers::{Program, built_program, peer};
 
-use self::servers::{Heard, Server, Tls, pem, tunnels};
+use self::servers::{Received, Server, Tls, pem, tunnels};
 
-/// How long notifications may take.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for notifications.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// All servers of one run.
-struct Stage {
+struct Mocks {
     plain: Server,
     tls: Server,
     mutual: Server,
@@ -35,42 +35,42 @@ struct Stage {
 
 const OK: &str = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
 
-fn ok(_: &Heard) -> String {
+fn ok(_: &Received) -> String {
     OK.into()
 }
 
-fn relay(heard: &Heard) -> String {
-    if heard.line.ends_with("/token-relayed") { give_token(heard) } else { OK.into() }
+fn relay(received: &Received) -> String {
+    if received.line.ends_with("/token-relayed") { give_token(received) } else { OK.into() }
 }
 
-fn deny(_: &Heard) -> String {
+fn deny(_: &Received) -> String {
     "HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"
         .into()
 }
 
-fn receive(heard: &Heard) -> String {
+fn receive(received: &Received) -> String {
     let to = |status: &str, location: &str| {
         format!("HTTP/1.1 {status} x\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n")
     };
-    let port = heard.header("host").and_then(|host| host.split(':').nth(1)).unwrap_or_default();
+    let port = received.header("host").and_then(|host| host.split(':').nth(1)).unwrap_or_default();
     let elsewhere = |path: &str| format!("http://localhost:{port}/{path}");
-    match heard.line.rsplit('/').next().unwrap_or_default() {
+    match received.line.rsplit('/').next().unwrap_or_default() {
         "see" => to("301", &elsewhere("seen")),
         "move" => to("301", "moved"),
         "repeat" => to("307", &elsewhere("repeated")),
         "near" => to("308", "close"),
         "stay" => to("302", "/lost"),
         "broken" => "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 99\r\n\r\nhalf".into(),
-        "stale" if heard.header("authorization") == Some("Bearer old") => {
+        "stale" if received.header("authorization") == Some("Bearer old") => {
             "HTTP/1.1 401 No\r\nContent-Length: 0\r\n\r\n".into()
         }
         _ => OK.into(),
     }
 }
 
-fn give_token(heard: &Heard) -> String {
-    let is_basic = heard.header("authorization").is_some();
-    let body = match heard.line.rsplit('/').next().unwrap_or_default() {
+fn give_token(received: &Received) -> String {
+    let is_basic = received.header("authorization").is_some();
+    let body = match received.line.rsplit('/').next().unwrap_or_default() {
         "body" if is_basic => r#"{"error":"invalid_client"}"#,
         "none" => r#"{"error":"invalid_client","error_description":"t0ps3cret?"}"#,
         _ => r#"{"access_token":"tok","token_type":"bearer","expires_in":3600}"#,
@@ -82,7 +82,7 @@ fn give_token(heard: &Heard) -> String {
     )
 }
 
-impl Stage {
+impl Mocks {
     fn new() -> Self {
         Self {
             plain: Server::start(Tls::None, receive),
@@ -174,7 +174,7 @@ impl Stage {
         ]
     }
 
-    /// Returns how the targets end that must be heard of.
+    /// Returns the suffixes of the request targets that must be received.
     fn ends(&self) -> Vec<String> {
         let fail = ["denied", "untrusted", "misnamed", "unproven", "stay", "token_none"];
         let cases = self.cases().into_iter().filter(|(name, ..)| !fail.contains(name));
@@ -215,30 +215,30 @@ impl Stage {
         ]
     }
 
-    /// What all servers heard, without what must differ from run to run.
-    fn said(&self) -> BTreeSet<String> {
+    /// Returns the requests that all servers received, without the parts that vary between runs.
+    fn requests(&self) -> BTreeSet<String> {
         let mut all = BTreeSet::new();
         for (name, server) in self.servers() {
-            for heard in server.heard() {
-                all.insert(format!("{name}: {}", self.plainly(&heard)));
+            for received in server.received() {
+                all.insert(format!("{name}: {}", self.normalize(&received)));
             }
         }
         all
     }
 
-    fn plainly(&self, heard: &Heard) -> String {
-        let mut line = heard.line.clone();
+    fn normalize(&self, received: &Received) -> String {
+        let mut line = received.line.clone();
         for (name, server) in self.servers() {
             line = line.replace(&format!(":{}", server.port), &format!(":{name}"));
         }
-        let headers: BTreeMap<String, &str> = heard
+        let headers: BTreeMap<String, &str> = received
             .headers
             .iter()
             .filter_map(|header| header.split_once(": "))
             .map(|(name, value)| (name.to_ascii_lowercase(), value))
             .filter(|(name, _)| {
-                // Go asks token servers for compression; the lengths depend on ports. It also tells
-                // the targets of redirects where it comes from, which may be a secret.
+                // Go requests compression from token servers, and the lengths depend on ports. Go
+                // also sends a Referer after a redirect, which may leak a secret.
                 !matches!(&**name, "host" | "content-length" | "accept-encoding" | "referer")
             })
             .map(|(name, value)| {
@@ -246,10 +246,10 @@ impl Stage {
                 (name, value)
             })
             .collect();
-        let body = match heard.body.split_once("assertion=") {
+        let body = match received.body.split_once("assertion=") {
             Some((_, rest)) => rest.split_once('&').map_or("", |(_, rest)| rest).to_owned(),
-            None if heard.body.starts_with('{') => "{…}".to_owned(),
-            None => heard.body.clone(),
+            None if received.body.starts_with('{') => "{…}".to_owned(),
+            None => received.body.clone(),
         };
         format!("{line} {headers:?} {body}")
     }
@@ -259,25 +259,25 @@ fn read(name: &str) -> String {
     fs::read_to_string(pem(name)).expect("a file of the tests")
 }
 
-/// Starts a program and has every case notify; returns when nothing new comes.
-fn play(executable: &Path, stage: &Stage) -> Program {
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = folder.path().join("c.yml");
-    fs::write(&config, stage.config()).expect("written");
+/// Starts a server, triggers a notification for every case, and waits until all have arrived.
+fn play(executable: &Path, mocks: &Mocks) -> Program {
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = directory.path().join("c.yml");
+    fs::write(&config, mocks.config()).expect("written");
     let mut command = Command::new(executable);
     command
         .arg(format!("--config.file={}", config.display()))
-        .arg(format!("--storage.path={}", folder.path().join("data").display()))
+        .arg(format!("--storage.path={}", directory.path().join("data").display()))
         .args(["--web.listen-address=127.0.0.1:0", "--cluster.listen-address="])
-        .env("HTTP_PROXY", format!("http://127.0.0.1:{}", stage.proxy.port))
+        .env("HTTP_PROXY", format!("http://127.0.0.1:{}", mocks.proxy.port))
         .env_remove("NO_PROXY")
         .env_remove("no_proxy");
     let program = Program::spawn(command, "msg=\"Listening on\"").expect("it starts");
-    let names: Vec<_> = stage.cases().iter().map(|(name, ..)| *name).collect();
+    let names: Vec<_> = mocks.cases().iter().map(|(name, ..)| *name).collect();
     post(&program, &names);
-    let end = Instant::now() + PATIENCE;
-    let is_there = |end: &String| stage.servers().iter().any(|(_, it)| !it.at(end).is_empty());
-    while Instant::now() < end && !stage.ends().iter().all(is_there) {
+    let end = Instant::now() + TIMEOUT;
+    let is_there = |end: &String| mocks.servers().iter().any(|(_, it)| !it.at(end).is_empty());
+    while Instant::now() < end && !mocks.ends().iter().all(is_there) {
         thread::sleep(Duration::from_millis(50));
     }
     thread::sleep(Duration::from_millis(500));
@@ -290,45 +290,45 @@ fn post(program: &Program, cases: &[&str]) {
         .map(|case| format!(r#"{{"labels":{{"alertname":"A","case":"{case}"}}}}"#))
         .collect();
     let body = format!("[{}]", alerts.join(","));
-    let answer = program.request("POST", "/api/v2/alerts", body.as_bytes()).expect("an answer");
-    assert_eq!(answer.status, 200, "{}", answer.text());
+    let response = program.request("POST", "/api/v2/alerts", body.as_bytes()).expect("a response");
+    assert_eq!(response.status, 200, "{}", response.text());
 }
 
 #[track_caller]
-fn one(server: &Server, end: &str) -> Heard {
-    let mut heard = server.at(end);
-    assert_eq!(heard.len(), 1, "{end}: {heard:#?}");
-    heard.remove(0)
+fn one(server: &Server, end: &str) -> Received {
+    let mut received = server.at(end);
+    assert_eq!(received.len(), 1, "{end}: {received:#?}");
+    received.remove(0)
 }
 
 fn all_settings(name: &str) {
-    let stage = Stage::new();
-    let mut program = play(&built_program(name), &stage);
+    let mocks = Mocks::new();
+    let mut program = play(&built_program(name), &mocks);
     let log = program.log().join("\n");
-    let basic = one(&stage.plain, "/plain");
+    let basic = one(&mocks.plain, "/plain");
     assert_eq!(basic.header("authorization"), Some("Basic dTp0MHBzM2NyZXQ="));
-    let headers = one(&stage.plain, "/headers");
+    let headers = one(&mocks.plain, "/headers");
     assert_eq!(headers.all("x-a"), ["1", "2"]);
 
-    proxies(&stage);
+    proxies(&mocks);
     for (server, path) in [
-        (&stage.tls, "/connect"),
-        (&stage.tls, "/socks"),
-        (&stage.tls, "/trusted"),
-        (&stage.tls, "/insecure"),
-        (&stage.tls, "/name"),
-        (&stage.mutual, "/mutual"),
-        (&stage.mutual, "/inline"),
-        (&stage.plain, "/excepted"),
-        (&stage.plain, "/broken"),
-        (&stage.plain, "/local"),
+        (&mocks.tls, "/connect"),
+        (&mocks.tls, "/socks"),
+        (&mocks.tls, "/trusted"),
+        (&mocks.tls, "/insecure"),
+        (&mocks.tls, "/name"),
+        (&mocks.mutual, "/mutual"),
+        (&mocks.mutual, "/inline"),
+        (&mocks.plain, "/excepted"),
+        (&mocks.plain, "/broken"),
+        (&mocks.plain, "/local"),
     ] {
         assert!(one(server, path).line.starts_with("POST "), "{path}");
     }
-    assert!(stage.tls.at("ed").iter().all(|heard| heard.line == "POST /trusted"));
-    assert!(stage.mutual.at("/unproven").is_empty());
-    redirects(&stage);
-    tokens(&stage);
+    assert!(mocks.tls.at("ed").iter().all(|received| received.line == "POST /trusted"));
+    assert!(mocks.mutual.at("/unproven").is_empty());
+    redirects(&mocks);
+    tokens(&mocks);
     let failed = |case: &str, why: &str| {
         let is_it = |line: &&str| line.contains(case) && line.contains(why);
         assert!(log.lines().any(|line| is_it(&line)), "{case}: {why}\n{log}");
@@ -342,73 +342,75 @@ fn all_settings(name: &str) {
     for secret in ["t0ps3cret", "pr0xypass", "nowhere.invalid/"] {
         assert!(!log.contains(secret), "{secret}\n{log}");
     }
-    // The end of an alert takes the connection of its begin, and its token.
-    let tokens_before = stage.tokens.at("/header").len();
+    // The resolved notification reuses the connection and the token of the firing one.
+    let tokens_before = mocks.tokens.at("/header").len();
     let over = r#"[{"labels":{"alertname":"A","case":"token"},"endsAt":"2020-01-01T00:00:00Z"}]"#;
-    program.request("POST", "/api/v2/alerts", over.as_bytes()).expect("an answer");
-    let end = Instant::now() + PATIENCE;
-    while stage.plain.at("/token").len() < 2 && Instant::now() < end {
+    program.request("POST", "/api/v2/alerts", over.as_bytes()).expect("a response");
+    let end = Instant::now() + TIMEOUT;
+    while mocks.plain.at("/token").len() < 2 && Instant::now() < end {
         thread::sleep(Duration::from_millis(50));
     }
-    assert_eq!(stage.plain.at("/token").len(), 2);
-    assert_eq!(stage.tokens.at("/header").len(), tokens_before);
+    assert_eq!(mocks.plain.at("/token").len(), 2);
+    assert_eq!(mocks.tokens.at("/header").len(), tokens_before);
     let connections = |server: &Server| {
-        server.heard().iter().map(|heard| heard.connection).max().unwrap_or_default() + 1
+        server.received().iter().map(|received| received.connection).max().unwrap_or_default() + 1
     };
-    assert!(connections(&stage.plain) < stage.plain.heard().len() + 1);
+    assert!(connections(&mocks.plain) < mocks.plain.received().len() + 1);
     assert_eq!(program.stop(), Ok(0));
 }
 
-fn proxies(stage: &Stage) {
-    let relayed = one(&stage.proxy, "nowhere.invalid/relayed");
+fn proxies(mocks: &Mocks) {
+    let relayed = one(&mocks.proxy, "nowhere.invalid/relayed");
     assert_eq!(relayed.line, "POST http://nowhere.invalid/relayed");
     assert_eq!(relayed.header("host"), Some("nowhere.invalid"));
     assert_eq!(relayed.header("proxy-authorization"), Some("Basic dTpwcjB4eXBhc3M="));
     assert!(relayed.body.starts_with("{\"receiver\":\"relayed\""), "{relayed:?}");
-    let by_tls = one(&stage.tls_proxy, "/relayed");
+    let by_tls = one(&mocks.tls_proxy, "/relayed");
     assert_eq!(by_tls.header("proxy-authorization"), None);
-    assert_eq!(one(&stage.proxy, "/env").line, "POST http://env.invalid/env");
+    assert_eq!(one(&mocks.proxy, "/env").line, "POST http://env.invalid/env");
 
-    let tls = stage.tls.port;
-    let connect = one(&stage.tunnels, &format!("CONNECT localhost:{tls}"));
+    let tls = mocks.tls.port;
+    let connect = one(&mocks.tunnels, &format!("CONNECT localhost:{tls}"));
     assert_eq!(connect.header("user-agent"), Some("Go-http-client/1.1"));
     assert_eq!(connect.header("proxy-authorization"), Some("Basic dTpwcjB4eXBhc3M="));
     assert_eq!(connect.all("x-way"), ["a", "b"]);
-    one(&stage.tunnels, &format!("SOCKS localhost:{tls}"));
-    let denied = stage.denying.heard();
-    assert!(!denied.is_empty() && denied.iter().all(|heard| heard.line.starts_with("CONNECT ")));
+    one(&mocks.tunnels, &format!("SOCKS localhost:{tls}"));
+    let denied = mocks.denying.received();
+    assert!(
+        !denied.is_empty() && denied.iter().all(|received| received.line.starts_with("CONNECT "))
+    );
 }
 
-fn redirects(stage: &Stage) {
+fn redirects(mocks: &Mocks) {
     let bearer = Some("Bearer t0ps3cret");
-    // A page of another host takes no notification; the log says so.
-    assert!(stage.plain.at("/seen").is_empty());
-    let moved = one(&stage.plain, "/moved");
+    // A 301 to another host is not followed; the log reports the failure.
+    assert!(mocks.plain.at("/seen").is_empty());
+    let moved = one(&mocks.plain, "/moved");
     assert!(moved.line.starts_with("POST ") && moved.body.starts_with('{'));
     assert_eq!(moved.header("authorization"), bearer);
-    let repeated = one(&stage.plain, "/repeated");
+    let repeated = one(&mocks.plain, "/repeated");
     assert!(repeated.line.starts_with("POST ") && repeated.body.starts_with('{'));
     assert_eq!(repeated.header("authorization"), None);
-    let close = one(&stage.plain, "/close");
+    let close = one(&mocks.plain, "/close");
     assert!(close.line.starts_with("POST ") && close.body.starts_with('{'));
     assert_eq!(close.header("authorization"), bearer);
-    assert!(stage.plain.at("/lost").is_empty());
+    assert!(mocks.plain.at("/lost").is_empty());
 }
 
-fn tokens(stage: &Stage) {
+fn tokens(mocks: &Mocks) {
     for path in ["/token", "/token_body", "/token_proxy", "/assertion"] {
-        let told = one(&stage.plain, path);
-        assert_eq!(told.header("authorization"), Some("Bearer tok"), "{told:?}");
+        let notified = one(&mocks.plain, path);
+        assert_eq!(notified.header("authorization"), Some("Bearer tok"), "{notified:?}");
     }
-    one(&stage.proxy, "/token-relayed");
-    let asked = one(&stage.tokens, "/header");
+    one(&mocks.proxy, "/token-relayed");
+    let asked = one(&mocks.tokens, "/header");
     assert_eq!(asked.body, "grant_type=client_credentials&scope=a+b&x=y");
     assert_eq!(asked.header("authorization"), Some("Basic aWQ6dDBwczNjcmV0"));
-    let asked = stage.tokens.at("/body");
+    let asked = mocks.tokens.at("/body");
     assert_eq!(asked.len(), 2);
     assert!(asked[1].body.starts_with("client_id=id&client_secret=t0ps3cret&"));
     assert_eq!(asked[1].header("authorization"), None);
-    let assertion = one(&stage.tokens, "/assertion").body;
+    let assertion = one(&mocks.tokens, "/assertion").body;
     let token = assertion.strip_prefix("assertion=").and_then(|rest| rest.split('&').next());
     // 256 bytes of signature.
     let signature = token.and_then(|token| token.rsplit('.').next());
@@ -425,30 +427,32 @@ fn campana_std_honours_every_setting() {
     all_settings("campana-std");
 }
 
-/// What Alertmanager says to all those servers is what both programs say, but that it asks for
-/// pages where it was to tell something.
+/// Both servers send the same requests as Alertmanager, except that Alertmanager follows some
+/// redirects with a GET instead of delivering the notification.
 #[test]
-fn the_original_says_the_same() {
-    let Some(original) = peer("alertmanager") else {
+fn alertmanager_sends_the_same_requests() {
+    let Some(alertmanager) = peer("alertmanager") else {
         eprintln!("skipped: CAMPANA_PEERS names no folder with alertmanager");
         return;
     };
-    let said = |executable: &Path| {
-        let stage = Stage::new();
-        let mut program = play(executable, &stage);
+    let requests = |executable: &Path| {
+        let mocks = Mocks::new();
+        let mut program = play(executable, &mocks);
         program.kill();
-        let mut said = stage.said();
-        said.retain(|said| !["/see ", "/seen", "/moved"].iter().any(|path| said.contains(path)));
-        said
+        let mut requests = mocks.requests();
+        requests.retain(|request| {
+            !["/see ", "/seen", "/moved"].iter().any(|path| request.contains(path))
+        });
+        requests
     };
-    let original = said(&original);
+    let alertmanager = requests(&alertmanager);
     for name in ["campana", "campana-std"] {
-        let ours = said(&built_program(name));
+        let ours = requests(&built_program(name));
         let only = |a: &BTreeSet<String>, b: &BTreeSet<String>| -> Vec<String> {
             a.difference(b).cloned().collect()
         };
-        let missing = only(&original, &ours);
-        let more = only(&ours, &original);
+        let missing = only(&alertmanager, &ours);
+        let more = only(&ours, &alertmanager);
         assert!(
             missing.is_empty() && more.is_empty(),
             "{name}\nonly Alertmanager says {missing:#?}\nonly campana says {more:#?}"

@@ -20,7 +20,7 @@ campana_tests::on_both! {
 }
 
 const CONFIG: &str = "route: {receiver: a}\nreceivers: [{name: a}]\n";
-const SOON: Duration = Duration::from_secs(20);
+const WAIT_MAX: Duration = Duration::from_secs(20);
 const WEB: &str = "--web.listen-address=127.0.0.1:0";
 const ALONE: &str = "--cluster.listen-address=";
 
@@ -138,7 +138,7 @@ fn refused_alerts_are_logged_once_with_their_reason(executable: &Path) {
             let response = http::raw(program.address(), request.as_bytes()).expect("a response");
             assert!((400..500).contains(&response.status), "{}", response.head);
         }
-        assert!(program.wait_log(reason, SOON), "{reason}: {:#?}", program.log());
+        assert!(program.wait_log(reason, WAIT_MAX), "{reason}: {:#?}", program.log());
     }
     let mut lines = program.log();
     lines.retain(|line| line.contains("level=WARN source=event.rs:AlertsRefused"));

@@ -1,60 +1,64 @@
-//! Real clusters on real sockets: of our own programs, and together with Alertmanager.
+//! Clusters on real sockets, of campana alone and mixed with Alertmanager.
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{collections::BTreeSet, fs, path::Path, process::Command, thread};
 
 use campana_tests::{
-    cluster::{Member, PEER_TIMEOUT, SETTLING, SPREADING, original, wait, wait_ready},
+    cluster::{
+        GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, alertmanager, wait, wait_ready,
+    },
     drivers::built_program,
 };
 use rustix::process::Signal;
 
-/// A silence that one got is on all; and so is its end.
+/// Asserts that a silence created on one member reaches all, and so does its expiry.
 #[track_caller]
 fn share_silence(from: &Member, members: &[&Member]) {
     let id = from.silence("Quiet");
     for member in members {
         let what = format!("the silence of {} on {}", from.name, member.name);
-        wait(&what, members, SPREADING, || member.state_of(&id) == "active");
+        wait(&what, members, GOSSIP_TIMEOUT, || member.state_of(&id) == "active");
     }
     from.expire(&id);
     for member in members {
         let what = format!("the end of the silence of {} on {}", from.name, member.name);
-        wait(&what, members, SPREADING, || member.state_of(&id) == "expired");
+        wait(&what, members, GOSSIP_TIMEOUT, || member.state_of(&id) == "expired");
     }
 }
 
-/// All get the same alert; the first tells the receiver and the others stay quiet.
+/// Posts an alert to all members, and asserts that only the first one notifies.
 #[track_caller]
 fn share_log(first: &Member, members: &[&Member], alert: &str) {
     members.iter().for_each(|member| member.post(alert, None));
     let firing = format!("firing {alert}");
-    wait(&format!("{} tells {firing}", first.name), members, SPREADING * 2, || {
-        first.told().contains(&firing)
+    wait(&format!("{} sends {firing}", first.name), members, GOSSIP_TIMEOUT * 2, || {
+        first.notifications().contains(&firing)
     });
     thread::sleep(PEER_TIMEOUT * members.len() as u32);
-    let told = |member: &Member| member.told().iter().filter(|told| **told == firing).count();
+    let notified = |member: &Member| {
+        member.notifications().iter().filter(|notified| **notified == firing).count()
+    };
     for member in members {
         let expected = usize::from(member.name == first.name);
-        assert_eq!(told(member), expected, "{} tells {firing}", member.name);
+        assert_eq!(notified(member), expected, "{} sends {firing}", member.name);
     }
 }
 
-/// The first is killed; the next one sends what is due, and nothing else.
+/// Kills the first member, and asserts that the next one sends only the notification that is due.
 #[track_caller]
 fn take_over(mut first: Member, next: &Member, alert: &str) {
     first.program.kill();
-    let before = next.told();
+    let before = next.notifications();
     next.post(alert, Some("2021-01-01T00:00:00Z"));
     let resolved = format!("resolved {alert}");
-    // It waits for the first until it knows that it is gone.
-    wait(&format!("{} tells {resolved}", next.name), &[next], PEER_TIMEOUT * 4, || {
-        next.told().contains(&resolved)
+    // The next member keeps its peer wait until it detects the failure.
+    wait(&format!("{} sends {resolved}", next.name), &[next], PEER_TIMEOUT * 4, || {
+        next.notifications().contains(&resolved)
     });
-    assert_eq!(next.told()[before.len()..], [resolved]);
+    assert_eq!(next.notifications()[before.len()..], [resolved]);
 }
 
-fn ours_among_themselves(name: &str) {
+fn campana_only_cluster(name: &str) {
     let executable = built_program(name);
     let a = Member::start(&executable, "a", &[], &[]);
     let b = Member::start(&executable, "b", &[&a], &[]);
@@ -64,20 +68,21 @@ fn ours_among_themselves(name: &str) {
         share_silence(from, &[&a, &b, &c]);
     }
     share_log(&a, &[&a, &b, &c], "Disk");
-    // Who ends says so; nobody has to notice. It saves its state before, which a busy disk delays.
+    // A stopping member announces that it leaves, so no failure detection is needed. It saves its
+    // state first, which a busy disk delays.
     c.program.signal(Signal::TERM);
     assert_eq!(c.program.wait(), Ok(0));
-    wait("c has left", &[&a, &b], SPREADING, || {
+    wait("c has left", &[&a, &b], GOSSIP_TIMEOUT, || {
         [&a, &b].iter().all(|member| member.peers() == ["a", "b"])
     });
-    // Who joins later gets everything.
+    // A member that joins later gets the full state.
     let id = b.silence("Old");
     let d = Member::start(&executable, "d", &[&b], &[]);
     wait_ready(&[&a, &b, &d]);
-    wait("what b knew is on d", &[&b, &d], SPREADING, || d.state_of(&id) == "active");
+    wait("what b knew is on d", &[&b, &d], GOSSIP_TIMEOUT, || d.state_of(&id) == "active");
     d.post("Disk", None);
     thread::sleep(PEER_TIMEOUT * 3);
-    assert_eq!(d.told(), Vec::<String>::new(), "a has told it");
+    assert_eq!(d.notifications(), Vec::<String>::new(), "a has already notified it");
     take_over(a, &b, "Disk");
     for member in [&b, &d] {
         let log = member.program.log();
@@ -86,17 +91,18 @@ fn ours_among_themselves(name: &str) {
     }
 }
 
-fn with_the_original(name: &str) {
-    let Some(original) = original(name) else { return };
+fn mixed_cluster(name: &str) {
+    let Some(alertmanager) = alertmanager(name) else { return };
     let ours = built_program(name);
-    // Who is first in the order of names notifies; who starts second joins.
+    // The member whose name sorts first notifies; the one that starts second joins.
     for we_are_first in [true, false] {
-        let (first, second) = if we_are_first { (&ours, &original) } else { (&original, &ours) };
+        let (first, second) =
+            if we_are_first { (&ours, &alertmanager) } else { (&alertmanager, &ours) };
         let a = Member::start(first, "a", &[], &[]);
         let early = a.silence("Early");
         let b = Member::start(second, "b", &[&a], &[]);
         wait_ready(&[&a, &b]);
-        wait("what a knew is on b", &[&a, &b], SPREADING, || b.state_of(&early) == "active");
+        wait("what a knew is on b", &[&a, &b], GOSSIP_TIMEOUT, || b.state_of(&early) == "active");
         share_silence(&a, &[&a, &b]);
         share_silence(&b, &[&a, &b]);
         share_log(&a, &[&a, &b], "Disk");
@@ -104,10 +110,10 @@ fn with_the_original(name: &str) {
     }
 }
 
-/// Silences of 26 MiB, more than Alertmanager 0.34 takes at once, reach an original that joins us,
-/// and one of ours that was only told of Alertmanager.
-fn share_much(name: &str) {
-    let Some(original) = original(name) else { return };
+/// Checks that 26 MiB of silences, more than Alertmanager 0.34 accepts at once, reach an
+/// Alertmanager that joins campana, and a campana that has only Alertmanager as its initial peer.
+fn share_large_state(name: &str) {
+    let Some(alertmanager) = alertmanager(name) else { return };
     let ours = built_program(name);
     let a = Member::start(&ours, "a", &[], &[]);
     let comment: String =
@@ -115,21 +121,21 @@ fn share_much(name: &str) {
     let ids: Vec<String> =
         (0..30).map(|n| a.silence_because(&format!("Quiet{n}"), &comment)).collect();
     let has_all = |member: &Member| ids.iter().all(|id| member.state_of(id) == "active");
-    let b = Member::start(&original, "b", &[&a], &[]);
-    wait("what a knew is on b", &[&a, &b], SETTLING, || has_all(&b));
+    let b = Member::start(&alertmanager, "b", &[&a], &[]);
+    wait("what a knew is on b", &[&a, &b], SETTLE_TIMEOUT, || has_all(&b));
     let c = Member::start(&ours, "c", &[&b], &[]);
     wait_ready(&[&a, &b, &c]);
     assert!(has_all(&c), "it is ready once it has all");
     c.post("Quiet0", None);
     thread::sleep(PEER_TIMEOUT * 4);
-    assert_eq!(c.told(), Vec::<String>::new());
+    assert_eq!(c.notifications(), Vec::<String>::new());
 }
 
-/// Every family of metrics about the cluster that one has, the other has too.
+/// Asserts that `other` has every cluster metric family that `model` has.
 #[track_caller]
 fn compare_metrics(model: &Member, other: &Member) {
     let families = |member: &Member| -> BTreeSet<String> {
-        let page = member.program.request("GET", "/metrics", b"").expect("it answers").text();
+        let page = member.program.request("GET", "/metrics", b"").expect("a response").text();
         let names = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
         let about = ["_cluster_", "_tls_transport_", "_gossip_", "_peer_"];
         let names = names.filter(|name| about.iter().any(|part| name.contains(part)));
@@ -142,8 +148,8 @@ fn compare_metrics(model: &Member, other: &Member) {
     assert!(missing.is_empty(), "{missing:?}");
 }
 
-/// Writes certificates and the settings that demand them; `None` where there is no openssl.
-fn tls_settings(folder: &Path) -> Option<String> {
+/// Writes certificates and a configuration that requires them. Returns `None` without openssl.
+fn tls_settings(directory: &Path) -> Option<String> {
     let key = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes";
     let steps = [
         format!("req -x509 {key} -keyout ca.key -out ca.pem -days 9 -subj /CN=ca"),
@@ -153,14 +159,14 @@ fn tls_settings(folder: &Path) -> Option<String> {
             .into(),
     ];
     let write = |name: &str, text: &str| {
-        let path = folder.join(name);
-        fs::write(&path, text).expect("the folder is ours");
+        let path = directory.join(name);
+        fs::write(&path, text).expect("the directory is writable");
         path.display().to_string()
     };
     write("ext", "subjectAltName=IP:127.0.0.1\nbasicConstraints=CA:FALSE\n");
     for step in steps {
         let mut command = Command::new("openssl");
-        let output = command.current_dir(folder).args(step.split_whitespace()).output();
+        let output = command.current_dir(directory).args(step.split_whitespace()).output();
         let Ok(output) = output else {
             eprintln!("skipped: there is no openssl");
             return None;
@@ -176,10 +182,10 @@ tls_client_config: {ca_file: ca.pem, cert_file: peer.pem, key_file: peer.key}
     Some(format!("--cluster.tls-config={}", write("tls.yml", settings)))
 }
 
-/// Over TLS, where both sides have to show a certificate; the label keeps others out as well.
+/// Tests gossip over mutual TLS with a cluster label. A member without TLS is kept out.
 fn with_tls(name: &str, other: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let Some(tls) = tls_settings(folder.path()) else { return };
+    let directory = tempfile::tempdir().expect("a directory");
+    let Some(tls) = tls_settings(directory.path()) else { return };
     let flags = [&*tls, "--cluster.label=us"];
     let ours = built_program(name);
     let a = Member::start(other, "a", &[], &flags);
@@ -193,7 +199,7 @@ fn with_tls(name: &str, other: &Path) {
     share_log(&a, &[&a, &b, &c], "Disk");
     compare_metrics(&a, &b);
     c.program.signal(Signal::TERM);
-    wait("c has left", &[&a, &b], SPREADING * 2, || {
+    wait("c has left", &[&a, &b], GOSSIP_TIMEOUT * 2, || {
         [&a, &b].iter().all(|member| member.peers() == ["a", "b"])
     });
     assert_eq!(c.program.wait(), Ok(0));
@@ -201,9 +207,9 @@ fn with_tls(name: &str, other: &Path) {
     take_over(a, &b, "Disk");
 }
 
-/// Whoever has another label, or none, is heard by nobody and hears nothing.
+/// A member with another label, or none, exchanges no gossip with the cluster.
 #[test]
-fn strangers_by_label_are_kept_out() {
+fn members_with_another_label_are_rejected() {
     for name in ["campana", "campana-std"] {
         let ours = built_program(name);
         let a = Member::start(&ours, "a", &[], &["--cluster.label=us"]);
@@ -213,7 +219,7 @@ fn strangers_by_label_are_kept_out() {
         wait_ready(&[&a, &b]);
         let known = a.silence("Ours");
         let theirs = other.silence("Theirs");
-        wait("b knows it", &[&a, &b], SPREADING, || b.state_of(&known) == "active");
+        wait("b knows it", &[&a, &b], GOSSIP_TIMEOUT, || b.state_of(&known) == "active");
         for members in [&[&a, &b][..], &[&other], &[&bare]] {
             wait_ready(members);
         }
@@ -230,47 +236,47 @@ fn campanas_gossip_over_tls() {
 
 #[test]
 fn campana_gossips_over_tls_with_alertmanager() {
-    let Some(original) = original("campana") else { return };
-    with_tls("campana", &original);
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    with_tls("campana", &alertmanager);
 }
 
 #[test]
 fn campanas_form_a_cluster() {
-    ours_among_themselves("campana");
+    campana_only_cluster("campana");
 }
 
 #[test]
 fn campana_clusters_with_alertmanager() {
-    with_the_original("campana");
+    mixed_cluster("campana");
 }
 
 #[test]
-fn campana_shares_much_with_alertmanager() {
-    share_much("campana");
+fn campana_shares_a_large_state_with_alertmanager() {
+    share_large_state("campana");
 }
 
 #[test]
-fn small_campana_shares_much_with_alertmanager() {
-    share_much("campana-std");
+fn campana_std_shares_a_large_state_with_alertmanager() {
+    share_large_state("campana-std");
 }
 
 #[test]
-fn small_campanas_form_a_cluster() {
-    ours_among_themselves("campana-std");
+fn campana_stds_form_a_cluster() {
+    campana_only_cluster("campana-std");
 }
 
 #[test]
-fn small_campana_clusters_with_alertmanager() {
-    with_the_original("campana-std");
+fn campana_std_clusters_with_alertmanager() {
+    mixed_cluster("campana-std");
 }
 
 #[test]
-fn small_campanas_gossip_over_tls() {
+fn campana_std_gossips_over_tls() {
     with_tls("campana-std", &built_program("campana"));
 }
 
 #[test]
-fn small_campana_gossips_over_tls_with_alertmanager() {
-    let Some(original) = original("campana-std") else { return };
-    with_tls("campana-std", &original);
+fn campana_std_gossips_over_tls_with_alertmanager() {
+    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    with_tls("campana-std", &alertmanager);
 }

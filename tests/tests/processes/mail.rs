@@ -1,5 +1,5 @@
-//! Mails: both programs hand them in at a real mail server, as Alertmanager does, and cope with
-//! servers that refuse, stall and die.
+//! Email: both servers submit to a real mail server as Alertmanager does, and cope with mail
+//! servers that reject, stall or disconnect.
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 mod accounts;
@@ -19,35 +19,35 @@ use std::{
 };
 
 use campana_tests::{
-    cluster::original,
+    cluster::alertmanager,
     drivers::{Program, built_program},
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 campana_tests::on_both! {
-    a_mail_is_handed_in,
+    a_mail_is_submitted,
     cc_and_bcc_are_recipients,
-    mails_equal_alertmanagers,
+    mails_match_those_of_alertmanager,
     starttls_and_plain,
     starttls_is_required,
     implicit_tls_and_login,
     cram_md5,
     xoauth2,
     tokens_are_fetched,
-    strangers_certificates_are_refused,
+    untrusted_certificates_are_rejected,
     wrong_passwords_are_explained,
     refused_recipients_are_explained,
     a_deferred_recipient_is_retried_alone,
-    a_server_that_stalls_is_given_up,
-    a_server_that_dies_is_asked_again_with_the_same_id,
-    a_slow_goodbye_is_no_failure,
-    a_mail_leaves_although_its_template_fails,
+    a_stalled_mail_server_times_out,
+    a_dropped_connection_is_retried_with_the_same_message_id,
+    an_unanswered_quit_is_not_a_failure,
+    a_mail_is_sent_although_its_template_fails,
 }
 
 const PASSWORD: &str = "s3cret-word";
-/// How long anything may take that should happen soon.
-const SOON: Duration = Duration::from_secs(20);
+/// The timeout for steps that should be quick.
+const WAIT_MAX: Duration = Duration::from_secs(20);
 
 /// Returns a Python with aiosmtpd, if there is one.
 fn python() -> Option<&'static str> {
@@ -67,21 +67,21 @@ fn python() -> Option<&'static str> {
     found
 }
 
-/// A mail server of its own, and what it got.
+/// An aiosmtpd mail server that records its mails.
 pub(crate) struct Server {
     pub(crate) program: Program,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Server {
-    /// Starts one; `None` where that is not possible.
+    /// Starts a mail server, or returns `None` if a prerequisite is missing.
     pub(crate) fn start(mut how: Value) -> Option<Self> {
-        let folder = tempfile::tempdir().expect("a folder");
-        let at = |name: &str| folder.path().join(name);
+        let directory = tempfile::tempdir().expect("a directory");
+        let at = |name: &str| directory.path().join(name);
         how["out"] = at("mails").to_str().into();
         let python = python()?;
         if how.get("tls").is_some() && how.get("cert").is_none() {
-            certificate(folder.path())?;
+            certificate(directory.path())?;
             how["cert"] = at("cert.pem").to_str().into();
             how["key"] = at("key.pem").to_str().into();
         }
@@ -89,12 +89,12 @@ impl Server {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/processes/mail/server.py");
         command.arg(script).arg(how.to_string());
         let program = Program::spawn(command, "listening").expect("the mail server starts");
-        Some(Self { program, folder })
+        Some(Self { program, directory })
     }
 
     fn mails(&self) -> Vec<Value> {
-        let text = fs::read_to_string(self.folder.path().join("mails")).unwrap_or_default();
-        // The last line may still be written.
+        let text = fs::read_to_string(self.directory.path().join("mails")).unwrap_or_default();
+        // The last line may be incomplete.
         let whole = text.rsplit_once('\n').map_or("", |(whole, _)| whole);
         whole.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
     }
@@ -106,18 +106,18 @@ impl Server {
         self.mails().remove(0)
     }
 
-    /// The settings that find it and trust it.
+    /// Returns the email settings that connect to this server and trust its certificate.
     fn keys(&self) -> String {
-        let ca = self.folder.path().join("cert.pem");
+        let ca = self.directory.path().join("cert.pem");
         let address = self.program.address();
         format!("smarthost: '{address}', tls_config: {{ca_file: '{}'}}", ca.display())
     }
 }
 
-/// Makes a certificate for 127.0.0.1, its own authority; `None` where there is no openssl.
-fn certificate(folder: &Path) -> Option<()> {
+/// Creates a self-signed certificate for 127.0.0.1. Returns `None` without openssl.
+fn certificate(directory: &Path) -> Option<()> {
     let made = Command::new("openssl")
-        .current_dir(folder)
+        .current_dir(directory)
         .args(["req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1"])
         .args(["-nodes", "-days", "2", "-subj", "/CN=mail.test"])
         .args(["-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "key.pem", "-out", "cert.pem"])
@@ -131,7 +131,7 @@ fn certificate(folder: &Path) -> Option<()> {
 }
 
 fn wait(mut is_done: impl FnMut() -> bool) -> bool {
-    let end = Instant::now() + SOON;
+    let end = Instant::now() + WAIT_MAX;
     while Instant::now() < end {
         if is_done() {
             return true;
@@ -141,39 +141,39 @@ fn wait(mut is_done: impl FnMut() -> bool) -> bool {
     false
 }
 
-/// A program that mails about one alert.
+/// A server that sends an email for one alert.
 struct Sender {
     program: Program,
-    _folder: TempDir,
+    _directory: TempDir,
 }
 
 impl Sender {
-    /// Starts it with these settings besides the addresses, and posts an alert.
+    /// Starts the server with these extra email settings, and posts an alert.
     fn start(executable: &Path, keys: &str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        let config = folder.path().join("config.yml");
+        let directory = tempfile::tempdir().expect("a directory");
+        let config = directory.path().join("config.yml");
         let text = format!(
             "route: {{receiver: mail, group_by: [alertname], group_wait: 0s, group_interval: 1s}}\n\
              receivers:\n- name: mail\n  email_configs:\n  - {{to: 'Team <a@b.test>, c@d.test', \
              from: am@b.test, {keys}}}\n"
         );
-        fs::write(&config, text).expect("the folder is ours");
-        let data = folder.path().join("data");
+        fs::write(&config, text).expect("the directory is writable");
+        let data = directory.path().join("data");
         let flags = ["--log.level=debug".into(), "--web.external-url=http://am.test/".into()];
         let program = Program::start(executable, &config, &data, &flags).expect("it runs");
         let alert = json!([{
             "labels": {"alertname": "Löw", "instance": "a"},
             "annotations": {"summary": ".a line that begins with a dot\n.\nand ends with blanks  "},
         }]);
-        let answer = program.request("POST", "/api/v2/alerts", alert.to_string().as_bytes());
-        assert_eq!(answer.expect("it answers").status, 200);
-        Self { program, _folder: folder }
+        let response = program.request("POST", "/api/v2/alerts", alert.to_string().as_bytes());
+        assert_eq!(response.expect("a response").status, 200);
+        Self { program, _directory: directory }
     }
 
     /// Waits for a line of the log, and checks that no secret is anywhere in the log.
     #[track_caller]
     fn wait_log(&self, text: &str) {
-        let found = self.program.wait_log(text, SOON);
+        let found = self.program.wait_log(text, WAIT_MAX);
         let log = self.program.log().join("\n");
         assert!(found, "no {text:?}:\n{log}");
         assert!(!log.contains(PASSWORD), "{log}");
@@ -200,7 +200,7 @@ fn normalize(content: &str) -> String {
 const ACCOUNT: &str = "auth_username: user, auth_password: s3cret-word, auth_secret: s3cret-word";
 const TEXT: &str = "text: '{{ range .Alerts }}{{ .Annotations.summary }}{{ end }}'";
 
-fn a_mail_is_handed_in(executable: &Path) {
+fn a_mail_is_submitted(executable: &Path) {
     let Some(server) = Server::start(json!({})) else { return };
     let keys =
         format!("smarthost: '{}', require_tls: false, hello: am.test", server.program.address());
@@ -221,25 +221,25 @@ fn cc_and_bcc_are_recipients(executable: &Path) {
     let sender = Sender::start(executable, &keys);
     let mail = server.mail(&sender.program);
     assert_eq!(mail["to"], json!(["a@b.test", "c@d.test", "firing@b.test", "lead@b.test"]));
-    let content = mail["content"].as_str().expect("a text");
+    let content = mail["content"].as_str().expect("a string");
     assert!(content.starts_with("Cc: Lead <lead@b.test>, c@d.test\r\n"), "{content}");
     assert!(!content.contains("Bcc") && !content.contains("firing@"), "{content}");
     sender.wait_log("parse 'Bcc' addresses: missing '@'");
 }
 
-fn mails_equal_alertmanagers(executable: &Path) {
+fn mails_match_those_of_alertmanager(executable: &Path) {
     let Some(server) = Server::start(json!({})) else { return };
-    let Some(original) = original("alertmanager") else { return };
+    let Some(alertmanager) = alertmanager("alertmanager") else { return };
     let keys = format!(
         "smarthost: '{}', require_tls: false, {TEXT}, headers: {{x-full: '{{{{ .Status }}}} ü'}}",
         server.program.address()
     );
-    let senders = [&original, executable].map(|program| Sender::start(program, &keys));
+    let senders = [&alertmanager, executable].map(|program| Sender::start(program, &keys));
     assert!(wait(|| server.mails().len() == 2), "{}", senders[1].program.log().join("\n"));
     let mut first = server.mails().remove(0);
     let mut second = server.mails().remove(1);
     for mail in [&mut first, &mut second] {
-        mail["content"] = normalize(mail["content"].as_str().expect("a text")).into();
+        mail["content"] = normalize(mail["content"].as_str().expect("a string")).into();
     }
     assert_eq!(first, second);
     let content = first["content"].as_str().unwrap_or_default();
@@ -275,7 +275,7 @@ fn xoauth2(executable: &Path) {
     logs_in(executable, how, ", auth_mechanism: XOAUTH2");
 }
 
-/// The token that a server gives opens the mail server.
+/// A token from an OAuth2 server authenticates to the mail server.
 fn tokens_are_fetched(executable: &Path) {
     let tokens = TcpListener::bind("127.0.0.1:0").expect("a port");
     let address = tokens.local_addr().expect("it has one");
@@ -313,7 +313,7 @@ fn starttls_is_required(executable: &Path) {
     assert!(server.mails().is_empty());
 }
 
-fn strangers_certificates_are_refused(executable: &Path) {
+fn untrusted_certificates_are_rejected(executable: &Path) {
     let Some(server) = Server::start(json!({"tls": "starttls"})) else { return };
     let keys = format!("smarthost: '{}'", server.program.address());
     let sender = Sender::start(executable, &keys);
@@ -334,9 +334,13 @@ fn refused_recipients_are_explained(executable: &Path) {
     let how = json!({"tls": "starttls", "auth": "PLAIN", "refuse": "c@d.test"});
     let Some(server) = Server::start(how) else { return };
     let sender = Sender::start(executable, &format!("{}, {ACCOUNT}", server.keys()));
-    // The server repeats the password, and nobody else does.
+    // The mail server echoes the password, which must be redacted.
     sender.wait_log("rejected a recipient: c@d.test: 550 5.1.1 no such user: <redacted>");
-    assert_eq!(server.mail(&sender.program)["to"], json!(["a@b.test"]), "who is known has it");
+    assert_eq!(
+        server.mail(&sender.program)["to"],
+        json!(["a@b.test"]),
+        "the valid recipient gets the mail"
+    );
 }
 
 fn a_deferred_recipient_is_retried_alone(executable: &Path) {
@@ -351,28 +355,28 @@ fn a_deferred_recipient_is_retried_alone(executable: &Path) {
     assert_eq!(recipients, json!([["a@b.test"], ["c@d.test"]]));
 }
 
-/// A mail server that does what it is told with each mail, in turn.
+/// A mock mail server with a scripted behaviour for each connection.
 struct Script {
     address: SocketAddr,
     connections: Arc<AtomicUsize>,
     mails: Arc<std::sync::Mutex<Vec<String>>>,
 }
 
-/// What becomes of a mail.
+/// How the mock handles a mail.
 #[derive(Clone, Copy)]
-enum Fate {
-    /// It is accepted.
+enum MailAction {
+    /// Accepts the mail.
     Accept,
-    /// It is accepted, and nothing is said any more.
+    /// Accepts the mail, then stops responding.
     AcceptAndHang,
-    /// It is read to its end, and the connection breaks.
+    /// Reads the whole mail, then closes the connection.
     Die,
-    /// It is read, and nothing is said.
+    /// Reads the whole mail, and never responds.
     Hang,
 }
 
 impl Script {
-    fn start(fates: &'static [Fate]) -> Self {
+    fn start(actions: &'static [MailAction]) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let script = Self {
             address: listener.local_addr().expect("it listens"),
@@ -385,8 +389,9 @@ impl Script {
             let mut held = Vec::new();
             for stream in listener.incoming().map_while(Result::ok) {
                 let number = connections.fetch_add(1, Relaxed);
-                let fate = fates.get(number).or(fates.last()).copied().unwrap_or(Fate::Accept);
-                let (stream, mail) = serve(stream, fate);
+                let action =
+                    actions.get(number).or(actions.last()).copied().unwrap_or(MailAction::Accept);
+                let (stream, mail) = serve(stream, action);
                 mails.lock().expect("no panics").extend(mail);
                 held.extend(stream);
             }
@@ -403,20 +408,20 @@ impl Script {
     }
 }
 
-/// Serves one connection. Returns it where it must stay open, and the mail.
-fn serve(mut stream: TcpStream, fate: Fate) -> (Option<TcpStream>, Option<String>) {
+/// Serves one connection. Returns the stream if it must stay open, and the mail.
+fn serve(mut stream: TcpStream, action: MailAction) -> (Option<TcpStream>, Option<String>) {
     let mut lines = BufReader::new(stream.try_clone().expect("a descriptor"));
     let mut mail = None;
-    // A client that is gone is noticed when reading.
+    // The next read detects a disconnected client.
     stream.write_all(b"220 mail.test\r\n").ok();
     let mut line = String::new();
     while lines.read_line(&mut line).is_ok_and(|count| count > 0) {
-        let answer = match line.split_whitespace().next().unwrap_or_default() {
+        let response = match line.split_whitespace().next().unwrap_or_default() {
             "DATA" => "354 go on\r\n",
             "QUIT" => return (None, mail),
             _ => "250 fine\r\n",
         };
-        stream.write_all(answer.as_bytes()).ok();
+        stream.write_all(response.as_bytes()).ok();
         if line.starts_with("DATA") {
             let mut content = String::new();
             while !content.ends_with("\r\n.\r\n") {
@@ -425,14 +430,14 @@ fn serve(mut stream: TcpStream, fate: Fate) -> (Option<TcpStream>, Option<String
                 }
             }
             mail = Some(content);
-            match fate {
-                Fate::Accept => stream.write_all(b"250 taken\r\n").ok(),
-                Fate::AcceptAndHang => {
+            match action {
+                MailAction::Accept => stream.write_all(b"250 taken\r\n").ok(),
+                MailAction::AcceptAndHang => {
                     stream.write_all(b"250 taken\r\n").ok();
                     return (Some(stream), mail);
                 }
-                Fate::Die => return (None, mail),
-                Fate::Hang => return (Some(stream), mail),
+                MailAction::Die => return (None, mail),
+                MailAction::Hang => return (Some(stream), mail),
             };
         }
         line.clear();
@@ -440,20 +445,20 @@ fn serve(mut stream: TcpStream, fate: Fate) -> (Option<TcpStream>, Option<String
     (None, mail)
 }
 
-fn a_server_that_stalls_is_given_up(executable: &Path) {
-    let script = Script::start(&[Fate::Hang, Fate::Accept]);
+fn a_stalled_mail_server_times_out(executable: &Path) {
+    let script = Script::start(&[MailAction::Hang, MailAction::Accept]);
     let sender = Sender::start(executable, &script.keys());
     sender.wait_log("context deadline exceeded");
-    // The next flush tells it again.
+    // The next flush retries the mail.
     assert!(wait(|| script.mails().len() >= 2), "{}", sender.program.log().join("\n"));
 }
 
-fn a_server_that_dies_is_asked_again_with_the_same_id(executable: &Path) {
-    let script = Script::start(&[Fate::Die, Fate::Accept]);
+fn a_dropped_connection_is_retried_with_the_same_message_id(executable: &Path) {
+    let script = Script::start(&[MailAction::Die, MailAction::Accept]);
     let sender = Sender::start(executable, &script.keys());
     sender.wait_log("delivery failure: EOF");
     assert!(wait(|| script.mails().len() == 2), "{}", sender.program.log().join("\n"));
-    // Some flushes later it was still not told again.
+    // Later flushes must not send the mail again.
     thread::sleep(Duration::from_secs(3));
     let id = |mail: &String| {
         let line = mail.lines().find(|line| line.starts_with("Message-Id: "));
@@ -464,8 +469,8 @@ fn a_server_that_dies_is_asked_again_with_the_same_id(executable: &Path) {
     assert_eq!(ids[0], ids[1]);
 }
 
-fn a_slow_goodbye_is_no_failure(executable: &Path) {
-    let script = Script::start(&[Fate::AcceptAndHang]);
+fn an_unanswered_quit_is_not_a_failure(executable: &Path) {
+    let script = Script::start(&[MailAction::AcceptAndHang]);
     let sender = Sender::start(executable, &script.keys());
     sender.wait_log("Notify success");
     thread::sleep(Duration::from_secs(2));
@@ -473,8 +478,8 @@ fn a_slow_goodbye_is_no_failure(executable: &Path) {
     assert_eq!(script.connections.load(Relaxed), 1);
 }
 
-fn a_mail_leaves_although_its_template_fails(executable: &Path) {
-    let script = Script::start(&[Fate::Accept]);
+fn a_mail_is_sent_although_its_template_fails(executable: &Path) {
+    let script = Script::start(&[MailAction::Accept]);
     let broken = "{{ template \"nowhere\" . }}";
     let keys = format!("headers: {{Subject: '{broken}'}}, html: '{broken}', {}", script.keys());
     let sender = Sender::start(executable, &keys);

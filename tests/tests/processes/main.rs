@@ -1,16 +1,16 @@
-//! Real processes on loopback. Most of these tests wait for something, so they are one program that
-//! runs them side by side.
+//! Tests with real processes on loopback. Most of them mainly wait, so they share one binary that
+//! runs them concurrently.
 
 mod aws;
 mod conformance;
 mod crash;
 mod ctl;
-mod cut;
-mod drills;
+mod dedup_check;
 mod faults;
 mod first_page;
 mod history;
 mod hostile;
+mod hostile_gossip;
 mod http_client;
 mod input;
 mod interop;
@@ -22,12 +22,12 @@ mod moved;
 mod network;
 mod packaging;
 mod parity;
+mod partition;
 mod prometheus;
+mod receiver_tests;
 mod recorder;
 mod released;
-mod strangers;
 mod templates;
 mod testing;
 mod tracing;
-mod walk;
 mod web;

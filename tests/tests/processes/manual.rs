@@ -1,5 +1,5 @@
-//! The manual: its commands run, its configurations load, what it names exists, and what only
-//! campana has is in it.
+//! Checks the manual: its commands run, its configurations load, everything it names exists, and it
+//! documents everything that is specific to campana.
 
 use std::{
     collections::BTreeSet,
@@ -18,13 +18,13 @@ use campana_tests::{
 
 const LISTENING: &str = "msg=\"Listening on\"";
 
-/// How long an alert may take to be in the history on disk.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for an alert to appear in the history on disk.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The generated page about conformance test cases.
 const CONFORMANCE: &str = "CONFORMANCE.md";
 
-/// Programs of others, which the pages tell how to use.
+/// Commands that the manual shows but that this test does not run.
 const OTHERS: &[&str] = &[
     "alertmanager",
     "apt-get",
@@ -49,7 +49,7 @@ struct Page {
 }
 
 impl Page {
-    /// Returns what stands in fences of these languages, in order.
+    /// Returns the fenced code blocks in these languages, in order.
     fn blocks(&self, languages: &[&str]) -> Vec<&str> {
         let mut blocks = Vec::new();
         let mut rest = &*self.text;
@@ -64,21 +64,21 @@ impl Page {
         blocks
     }
 
-    /// Returns the commands that it shows.
+    /// Returns the shell commands on the page.
     fn commands(&self) -> Vec<String> {
         let shown = self.blocks(&["console"]).into_iter().flat_map(str::lines);
         let shown = shown.filter_map(|line| line.trim().strip_prefix("$ "));
         let typed = self.blocks(&["sh"]).into_iter().flat_map(str::lines).map(str::trim);
         let lines = shown.chain(typed.filter(|line| !line.is_empty() && !line.starts_with('#')));
         let mut commands: Vec<String> = Vec::new();
-        let mut goes_on = false;
+        let mut continues = false;
         for line in lines {
-            match commands.last_mut().filter(|_| goes_on) {
+            match commands.last_mut().filter(|_| continues) {
                 Some(command) => command.push_str(line),
                 None => commands.push(line.to_owned()),
             }
-            goes_on = line.ends_with('\\');
-            if let Some(command) = commands.last_mut().filter(|_| goes_on) {
+            continues = line.ends_with('\\');
+            if let Some(command) = commands.last_mut().filter(|_| continues) {
                 command.pop();
             }
         }
@@ -86,7 +86,7 @@ impl Page {
     }
 }
 
-/// The pages for those who run campana.
+/// Returns the pages of the user manual.
 fn pages() -> Vec<Page> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut paths: Vec<PathBuf> = fs::read_dir(root.join("docs"))
@@ -109,8 +109,8 @@ fn reference(name: &str) -> String {
     fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()))
 }
 
-/// Returns the words of a text that begin like this and go on with these characters.
-fn words<'a>(text: &'a str, start: &str, goes_on: fn(char) -> bool) -> Vec<&'a str> {
+/// Returns the words that begin with `start` and continue with characters that `continues` accepts.
+fn words<'a>(text: &'a str, start: &str, continues: fn(char) -> bool) -> Vec<&'a str> {
     let begins = text.match_indices(start).map(|(at, _)| at);
     let begins = begins.filter(|at| {
         !text[..*at].ends_with(|c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-' | '/'))
@@ -118,7 +118,7 @@ fn words<'a>(text: &'a str, start: &str, goes_on: fn(char) -> bool) -> Vec<&'a s
     begins
         .map(|at| {
             let rest = &text[at + start.len()..];
-            let end = rest.find(|c| !goes_on(c)).unwrap_or(rest.len());
+            let end = rest.find(|c| !continues(c)).unwrap_or(rest.len());
             text[at..at + start.len() + end].trim_end_matches(['.', '-', '/'])
         })
         .collect()
@@ -133,8 +133,8 @@ fn check(what: &str, problems: &[String]) {
     assert!(problems.is_empty(), "{what}:\n  {}", problems.join("\n  "));
 }
 
-/// Tells whether the server's command line has a flag.
-fn is_servers(flag: &str) -> bool {
+/// Returns whether the server accepts a flag.
+fn is_server_flag(flag: &str) -> bool {
     let words = ["campana", flag, "--version"].map(str::to_owned);
     let parsed = cli::parse(&words, &mut |_| Err("there are no files".to_owned()));
     matches!(parsed, Ok(Invocation::Print(_)))
@@ -143,11 +143,11 @@ fn is_servers(flag: &str) -> bool {
 
 #[test]
 fn flags_of_the_manual_exist() {
-    // Hidden, as in amtool.
+    // These flags are hidden, as in amtool.
     let client = output("campanactl", &["--help-long"]) + "--help-long --help-man";
     let mut problems = Vec::new();
     for page in pages() {
-        // In fences stand commands, which are run, and those of others.
+        // Skip code blocks: their commands are either run by another test or belong to other tools.
         let text: String = page.text.split("```").step_by(2).collect();
         for span in text.split('`').skip(1).step_by(2) {
             let is_others = ["cargo", "CAMPANA_"].iter().any(|name| span.starts_with(name));
@@ -156,7 +156,7 @@ fn flags_of_the_manual_exist() {
                 let name = flag.trim_start_matches("--").trim_start_matches("no-");
                 let is_clients =
                     client.contains(flag) || client.contains(&format!("--[no-]{name}"));
-                if !is_clients && !is_servers(flag) && name != "api.connect" {
+                if !is_clients && !is_server_flag(flag) && name != "api.connect" {
                     problems.push(format!("{}: {flag}", page.name));
                 }
             }
@@ -185,7 +185,7 @@ const ALERTMANAGERS: &[&str] = &[
 ];
 
 #[test]
-fn what_only_campana_has_is_in_the_manual() {
+fn campana_specific_features_are_in_the_manual() {
     let manual: String = pages().into_iter().map(|page| page.text).collect();
     let help = output("campana", &["--help"]);
     let flags = help.lines().filter_map(|line| {
@@ -205,9 +205,9 @@ fn what_only_campana_has_is_in_the_manual() {
         .map(|flag| format!("--{flag}"))
         .collect();
 
-    let folder = tempfile::tempdir().expect("a folder");
-    let program = start(folder.path(), "campana", &["--cluster.listen-address=127.0.0.1:0"]);
-    let page = program.request("GET", "/metrics", b"").expect("it answers").text();
+    let directory = tempfile::tempdir().expect("a directory");
+    let program = start(directory.path(), "campana", &["--cluster.listen-address=127.0.0.1:0"]);
+    let page = program.request("GET", "/metrics", b"").expect("a response").text();
     let metrics: BTreeSet<&str> =
         page.lines().filter_map(|line| line.strip_prefix("# HELP ")?.split(' ').next()).collect();
     let named = |c: char| c.is_ascii_lowercase() || c == '_';
@@ -217,7 +217,7 @@ fn what_only_campana_has_is_in_the_manual() {
             problems.push((*metric).to_owned());
         }
     }
-    let api = program.request("GET", "/api/v2/openapi.yaml", b"").expect("it answers").text();
+    let api = program.request("GET", "/api/v2/openapi.yaml", b"").expect("a response").text();
     let endpoints: BTreeSet<String> = api
         .lines()
         .filter_map(|line| line.strip_prefix("  /")?.strip_suffix(':'))
@@ -233,7 +233,8 @@ fn what_only_campana_has_is_in_the_manual() {
     }
     check("these are campana's own, and in no page", &problems);
 
-    // Besides, what pages name is there. A mark that silences carry looks like a metric.
+    // Conversely, everything that the pages name must exist. The acknowledgement label of silences
+    // only looks like a metric.
     let known = |metric: &&str| metrics.contains(metric) || *metric == "campana_on_it";
     for start in ["campana_", "alertmanager_"] {
         let unknown = words(&manual, start, named).into_iter().filter(|metric| !known(metric));
@@ -248,30 +249,33 @@ fn what_only_campana_has_is_in_the_manual() {
     check("the manual names what does not exist", &problems);
 }
 
-/// Starts a server in a folder.
-fn start(folder: &Path, program: &str, flags: &[&str]) -> Program {
+/// Starts a server in a directory.
+fn start(directory: &Path, program: &str, flags: &[&str]) -> Program {
     let mut command = Command::new(built_program(program));
-    command.current_dir(folder).args(["--web.listen-address=127.0.0.1:0", "--storage.path=data"]);
+    command
+        .current_dir(directory)
+        .args(["--web.listen-address=127.0.0.1:0", "--storage.path=data"]);
     command.args(flags);
     Program::spawn(command, LISTENING).expect("it starts")
 }
 
-/// What the commands of the manual work with: the files that they name, a server, and its past.
+/// The environment for the manual's commands: the files that they name, and a server with history.
 struct World {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     program: Program,
     sink: Sink,
 }
 
 impl World {
     fn make() -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        let home = folder.path();
+        let directory = tempfile::tempdir().expect("a directory");
+        let home = directory.path();
         let sink = Sink::open().expect("a port");
         let write = |name: &str, text: &str| {
             let path = home.join(name);
-            fs::create_dir_all(path.parent().expect("a folder")).expect("the folder is ours");
-            fs::write(path, text).expect("the folder is ours");
+            fs::create_dir_all(path.parent().expect("a directory"))
+                .expect("the directory is writable");
+            fs::write(path, text).expect("the directory is writable");
         };
         let receivers = ["hook", "db-page", "audit", "team-db"]
             .map(|name| {
@@ -291,29 +295,30 @@ impl World {
         write("templates/title.tmpl", "{{ define \"title\" }}{{ .Status }}{{ end }}");
         write("other.tmpl", "{{ define \"other\" }}{{ end }}");
         write("data.json", "{\"alerts\": []}");
-        for folder in
+        for directory in
             [".local/share/bash-completion/completions", ".zfunc", ".config/fish/completions"]
         {
-            write(&format!("{folder}/there"), "");
+            write(&format!("{directory}/there"), "");
         }
-        symlink(built_program("campanactl"), home.join("amtool")).expect("the folder is ours");
+        symlink(built_program("campanactl"), home.join("amtool"))
+            .expect("the directory is writable");
         let flags = ["--config.file=alertmanager.yml", "--cluster.listen-address="];
         let program = start(home, "campana", &flags);
         write(".config/amtool/config.yml", &format!("alertmanager.url: {}\n", program.url()));
-        let world = Self { folder, program, sink };
+        let world = Self { directory, program, sink };
         world.run("campanactl alert add DiskFull instance=db1 team=db");
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + TIMEOUT;
         while !world.run("campanactl history DiskFull").1.contains("delivered") {
             assert!(Instant::now() < until, "{:#?}", world.program.log());
         }
         world
     }
 
-    /// Runs a line in a shell: whether it went well, and what was printed.
+    /// Runs a line in a shell, and returns whether it succeeded and its output.
     fn run(&self, line: &str) -> (bool, String) {
-        let home = self.folder.path();
+        let home = self.directory.path();
         let programs = built_program("campanactl");
-        let programs = programs.parent().expect("a folder").display();
+        let programs = programs.parent().expect("a directory").display();
         let path = format!("{programs}:{}:/usr/bin:/bin", home.display());
         let mut shell = Command::new("bash");
         shell.arg("-c").arg(line).current_dir(home).env("HOME", home).env("PATH", path);
@@ -322,9 +327,9 @@ impl World {
         (output.status.success(), String::from_utf8_lossy(&text).into_owned())
     }
 
-    /// Runs a command of the manual, and says what went wrong.
+    /// Runs a command of the manual, and returns its output as the error if it fails.
     fn try_out(&self, command: &str) -> Result<(), String> {
-        // What others do with the output is not ours.
+        // Drop the rest of a pipeline, which runs other tools.
         let command = command.split(" | ").next().unwrap_or(command);
         let mut command = ["http://HOST:19093", "http://HOST:9093", "http://localhost:9093"]
             .iter()
@@ -345,7 +350,7 @@ impl World {
     /// Starts a server as the manual does, on free ports.
     fn try_server(&self, line: &str) -> Result<(), String> {
         let mut command = Command::new(built_program("campana"));
-        command.current_dir(self.folder.path());
+        command.current_dir(self.directory.path());
         let words = line.split_whitespace().skip(1).take_while(|word| !["#", "&"].contains(word));
         let words: Vec<&str> = words.collect();
         if words.iter().any(|word| word.starts_with("--storage.export")) {
@@ -401,8 +406,8 @@ fn commands_of_the_manual_run() {
 
 #[test]
 fn configurations_of_the_manual_load() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("alertmanager.yml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("alertmanager.yml");
     let mut problems = Vec::new();
     let mut count = 0;
     for page in pages() {
@@ -414,7 +419,7 @@ fn configurations_of_the_manual_load() {
                 continue;
             }
             count += 1;
-            fs::write(&file, block).expect("the folder is ours");
+            fs::write(&file, block).expect("the directory is writable");
             let mut check = Command::new(built_program("campanactl"));
             let output = check.arg("check-config").arg(&file).output().expect("it runs");
             if !output.status.success() {

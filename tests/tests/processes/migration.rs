@@ -1,4 +1,4 @@
-//! Moving in beside Alertmanager's data, and moving out again.
+//! Migration from Alertmanager's data directory, and back.
 #![allow(clippy::print_stderr, reason = "a test that cannot be set up here says so")]
 
 use std::{
@@ -22,12 +22,12 @@ const SILENCE: &[u8] = br#"{"matchers":[{"name":"job","value":"a|b","isRegex":tr
     "createdBy":"me","comment":"moves"}"#;
 
 #[test]
-fn campana_takes_over_from_alertmanager_and_gives_back() {
+fn campana_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana"));
 }
 
 #[test]
-fn campana_std_takes_over_from_alertmanager_and_gives_back() {
+fn campana_std_migrates_from_alertmanager_and_back() {
     moves(&built_program("campana-std"));
 }
 
@@ -37,8 +37,8 @@ fn moves(campana: &Path) {
         return;
     };
     let sink = Sink::open().expect("a free port");
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = folder.path().join("config.yml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = directory.path().join("config.yml");
     let text = format!(
         "global: {{resolve_timeout: 48h}}\n\
          route: {{receiver: hook, group_by: [alertname], group_wait: 20ms, group_interval: 1s, \
@@ -46,27 +46,27 @@ fn moves(campana: &Path) {
          receivers: [{{name: hook, webhook_configs: [{{url: '{}'}}]}}]\n",
         sink.url()
     );
-    fs::write(&config, text).expect("the folder is ours");
-    let theirs = folder.path().join("data");
-    let home = folder.path().join("home");
+    fs::write(&config, text).expect("the directory is writable");
+    let theirs = directory.path().join("data");
+    let home = directory.path().join("home");
 
-    // The real one writes its files when it ends.
+    // Alertmanager writes its files at shutdown.
     let mut program = Program::start(&alertmanager, &config, &theirs, &[]).expect("it starts");
     post(&program, "/api/v2/silences", SILENCE);
     let ended = post(&program, "/api/v2/silences", SILENCE);
     let id = ended.split('"').nth(3).expect("an id").to_owned();
     let gone = program.request("DELETE", &format!("/api/v2/silence/{id}"), b"");
-    assert_eq!(gone.expect("it answers").status, 200);
+    assert_eq!(gone.expect("a response").status, 200);
     post(&program, "/api/v2/alerts", ALERTS);
     wait_count(&sink, 1);
-    // The entry is written after the receiver's answer.
+    // The log entry is written after the receiver responds.
     thread::sleep(Duration::from_millis(300));
     let before = silences(&program);
     assert_eq!(program.stop(), Ok(0));
     let files = || ["silences", "nflog"].map(|name| fs::read(theirs.join(name)).expect("written"));
     let originals = files();
 
-    // Ours goes on from there, and says so.
+    // campana imports the files, and logs that it did.
     let flags = ["--dispatch.warm-up=0s".to_owned()];
     let mut program = Program::start(campana, &config, &theirs, &flags).expect("it starts");
     let log = program.log().join("\n");
@@ -77,7 +77,7 @@ fn moves(campana: &Path) {
     post(&program, "/api/v2/alerts", ALERTS);
     post(&program, "/api/v2/silences", SILENCE);
     thread::sleep(Duration::from_secs(3));
-    assert_eq!(sink.count(), 1, "what was told is not told again");
+    assert_eq!(sink.count(), 1, "no duplicate is sent");
     let after = silences(&program);
     assert_eq!(after.len(), 3);
     assert_eq!(program.stop(), Ok(0));
@@ -87,7 +87,7 @@ fn moves(campana: &Path) {
     assert_eq!(silences(&program), after);
     program.kill();
 
-    // And back home.
+    // Export the state and return to Alertmanager.
     let export = Command::new(campana)
         .arg(format!("--storage.path={}", theirs.display()))
         .arg(format!("--storage.export={}", home.display()))
@@ -98,19 +98,19 @@ fn moves(campana: &Path) {
     assert_eq!(silences(&program), after);
     post(&program, "/api/v2/alerts", ALERTS);
     thread::sleep(Duration::from_secs(3));
-    assert_eq!(sink.count(), 1, "what was told is not told again");
+    assert_eq!(sink.count(), 1, "no duplicate is sent");
 }
 
 fn post(program: &Program, path: &str, body: &[u8]) -> String {
-    let answer = program.request("POST", path, body).expect("it answers");
-    assert_eq!(answer.status, 200, "{}", answer.text());
-    answer.text()
+    let response = program.request("POST", path, body).expect("a response");
+    assert_eq!(response.status, 200, "{}", response.text());
+    response.text()
 }
 
 /// Returns all silences in the order of their ids.
 fn silences(program: &Program) -> Vec<serde_json::Value> {
-    let answer = program.request("GET", "/api/v2/silences", b"").expect("it answers");
-    let mut list: Vec<serde_json::Value> = serde_json::from_slice(&answer.body).expect("JSON");
+    let response = program.request("GET", "/api/v2/silences", b"").expect("a response");
+    let mut list: Vec<serde_json::Value> = serde_json::from_slice(&response.body).expect("JSON");
     list.sort_by_key(|silence| silence["id"].to_string());
     list
 }

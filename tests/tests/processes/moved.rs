@@ -5,8 +5,8 @@ use std::{net::SocketAddr, path::Path, thread, time::Duration};
 
 use campana_tests::{
     cluster::{
-        CONFIG, Member, PEER_TIMEOUT, SETTLING, SPREADING, Setup, free_address, original, wait,
-        wait_ready,
+        CONFIG, GOSSIP_TIMEOUT, Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager,
+        free_address, wait, wait_ready,
     },
     drivers::built_program,
 };
@@ -73,9 +73,9 @@ fn assert_one_cluster(moved: &Member, stayed: &Member) {
     let both = [moved, stayed];
     wait_ready(&both);
     thread::sleep(PEER_TIMEOUT * 2);
-    assert_eq!([moved.told(), stayed.told()].concat(), ["firing Down"]);
+    assert_eq!([moved.notifications(), stayed.notifications()].concat(), ["firing Down"]);
     let id = stayed.silence("Later");
-    wait("a new silence", &both, SPREADING, || moved.state_of(&id) == "active");
+    wait("a new silence", &both, GOSSIP_TIMEOUT, || moved.state_of(&id) == "active");
     for member in both {
         assert_eq!(logged(member, "Two peers use the same name"), [""; 0]);
     }
@@ -94,9 +94,9 @@ fn a_pod_moves(moving: &Path, staying: &Path) {
 }
 
 fn a_pod_moves_beside_alertmanager(name: &str) {
-    let Some(original) = original(name) else { return };
+    let Some(alertmanager) = alertmanager(name) else { return };
     let executable = built_program(name);
-    let (mut first, stayed) = pair(&executable, &original);
+    let (mut first, stayed) = pair(&executable, &alertmanager);
     first.program.kill();
     let moved = pod(&executable, 0, [free_address(), stayed.gossip], &[]);
     let both = [&moved, &stayed];
@@ -118,7 +118,7 @@ fn two_pods_share_a_name(name: &str) {
     let twin = pod(&executable, 0, pods, &["--cluster.settle-timeout=12s"]);
     twin.post("Down", None);
     let all = [&first, &second, &twin];
-    wait("the twin notifies", &all, SETTLING, || twin.told() == ["firing Down"]);
+    wait("the twin notifies", &all, SETTLE_TIMEOUT, || twin.notifications() == ["firing Down"]);
     assert_eq!(logged(&twin, "no longer waiting").len(), 1);
     assert!(lists(&second, &first) && !lists(&second, &twin));
     for (member, kept, ignored) in [(&second, &first, &twin), (&twin, &twin, &first)] {
@@ -140,20 +140,20 @@ fn campana_accepts_a_pod_at_a_new_address() {
 }
 
 #[test]
-fn small_campana_accepts_a_pod_at_a_new_address() {
+fn campana_std_accepts_a_pod_at_a_new_address() {
     a_pod_moves(&built_program("campana-std"), &built_program("campana-std"));
 }
 
 #[test]
 fn campana_accepts_alertmanager_at_a_new_address() {
-    let Some(original) = original("campana") else { return };
-    a_pod_moves(&original, &built_program("campana"));
+    let Some(alertmanager) = alertmanager("campana") else { return };
+    a_pod_moves(&alertmanager, &built_program("campana"));
 }
 
 #[test]
-fn small_campana_accepts_alertmanager_at_a_new_address() {
-    let Some(original) = original("campana-std") else { return };
-    a_pod_moves(&original, &built_program("campana-std"));
+fn campana_std_accepts_alertmanager_at_a_new_address() {
+    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    a_pod_moves(&alertmanager, &built_program("campana-std"));
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn campana_waits_until_alertmanager_accepts_its_new_address() {
 }
 
 #[test]
-fn small_campana_waits_until_alertmanager_accepts_its_new_address() {
+fn campana_std_waits_until_alertmanager_accepts_its_new_address() {
     a_pod_moves_beside_alertmanager("campana-std");
 }
 
@@ -172,6 +172,6 @@ fn campana_logs_two_live_pods_with_one_name() {
 }
 
 #[test]
-fn small_campana_logs_two_live_pods_with_one_name() {
+fn campana_std_logs_two_live_pods_with_one_name() {
     two_pods_share_a_name("campana-std");
 }

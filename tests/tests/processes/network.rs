@@ -18,8 +18,8 @@ use campana_tests::drivers::Program;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-/// How long anything may take that should happen soon.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout for steps that should be quick.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 const OPENSSL_CA: &str = "[ca]\ndefault_ca=c\n[c]\ndatabase=index\nnew_certs_dir=.\n\
                           rand_serial=yes\nunique_subject=no\npolicy=p\n[p]\ncommonName=supplied\n";
@@ -131,7 +131,7 @@ impl Site {
         Some(command)
     }
 
-    /// Writes a configuration with one receiver, and adds the usual arguments to a command.
+    /// Writes a configuration with one receiver, and starts a command with the usual arguments.
     fn spawn(&self, mut command: Command, mut receiver: Value) -> Result<Program, String> {
         receiver["name"] = "team".into();
         let route = json!({"receiver": "team", "group_by": ["alertname"], "group_wait": "0s"});
@@ -182,7 +182,7 @@ fn post(program: &Program, names: &[&str]) {
 
 #[track_caller]
 fn wait(what: &str, program: &Program, mut holds: impl FnMut() -> bool) {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     while !holds() {
         assert!(Instant::now() < end, "{what}: not in time\n{}", program.log().join("\n"));
         thread::sleep(Duration::from_millis(50));
@@ -191,5 +191,5 @@ fn wait(what: &str, program: &Program, mut holds: impl FnMut() -> bool) {
 
 #[track_caller]
 fn wait_log(program: &Program, text: &str) {
-    assert!(program.wait_log(text, PATIENCE), "no {text:?}:\n{}", program.log().join("\n"));
+    assert!(program.wait_log(text, TIMEOUT), "no {text:?}:\n{}", program.log().join("\n"));
 }

@@ -1,5 +1,5 @@
-//! Installing and the first minute: what the service manager is told, what the greeting says, and
-//! the Debian package.
+//! Installation and first start: service manager notifications, startup messages, and the Debian
+//! package.
 
 mod compose;
 mod debian;
@@ -22,45 +22,48 @@ use campana_core::{
 use campana_tests::drivers::{Program, built_program};
 
 campana_tests::on_both! {
-    the_service_manager_hears_when_it_is_ready_and_ends,
-    a_configuration_that_is_not_used_is_named,
+    the_service_manager_is_notified_of_readiness_and_shutdown,
+    an_unused_configuration_file_is_reported,
 }
 
 const LISTENING: &str = "msg=\"Listening on\"";
 
-fn command(executable: &Path, folder: &Path) -> Command {
+fn command(executable: &Path, directory: &Path) -> Command {
     let mut command = Command::new(executable);
-    command.current_dir(folder).args(["--web.listen-address=127.0.0.1:0", "--storage.path=data"]);
+    command
+        .current_dir(directory)
+        .args(["--web.listen-address=127.0.0.1:0", "--storage.path=data"]);
     command.arg("--cluster.listen-address=");
     command
 }
 
-fn the_service_manager_hears_when_it_is_ready_and_ends(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let socket = folder.path().join("notify");
+fn the_service_manager_is_notified_of_readiness_and_shutdown(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let socket = directory.path().join("notify");
     let manager = UnixDatagram::bind(&socket).expect("a socket");
     manager.set_read_timeout(Some(Duration::from_secs(10))).expect("a time");
-    let mut command = command(executable, folder.path());
+    let mut command = command(executable, directory.path());
     command.env("NOTIFY_SOCKET", &socket).env("WATCHDOG_USEC", "300000");
     let mut program = Program::spawn(command, LISTENING).expect("it starts");
-    let hear = || {
+    let receive = || {
         let mut bytes = [0; 64];
-        let length = manager.recv(&mut bytes).expect("it is told");
+        let length = manager.recv(&mut bytes).expect("a message arrives");
         String::from_utf8_lossy(&bytes[..length]).into_owned()
     };
-    assert_eq!(hear(), "READY=1");
+    assert_eq!(receive(), "READY=1");
     for _ in 0..3 {
-        assert_eq!(hear(), "WATCHDOG=1");
+        assert_eq!(receive(), "WATCHDOG=1");
     }
     assert_eq!(program.stop(), Ok(0));
-    let last = iter::repeat_with(hear).find(|state| state != "WATCHDOG=1");
+    let last = iter::repeat_with(receive).find(|state| state != "WATCHDOG=1");
     assert_eq!(last.as_deref(), Some("STOPPING=1"));
 }
 
-fn a_configuration_that_is_not_used_is_named(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("alertmanager.yml"), "").expect("the folder is ours");
-    let program = Program::spawn(command(executable, folder.path()), LISTENING).expect("it starts");
+fn an_unused_configuration_file_is_reported(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    fs::write(directory.path().join("alertmanager.yml"), "").expect("the directory is writable");
+    let program =
+        Program::spawn(command(executable, directory.path()), LISTENING).expect("it starts");
     let text = "campana --config.file=alertmanager.yml";
     assert!(program.wait_log(text, Duration::from_secs(10)), "{:#?}", program.log());
 }
@@ -69,7 +72,7 @@ fn packaging() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../runtime-smol/packaging")
 }
 
-/// Runs a program that may not be there.
+/// Runs a command, or returns `None` if it is not installed.
 fn run(command: &mut Command) -> Option<(bool, String)> {
     match command.output() {
         Ok(output) => {
@@ -82,27 +85,27 @@ fn run(command: &mut Command) -> Option<(bool, String)> {
 }
 
 #[test]
-fn the_debian_package_holds_programs_that_run() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let package = folder.path().join("campana.deb");
+fn the_debian_package_contains_working_binaries() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let package = directory.path().join("campana.deb");
     if run(Command::new("dpkg-deb").arg("--version")).is_none() {
         eprintln!("skipped: there is no dpkg-deb");
         return;
     }
     let programs = built_program("campana");
     built_program("campanactl");
-    let programs = programs.parent().expect("a folder");
+    let programs = programs.parent().expect("a directory");
     let mut deb = Command::new(packaging().join("deb"));
     deb.arg(programs).arg(&package).arg("gzip");
     let (is_fine, text) = run(&mut deb).expect("it is there");
     assert!(is_fine, "{text}");
-    let root = folder.path().join("root");
+    let root = directory.path().join("root");
     let mut unpack = Command::new("dpkg-deb");
     unpack.arg("--extract").arg(&package).arg(&root);
     assert_eq!(run(&mut unpack), Some((true, String::new())));
     let program = root.join("usr/bin/campana");
     let config = format!("--config.file={}", root.join("etc/campana/campana.yml").display());
-    let mut command = command(&program, folder.path());
+    let mut command = command(&program, directory.path());
     command.arg(config);
     let mut program = Program::spawn(command, LISTENING).expect("it starts");
     assert_eq!(program.stop(), Ok(0));
@@ -112,9 +115,9 @@ fn the_debian_package_holds_programs_that_run() {
     debian::check_policy(&package, &root);
 }
 
-/// Flags that stand in files for installing are those of the program.
+/// The server accepts every flag in the unit file and the defaults file.
 #[test]
-fn the_service_starts_what_there_is() {
+fn the_service_unit_uses_only_existing_flags() {
     let unit = fs::read_to_string(packaging().join("campana.service")).expect("it is there");
     let defaults = fs::read_to_string(packaging().join("campana.default")).expect("it is there");
     let text = [unit, defaults].concat();
@@ -129,7 +132,7 @@ fn the_service_starts_what_there_is() {
     }
 }
 
-/// Returns the flags that an example gives to a server, in lists of YAML.
+/// Returns the server flags in the YAML lists of an example.
 fn flags_of(example: &str) -> Vec<String> {
     let text = fs::read_to_string(packaging().join(example)).expect("it is there");
     let lines = text.lines().map(str::trim).filter(|line| line.starts_with("- --"));
@@ -172,20 +175,20 @@ fn field<'a>(map: &'a Node, name: &str) -> &'a Node {
     &entry.unwrap_or_else(|| panic!("{name} is missing")).1
 }
 
-/// What Debian's package of Alertmanager may have in `ARGS`.
+/// Flags that Debian's Alertmanager package may have in `ARGS`.
 const DEBIANS: [&str; 2] =
     ["--web.ui-path=/usr/share/prometheus/alertmanager/ui/", "--cluster.advertise-address="];
 
-/// Each example starts campana with its own flags, in a folder that stands for the file system.
+/// Starts campana with each example's flags, in a directory that serves as the file system root.
 #[test]
-fn examples_start_it() {
+fn the_example_deployments_start() {
     let all = [
         ("compose", flags_of("examples/compose.yml")),
         ("kubernetes", flags_of("examples/kubernetes.yml")),
         ("operator", OPERATORS.map(str::to_owned).to_vec()),
     ];
     for (example, flags) in all {
-        let root = tempfile::tempdir().expect("a folder");
+        let root = tempfile::tempdir().expect("a directory");
         let mut command = Command::new(built_program("campana"));
         command.current_dir(root.path());
         let has = |name: &str| flags.iter().any(|flag| flag.starts_with(name));
@@ -200,13 +203,13 @@ fn examples_start_it() {
             let value = match name {
                 "--config.file" | "--web.config.file" => {
                     let file = root.path().join(value.trim_start_matches('/'));
-                    fs::create_dir_all(file.parent().expect("a folder")).expect("it is ours");
+                    fs::create_dir_all(file.parent().expect("a directory")).expect("it is ours");
                     let text = if name == "--config.file" {
                         fs::read_to_string(packaging().join("campana.yml")).expect("it is there")
                     } else {
                         "{}".to_owned()
                     };
-                    fs::write(&file, text).expect("the folder is ours");
+                    fs::write(&file, text).expect("the directory is writable");
                     file.display().to_string()
                 }
                 "--storage.path" => {
@@ -214,7 +217,7 @@ fn examples_start_it() {
                 }
                 "--web.listen-address" => "127.0.0.1:0".to_owned(),
                 "--cluster.listen-address" if !value.is_empty() => "127.0.0.1:0".to_owned(),
-                // Nobody is there.
+                // Nothing listens on this port.
                 "--cluster.peer" => "127.0.0.1:1".to_owned(),
                 _ => value.to_owned(),
             };
@@ -226,12 +229,13 @@ fn examples_start_it() {
     }
 }
 
-/// Under the name of Debian's package it has the paths and takes the flags of that.
+/// When invoked as `prometheus-alertmanager`, campana has the default paths of Debian's package and
+/// accepts its flags.
 #[test]
-fn it_takes_the_place_of_debians_package() {
-    let root = tempfile::tempdir().expect("a folder");
+fn campana_replaces_debians_alertmanager_package() {
+    let root = tempfile::tempdir().expect("a directory");
     let program = root.path().join("prometheus-alertmanager");
-    symlink(built_program("campana"), &program).expect("the folder is ours");
+    symlink(built_program("campana"), &program).expect("the directory is writable");
     let help = run(Command::new(&program).arg("--help")).expect("it is there").1;
     for path in ["/etc/prometheus/alertmanager.yml", "/var/lib/prometheus/alertmanager/"] {
         assert!(help.contains(path), "{path} is no default:\n{help}");
@@ -243,15 +247,15 @@ fn it_takes_the_place_of_debians_package() {
     assert_eq!(program.stop(), Ok(0));
 }
 
-/// What rules and dashboard look at is there.
+/// Every metric in the example rules and dashboard exists.
 #[test]
-fn what_watches_it_finds_its_metrics() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn example_rules_and_dashboard_use_existing_metrics() {
+    let directory = tempfile::tempdir().expect("a directory");
     let mut start = Command::new(built_program("campana"));
-    start.current_dir(folder.path()).args(["--web.listen-address=127.0.0.1:0"]);
+    start.current_dir(directory.path()).args(["--web.listen-address=127.0.0.1:0"]);
     start.arg("--cluster.listen-address=127.0.0.1:0");
     let program = Program::spawn(start, LISTENING).expect("it starts");
-    let page = program.request("GET", "/metrics", b"").expect("it answers").text();
+    let page = program.request("GET", "/metrics", b"").expect("a response").text();
     for file in ["campana.rules.yml", "dashboard.json"] {
         let text =
             fs::read_to_string(packaging().join("examples").join(file)).expect("it is there");
@@ -283,18 +287,18 @@ fn what_watches_it_finds_its_metrics() {
     }
 }
 
-/// The example with notes loads, and nothing in it is in vain.
+/// The annotated example loads without lint warnings.
 #[test]
-fn the_example_with_notes_loads() {
+fn the_annotated_example_loads() {
     let mut check = Command::new(built_program("campanactl"));
     check.args(["check-config", "--strict"]).arg(packaging().join("examples/alertmanager.yml"));
     let (is_fine, text) = run(&mut check).expect("it is there");
     assert!(is_fine && !text.contains("Warning"), "{text}");
 }
 
-/// Every program has a manual page, and completions that a shell can read.
+/// Every binary has a man page, and completion scripts that the shells can parse.
 #[test]
-fn every_program_has_its_manual_and_completions() {
+fn every_binary_has_a_man_page_and_completions() {
     for name in ["campana", "campana-std", "campanactl"] {
         let program = built_program(name);
         let page = run(Command::new(&program).arg("--help-man")).expect("it is there");

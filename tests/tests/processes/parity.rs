@@ -1,12 +1,12 @@
-//! The same requests to Alertmanager and to our programs, with the answers compared to the byte,
-//! but for times, ids and what [`DIFFERENT`] names with its reason.
+//! Sends the same requests to Alertmanager and to both servers, and compares the responses byte for
+//! byte, except for times, ids and the requests in [`DIFFERENT`].
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{fs, path::Path, thread, time::Duration};
 
 use campana_tests::{
     drivers::{PEERS, Program, built_program, peer},
-    http::Answer,
+    http::Response,
 };
 use serde_json::Value;
 
@@ -34,7 +34,7 @@ time_intervals:
 - {name: never, time_intervals: [{years: ['1990'], weekdays: ['monday:friday'], months: [may]}]}
 ";
 
-/// Requests whose answers may differ, and why.
+/// Requests whose responses may differ, with the reason.
 const DIFFERENT: [(&str, &str); 2] = [
     ("GET /api/v2/silences?expired=false", "0.33 ignores the parameter"),
     ("GET /api/v2/silences?active=false&expired=false&pending=false", "as above"),
@@ -219,25 +219,25 @@ const OTHERS: [&str; 37] = [
 ];
 
 #[test]
-fn campana_answers_as_the_original() {
+fn campana_responds_like_alertmanager() {
     compare("campana");
 }
 
 #[test]
-fn campana_std_answers_as_the_original() {
+fn campana_std_responds_like_alertmanager() {
     compare("campana-std");
 }
 
 fn compare(name: &str) {
-    let Some(original) = peer("alertmanager") else {
+    let Some(alertmanager) = peer("alertmanager") else {
         eprintln!("skipped: {PEERS} does not name the folder of the real programs");
         return;
     };
     let ours = built_program(name);
     let (theirs, ours) = thread::scope(|scope| {
-        let theirs = scope.spawn(|| answers(&original));
-        let ours = scope.spawn(|| answers(&ours));
-        (theirs.join().expect("it answers"), ours.join().expect("it answers"))
+        let theirs = scope.spawn(|| responses(&alertmanager));
+        let ours = scope.spawn(|| responses(&ours));
+        (theirs.join().expect("a response"), ours.join().expect("a response"))
     });
     let mut differences = Vec::new();
     for (((request, body), theirs), ours) in requests().iter().zip(theirs).zip(ours) {
@@ -248,54 +248,54 @@ fn compare(name: &str) {
     assert!(differences.is_empty(), "{} differ:\n{}", differences.len(), differences.join("\n"));
 }
 
-fn answers(executable: &Path) -> Vec<String> {
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = folder.path().join("config.yml");
-    fs::write(&config, CONFIG).expect("the folder is ours");
+fn responses(executable: &Path) -> Vec<String> {
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = directory.path().join("config.yml");
+    fs::write(&config, CONFIG).expect("the directory is writable");
     let program =
-        Program::start(executable, &config, &folder.path().join("data"), &[]).expect("it runs");
+        Program::start(executable, &config, &directory.path().join("data"), &[]).expect("it runs");
     let mut ids = Vec::new();
-    let mut answers = Vec::new();
+    let mut responses = Vec::new();
     for (request, body) in requests() {
         let (method, path) = request.split_once(' ').expect("method and path");
-        let answer = program.request(method, path, body.as_bytes()).expect("it answers");
+        let response = program.request(method, path, body.as_bytes()).expect("a response");
         if path == "/api/v2/status" {
             // The versions differ; the configuration is the same, with its defaults.
-            let status: Value = serde_json::from_slice(&answer.body).expect("JSON");
-            answers.push(format!("{} {}", status["cluster"], status["config"]["original"]));
+            let status: Value = serde_json::from_slice(&response.body).expect("JSON");
+            responses.push(format!("{} {}", status["cluster"], status["config"]["original"]));
             continue;
         }
-        answers.push(shown(&answer, &mut ids));
+        responses.push(shown(&response, &mut ids));
         if method == "POST" {
             // Alertmanager hands alerts to its groups in the background.
             thread::sleep(Duration::from_millis(40));
         }
     }
-    answers
+    responses
 }
 
-/// Returns what is compared of an answer. Of errors, the text is each program's own.
-fn shown(answer: &Answer, ids: &mut Vec<String>) -> String {
-    let header = |name| answer.header(name).unwrap_or("-").to_owned();
+/// Returns the compared parts of a response. Error messages are not compared.
+fn shown(response: &Response, ids: &mut Vec<String>) -> String {
+    let header = |name| response.header(name).unwrap_or("-").to_owned();
     let allow = header("allow");
     let mut allow: Vec<&str> = allow.split(',').map(str::trim).collect();
     // Alertmanager's order changes from run to run.
     allow.sort_unstable();
-    // The type of nothing does not matter.
-    let media = if answer.body.is_empty() { String::new() } else { header("content-type") };
+    // The content type of an empty body does not matter.
+    let media = if response.body.is_empty() { String::new() } else { header("content-type") };
     let heads = [media, header("cache-control"), allow.join(",")].join(" ");
-    let text = answer.text();
+    let text = response.text();
     let kind = match text.chars().next() {
         None => "nothing",
         Some('{') => "an object",
         Some('"') => "a text",
         Some(_) => "something",
     };
-    let text = if answer.status < 400 { stable(&text, ids) } else { kind.to_owned() };
-    format!("{} {heads} {text}", answer.status)
+    let text = if response.status < 400 { stable(&text, ids) } else { kind.to_owned() };
+    format!("{} {heads} {text}", response.status)
 }
 
-/// Puts marks in the place of times and ids, and leaves out what is newer than Alertmanager.
+/// Replaces times and ids with placeholders, and removes fields that Alertmanager 0.33 lacks.
 fn stable(text: &str, ids: &mut Vec<String>) -> String {
     let text = text.replace(",\"routeLabels\":{}", "");
     let mut out = String::new();
@@ -312,7 +312,7 @@ fn stable(text: &str, ids: &mut Vec<String>) -> String {
                 ids.len() - 1
             });
             out += &format!("ID{known}");
-        } else if is_of_now(word) {
+        } else if is_clock_time(word) {
             out += &format!("TIME of {} bytes", word.len());
         } else {
             out.push_str(word);
@@ -326,8 +326,8 @@ fn stable(text: &str, ids: &mut Vec<String>) -> String {
     out + rest
 }
 
-/// Tells a time that was read from a clock from one that was posted.
-fn is_of_now(word: &str) -> bool {
+/// Returns whether a string is a time that came from the server's clock, not from a request.
+fn is_clock_time(word: &str) -> bool {
     let bytes = word.as_bytes();
     let is_time = word.len() >= 20 && bytes[4] == b'-' && bytes[10] == b'T';
     is_time && !["0001", "2020", "2098", "2099"].iter().any(|year| word.starts_with(year))

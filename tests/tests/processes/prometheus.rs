@@ -1,5 +1,5 @@
-//! The real Prometheus and the real amtool against our programs, and against Alertmanager, which
-//! shows that the test asks for the right things.
+//! Runs the real Prometheus and amtool against both servers, and against Alertmanager to validate
+//! the test's expectations.
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
@@ -51,17 +51,17 @@ fn deliver_through_faults(name: &str) {
         eprintln!("skipped: {PEERS} does not name the folder of the real programs");
         return;
     };
-    let folder = tempfile::tempdir().expect("a directory");
-    let folder = folder.path();
+    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory.path();
     let sink = Sink::open().expect("a sink");
-    let config = folder.join("config.yml");
+    let config = directory.join("config.yml");
     fs::write(&config, CONFIG.replace("{{sink}}", &sink.url())).expect("the directory is ours");
     let address = free_address();
     let start = || {
         let mut command = Command::new(built_program(name));
         command
             .arg(format!("--config.file={}", config.display()))
-            .arg(format!("--storage.path={}", folder.join("data").display()))
+            .arg(format!("--storage.path={}", directory.join("data").display()))
             .args([&format!("--web.listen-address={address}"), "--cluster.listen-address="]);
         Program::spawn(command, "msg=\"Listening on\"").expect("it runs")
     };
@@ -79,14 +79,14 @@ fn deliver_through_faults(name: &str) {
         }
     };
     let mut program = start();
-    let prometheus = start_prometheus(&prometheus, folder, &program, "1");
+    let prometheus = start_prometheus(&prometheus, directory, &program, "1");
     let fire = |firing: &[&str]| {
         let rules = ["Always", "Brief", "Late"].map(|alert| {
             let limit = if firing.contains(&alert) { 1 } else { 2 };
             format!("{{alert: {alert}, expr: 'vector(1) >= {limit}', labels: {{severity: page}}}}")
         });
         let text = format!("groups: [{{name: g, interval: 1s, rules: [{}]}}]", rules.join(", "));
-        fs::write(folder.join("rules.yml"), text).expect("the directory is ours");
+        fs::write(directory.join("rules.yml"), text).expect("the directory is ours");
         prometheus.signal(Signal::HUP);
     };
     wait("Always is delivered", &|| statuses("Always", 200) == ["firing"]);
@@ -119,30 +119,31 @@ fn serve(name: &str) {
         return;
     };
     let executable = peer(name).unwrap_or_else(|| built_program(name));
-    let folder = tempfile::tempdir().expect("a folder");
-    let folder = folder.path();
+    let directory = tempfile::tempdir().expect("a directory");
+    let directory = directory.path();
     let sink = Sink::open().expect("a sink");
-    let config = folder.join("config.yml");
-    fs::write(&config, CONFIG.replace("{{sink}}", &sink.url())).expect("the folder is ours");
-    let program = Program::start(&executable, &config, &folder.join("data"), &[]).expect("it runs");
+    let config = directory.join("config.yml");
+    fs::write(&config, CONFIG.replace("{{sink}}", &sink.url())).expect("the directory is writable");
+    let program =
+        Program::start(&executable, &config, &directory.join("data"), &[]).expect("it runs");
 
-    let prometheus = start_prometheus(&prometheus, folder, &program, "1");
-    let told = wait_told(&sink, "firing");
-    let alert = &told["alerts"][0];
-    assert_eq!(told["groupLabels"]["alertname"], "Always");
-    assert_eq!(told["receiver"], "team");
+    let prometheus = start_prometheus(&prometheus, directory, &program, "1");
+    let notified = wait_notified(&sink, "firing");
+    let alert = &notified["alerts"][0];
+    assert_eq!(notified["groupLabels"]["alertname"], "Always");
+    assert_eq!(notified["receiver"], "team");
     assert_eq!(alert["labels"]["severity"], "page");
     assert_eq!(alert["labels"]["datacenter"], "here", "the external label of Prometheus");
     assert_eq!(alert["annotations"]["summary"], "It is 1.");
-    let url = alert["generatorURL"].as_str().expect("a text");
+    let url = alert["generatorURL"].as_str().expect("a string");
     assert!(url.contains("/graph?g0.expr=vector"), "{url}");
 
-    use_amtool(&Amtool { amtool: &amtool, url: program.url(), home: folder });
+    use_amtool(&Amtool { amtool: &amtool, url: program.url(), home: directory });
 
-    write_rule(folder, "2");
+    write_rule(directory, "2");
     prometheus.signal(Signal::HUP);
-    let told = wait_told(&sink, "resolved");
-    assert_eq!(told["alerts"][0]["status"], "resolved");
+    let notified = wait_notified(&sink, "resolved");
+    assert_eq!(notified["alerts"][0]["status"], "resolved");
     if name == "alertmanager" {
         return; // It takes a refused request for an error of its own.
     }
@@ -163,7 +164,7 @@ receivers:
 - {name: db}
 ";
 
-fn write_rule(folder: &Path, limit: &str) {
+fn write_rule(directory: &Path, limit: &str) {
     let rule = format!(
         "
 groups:
@@ -176,11 +177,11 @@ groups:
     annotations: {{summary: 'It is {{{{ $value }}}}.'}}
 "
     );
-    fs::write(folder.join("rules.yml"), rule).expect("the folder is ours");
+    fs::write(directory.join("rules.yml"), rule).expect("the directory is writable");
 }
 
-fn start_prometheus(executable: &Path, folder: &Path, to: &Program, limit: &str) -> Program {
-    write_rule(folder, limit);
+fn start_prometheus(executable: &Path, directory: &Path, to: &Program, limit: &str) -> Program {
+    write_rule(directory, limit);
     let config = format!(
         "
 global: {{evaluation_interval: 1s, external_labels: {{datacenter: here}}}}
@@ -189,17 +190,17 @@ alerting: {{alertmanagers: [{{static_configs: [{{targets: ['{}']}}]}}]}}
 ",
         to.address()
     );
-    let path = folder.join("prometheus.yml");
-    fs::write(&path, config).expect("the folder is ours");
+    let path = directory.join("prometheus.yml");
+    fs::write(&path, config).expect("the directory is writable");
     let mut command = Command::new(executable);
     command
         .arg(format!("--config.file={}", path.display()))
-        .arg(format!("--storage.tsdb.path={}", folder.join("tsdb").display()))
+        .arg(format!("--storage.tsdb.path={}", directory.join("tsdb").display()))
         .args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=1s"]);
     Program::spawn(command, "msg=\"Listening on\"").expect("Prometheus runs")
 }
 
-fn wait_told(sink: &Sink, status: &str) -> Value {
+fn wait_notified(sink: &Sink, status: &str) -> Value {
     let end = Instant::now() + Duration::from_secs(40);
     while Instant::now() < end {
         let received = sink.received();
@@ -209,7 +210,7 @@ fn wait_told(sink: &Sink, status: &str) -> Value {
         }
         thread::sleep(Duration::from_millis(50));
     }
-    panic!("nothing {status} was told: {:?}", sink.received());
+    panic!("no {status} notification arrived: {:?}", sink.received());
 }
 
 struct Amtool<'a> {
@@ -225,7 +226,7 @@ impl Amtool<'_> {
         command.args(arguments).output().expect("amtool runs")
     }
 
-    /// Runs it, which must succeed, and returns what it prints.
+    /// Runs an amtool command that must succeed, and returns its output.
     fn run(&self, arguments: &[&str]) -> String {
         let output = self.output(arguments);
         let text = String::from_utf8_lossy(&output.stdout).into_owned();
@@ -267,7 +268,7 @@ fn use_amtool(amtool: &Amtool<'_>) {
     assert_eq!(amtool.run(&["silence", "query", "-q"]).trim(), "");
     has(&amtool.run(&["silence", "query", "--expired", "-q"]), &id);
     let file = amtool.home.join("silences.json");
-    fs::write(&file, exported).expect("the folder is ours");
+    fs::write(&file, exported).expect("the directory is writable");
     has(&amtool.run(&["silence", "import", &file.display().to_string()]), "-");
     has(&amtool.run(&["silence", "query"]), "quiet");
     let refused = amtool.output(&["silence", "add", "-a", "me", "-c", "c", "alertname=~.*"]);

@@ -1,6 +1,5 @@
-//! The event recorder on real sockets and files: both programs, and Alertmanager where it is at
-//! hand, are driven through one course of things, and what they record is compared with what the
-//! original recorded of it.
+//! The event recorder on real sockets and files. Both servers, and Alertmanager if it is available,
+//! run one scenario, and their events are compared with Alertmanager's recording of it.
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
 use std::{
@@ -23,33 +22,33 @@ use serde_json::{Value, json};
 /// What Alertmanager 0.33.1 recorded.
 const REAL: &str = include_str!("../../../core/testdata/events.jsonl");
 
-/// How long anything may take on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout for any step on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The configuration that it was recorded under, without outputs; its receivers are at [`NOBODY`].
-const COURSE: &str = include_str!("../../../core/testdata/events.yml");
+/// The configuration of the recording, without outputs. Its receivers are at [`NOBODY`].
+const SCENARIO_CONFIG: &str = include_str!("../../../core/testdata/events.yml");
 const NOBODY: &str = "http://127.0.0.1:1/";
 const FILE: &str = "  file_outputs: [{path: events.jsonl}]\n";
 
 campana_tests::on_both! {
-    records_what_the_original_records,
-    follows_a_file_that_is_moved_away,
+    events_match_the_alertmanager_recording,
+    a_rotated_file_is_reopened,
     writes_to_standard_output,
 }
 
 #[test]
-fn the_original_records_it() {
+fn alertmanager_matches_its_recording() {
     let Some(executable) = peer("alertmanager") else {
         eprintln!("skipped: CAMPANA_PEERS names no folder with alertmanager");
         return;
     };
-    records_what_the_original_records(&executable);
+    events_match_the_alertmanager_recording(&executable);
 }
 
-fn command(executable: &Path, folder: &Path) -> Command {
+fn command(executable: &Path, directory: &Path) -> Command {
     let mut command = Command::new(executable);
-    let config = format!("--config.file={}", folder.join("config.yml").display());
-    let data = format!("--storage.path={}", folder.join("data").display());
+    let config = format!("--config.file={}", directory.join("config.yml").display());
+    let data = format!("--storage.path={}", directory.join("data").display());
     command.args([&*config, &*data, "--web.listen-address=127.0.0.1:0"]);
     command.args(["--cluster.listen-address=", "--enable-feature=event-recorder"]);
     if !executable.ends_with("alertmanager") {
@@ -67,9 +66,9 @@ fn time(seconds: i64) -> String {
 }
 
 fn send(program: &Program, path: &str, body: &Value) -> Value {
-    let answer = program.request("POST", path, body.to_string().as_bytes()).expect("it answers");
-    assert_eq!(answer.status, 200, "{}", answer.text());
-    serde_json::from_slice(&answer.body).unwrap_or_default()
+    let response = program.request("POST", path, body.to_string().as_bytes()).expect("a response");
+    assert_eq!(response.status, 200, "{}", response.text());
+    serde_json::from_slice(&response.body).unwrap_or_default()
 }
 
 fn silence(program: &Program, id: Option<&str>, by: &str, comment: &str, since: &str) -> String {
@@ -83,16 +82,16 @@ fn silence(program: &Program, id: Option<&str>, by: &str, comment: &str, since: 
     send(program, "/api/v2/silences", &body)["silenceID"].as_str().expect("an id").into()
 }
 
-/// Waits until a text stands in what a source returns so often.
+/// Waits until `text` occurs `count` times in the output of `read`.
 fn wait(mut read: impl FnMut() -> String, text: &str, count: usize) {
     let began = Instant::now();
     while read().matches(text).count() < count {
-        assert!(began.elapsed() < PATIENCE, "{count} times {text} in:\n{}", read());
+        assert!(began.elapsed() < TIMEOUT, "{count} times {text} in:\n{}", read());
         thread::sleep(Duration::from_millis(20));
     }
 }
 
-/// Plays the course of things that was recorded; `events` returns what was recorded so far.
+/// Runs the recorded scenario; `events` returns the events recorded so far.
 fn play(program: &Program, events: impl Fn() -> String) {
     let id = silence(program, None, "me", "c", &time(0));
     let source = json!({"alertname": "A", "severity": "critical", "i": "1"});
@@ -112,8 +111,8 @@ fn play(program: &Program, events: impl Fn() -> String) {
     wait(&events, "\"createdBy\":\"me2\"", 2);
 }
 
-/// Replaces the texts that differ from run to run: times, random names, and what was built. Which
-/// alert of a group is muted how often depends on the moment, so lines are a set.
+/// Masks the strings that vary between runs: times, random ids and build information. The result is
+/// a set, because how often each alert of a group is muted depends on timing.
 fn normal(lines: &str) -> BTreeSet<String> {
     let line = |line: &str| {
         let mut event: Value = serde_json::from_str(line).expect("JSON");
@@ -140,25 +139,25 @@ fn normalise(value: &mut Value) {
     }
 }
 
-fn records_what_the_original_records(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
+fn events_match_the_alertmanager_recording(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
     let sink = Sink::open().expect("a port");
     let events = Sink::open().expect("a port");
-    let course = COURSE.replace(NOBODY, &sink.url());
+    let config = SCENARIO_CONFIG.replace(NOBODY, &sink.url());
     let url = events.url();
     let posts = format!("  webhook_outputs: [{{url: '{url}', retry_backoff: 100ms}}]\n");
-    fs::write(folder.path().join("config.yml"), course + FILE + &posts).expect("written");
-    let file = folder.path().join("events.jsonl");
-    let mut program = Program::spawn(command(executable, folder.path()), "msg=\"Listening on\"")
+    fs::write(directory.path().join("config.yml"), config + FILE + &posts).expect("written");
+    let file = directory.path().join("events.jsonl");
+    let mut program = Program::spawn(command(executable, directory.path()), "msg=\"Listening on\"")
         .expect("it runs");
     let read = || fs::read_to_string(&file).unwrap_or_default();
     wait(read, "alertmanagerStartupEvent", 1);
-    // A post that fails is made again.
+    // A failed post is retried.
     events.behave(Behaviour::Answers(500));
     play(&program, read);
     events.behave(Behaviour::Answers(200));
     wait(|| String::from_utf8_lossy(&bodies(&events)).into_owned(), "\"alertResolved\":", 1);
-    let metrics = program.request("GET", "/metrics", b"").expect("it answers").text();
+    let metrics = program.request("GET", "/metrics", b"").expect("a response").text();
     let count = format!(
         "alertmanager_events_recorded_total{{event_type=\"alert_created\",\
          output=\"file:{}\",result=\"success\"}} 4\n",
@@ -189,12 +188,13 @@ fn bodies(sink: &Sink) -> Vec<u8> {
     all
 }
 
-fn follows_a_file_that_is_moved_away(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    fs::write(folder.path().join("config.yml"), format!("{COURSE}{FILE}")).expect("written");
-    let file = folder.path().join("events.jsonl");
-    let old = folder.path().join("old");
-    let mut program = Program::spawn(command(executable, folder.path()), "msg=\"Listening on\"")
+fn a_rotated_file_is_reopened(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    fs::write(directory.path().join("config.yml"), format!("{SCENARIO_CONFIG}{FILE}"))
+        .expect("written");
+    let file = directory.path().join("events.jsonl");
+    let old = directory.path().join("old");
+    let mut program = Program::spawn(command(executable, directory.path()), "msg=\"Listening on\"")
         .expect("it runs");
     let read = || fs::read_to_string(&file).unwrap_or_default();
     wait(read, "alertmanagerStartupEvent", 1);
@@ -202,11 +202,11 @@ fn follows_a_file_that_is_moved_away(executable: &Path) {
     silence(&program, None, "me", "c", &time(0));
     wait(read, "silenceCreated", 1);
     assert_eq!(fs::read_to_string(&old).expect("it is there").lines().count(), 1);
-    // What takes the file's place is reported, and what comes after is written again.
+    // A directory in the file's place is reported, and writing resumes once it is removed.
     fs::remove_file(&file).expect("removed");
     fs::create_dir(&file).expect("made");
     silence(&program, None, "me", "c", &time(0));
-    assert!(program.wait_log("Failed to write events", PATIENCE));
+    assert!(program.wait_log("Failed to write events", TIMEOUT));
     fs::remove_dir(&file).expect("removed");
     silence(&program, None, "me3", "c", &time(0));
     wait(read, "me3", 1);
@@ -215,11 +215,11 @@ fn follows_a_file_that_is_moved_away(executable: &Path) {
 }
 
 fn writes_to_standard_output(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = format!("{COURSE}  stdout_outputs: [{{}}]\n");
-    fs::write(folder.path().join("config.yml"), config).expect("written");
-    let out = folder.path().join("out");
-    let inner = command(executable, folder.path());
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = format!("{SCENARIO_CONFIG}  stdout_outputs: [{{}}]\n");
+    fs::write(directory.path().join("config.yml"), config).expect("written");
+    let out = directory.path().join("out");
+    let inner = command(executable, directory.path());
     let mut shell = Command::new("sh");
     shell.args(["-c", "out=$1; shift; exec \"$@\" >\"$out\"", "sh"]).arg(&out);
     shell.arg(inner.get_program()).args(inner.get_args());

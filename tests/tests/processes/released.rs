@@ -1,4 +1,4 @@
-//! What released versions stored opens whole, and nobody is told again.
+//! Data written by released versions loads completely and causes no duplicate notifications.
 
 use std::{fs, path::Path, process::Command, thread, time::Duration};
 
@@ -6,27 +6,30 @@ use campana_tests::drivers::{Program, built_program};
 use serde_json::Value;
 
 campana_tests::on_both! {
-    what_released_versions_stored_opens_whole,
+    data_of_released_versions_loads_completely,
 }
 
-/// How long the groups that were restored may speak up.
+/// How long to wait for unexpected notifications from restored groups.
 const SPAN: Duration = Duration::from_secs(2);
 
-/// Tells whether an answer has everything that was expected; it may have more.
-fn holds(answer: &Value, expected: &Value) -> bool {
-    match (answer, expected) {
-        (Value::Object(answer), Value::Object(expected)) => expected
+/// Returns whether a response contains every expected field; it may have more.
+fn holds(response: &Value, expected: &Value) -> bool {
+    match (response, expected) {
+        (Value::Object(response), Value::Object(expected)) => expected
             .iter()
-            .all(|(name, value)| answer.get(name).is_some_and(|answer| holds(answer, value))),
-        (Value::Array(answer), Value::Array(expected)) => {
-            answer.len() == expected.len()
-                && answer.iter().zip(expected).all(|(answer, expected)| holds(answer, expected))
+            .all(|(name, value)| response.get(name).is_some_and(|response| holds(response, value))),
+        (Value::Array(response), Value::Array(expected)) => {
+            response.len() == expected.len()
+                && response
+                    .iter()
+                    .zip(expected)
+                    .all(|(response, expected)| holds(response, expected))
         }
-        _ => answer == expected,
+        _ => response == expected,
     }
 }
 
-fn what_released_versions_stored_opens_whole(executable: &Path) {
+fn data_of_released_versions_loads_completely(executable: &Path) {
     let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/released");
     let mut tried = 0;
     for version in fs::read_dir(&released).expect("samples are there").flatten() {
@@ -59,12 +62,12 @@ fn a_released_bundle_exports_the_same_history() {
 }
 
 fn open(executable: &Path, sample: &Path, said: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let mut unpack = Command::new("tar");
-    unpack.arg("-xzf").arg(sample).arg("-C").arg(folder.path());
+    unpack.arg("-xzf").arg(sample).arg("-C").arg(directory.path());
     assert!(unpack.status().expect("there is tar").success());
     let mut command = Command::new(executable);
-    command.current_dir(folder.path()).args([
+    command.current_dir(directory.path()).args([
         "--config.file=c.yml",
         "--storage.path=data",
         "--data.retention=876000h",
@@ -77,23 +80,23 @@ fn open(executable: &Path, sample: &Path, said: &Path) {
     for (path, name, id) in
         [("/api/v2/alerts", "alerts", "fingerprint"), ("/api/v2/silences", "silences", "id")]
     {
-        let answer = program.request("GET", path, b"").expect("it answers");
-        let mut answer: Value = serde_json::from_slice(&answer.body).expect("JSON");
+        let response = program.request("GET", path, b"").expect("a response");
+        let mut response: Value = serde_json::from_slice(&response.body).expect("JSON");
         let mut expected = said[name].clone();
-        for list in [&mut answer, &mut expected] {
+        for list in [&mut response, &mut expected] {
             let list = list.as_array_mut().expect("a list");
             list.sort_by_key(|entry| entry[id].to_string());
         }
-        assert!(holds(&answer, &expected), "{}: {answer:#}", sample.display());
+        assert!(holds(&response, &expected), "{}: {response:#}", sample.display());
     }
     // `alertmanager_http_response_size_bytes` has no series until a request outside the API.
-    program.request("GET", "/metrics", b"").expect("it answers");
-    let metrics = program.request("GET", "/metrics", b"").expect("it answers").body;
+    program.request("GET", "/metrics", b"").expect("a response");
+    let metrics = program.request("GET", "/metrics", b"").expect("a response").body;
     let metrics = String::from_utf8_lossy(&metrics);
     for name in include_str!("../../data/released/9b38a3d/metrics").lines() {
         assert!(metrics.contains(&format!("# TYPE {name} ")), "the metric {name} is missing");
     }
     thread::sleep(SPAN);
-    let told = program.log().into_iter().find(|line| line.contains("msg=notification"));
-    assert_eq!(told, None, "{}: somebody is told again", sample.display());
+    let notified = program.log().into_iter().find(|line| line.contains("msg=notification"));
+    assert_eq!(notified, None, "{}: a duplicate was sent", sample.display());
 }

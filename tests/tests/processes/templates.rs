@@ -1,5 +1,5 @@
-//! Templates that fail, on both programs: the page leaves all the same, and what is certain to fail
-//! is named at the reload and in the metrics.
+//! Failing templates on both servers: the notification is still sent, and templates that always
+//! fail are reported at the reload and in the metrics.
 
 use std::{
     fs,
@@ -15,18 +15,18 @@ use campana_tests::{
 use serde_json::{Value, json};
 
 campana_tests::on_both! {
-    a_page_leaves_although_its_templates_fail,
-    what_fails_for_some_alerts_only_is_replaced_for_these,
+    a_notification_is_sent_although_its_templates_fail,
+    the_fallback_message_is_used_only_for_alerts_that_fail,
 }
 
-/// How long anything may take that should happen soon.
-const SOON: Duration = Duration::from_secs(20);
+/// The timeout for steps that should be quick.
+const WAIT_MAX: Duration = Duration::from_secs(20);
 
 const ROUTE: &str =
     "route: {receiver: team, group_by: [alertname], group_wait: 0s, group_interval: 1h}\n";
 
 fn wait(mut is_done: impl FnMut() -> bool) -> bool {
-    let end = Instant::now() + SOON;
+    let end = Instant::now() + WAIT_MAX;
     while Instant::now() < end {
         if is_done() {
             return true;
@@ -39,32 +39,32 @@ fn wait(mut is_done: impl FnMut() -> bool) -> bool {
 fn post(program: &Program, name: &str, summary: &str) {
     let alert =
         json!([{"labels": {"alertname": name}, "annotations": {"summary": summary, "n": summary}}]);
-    let answer = program.request("POST", "/api/v2/alerts", alert.to_string().as_bytes());
-    assert_eq!(answer.expect("it answers").status, 200);
+    let response = program.request("POST", "/api/v2/alerts", alert.to_string().as_bytes());
+    assert_eq!(response.expect("a response").status, 200);
 }
 
 fn metric(program: &Program, name: &str) -> f64 {
-    let page = program.request("GET", "/metrics", b"").expect("it answers").text();
+    let page = program.request("GET", "/metrics", b"").expect("a response").text();
     let line = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     line.unwrap_or_else(|| panic!("no {name} in\n{page}")).parse().expect("a number")
 }
 
-/// Returns the body that was posted to a path, once it is there.
+/// Waits for a post to `path` and returns its body.
 #[track_caller]
-fn told(program: &Program, sink: &Sink, path: &str) -> Value {
+fn received_body(program: &Program, sink: &Sink, path: &str) -> Value {
     let find = || sink.received().into_iter().find(|got| got.line.contains(path));
     assert!(wait(|| find().is_some()), "nothing at {path}:\n{}", program.log().join("\n"));
     serde_json::from_slice(&find().expect("it was there").body).expect("JSON")
 }
 
-fn a_page_leaves_although_its_templates_fail(executable: &Path) {
+fn a_notification_is_sent_although_its_templates_fail(executable: &Path) {
     let sink = Sink::open().expect("a port");
     let url = sink.url();
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("config.yml");
-    let write = |text: &str| fs::write(&file, text).expect("the folder is ours");
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("config.yml");
+    let write = |text: &str| fs::write(&file, text).expect("the directory is writable");
     write(&format!("{ROUTE}receivers: [{{name: team}}]\n"));
-    let data = folder.path().join("data");
+    let data = directory.path().join("data");
     let program = Program::start(executable, &file, &data, &[]).expect("it runs");
     assert_eq!(metric(&program, "campana_config_broken_templates"), 0.0);
 
@@ -79,40 +79,40 @@ fn a_page_leaves_although_its_templates_fail(executable: &Path) {
          \x20 mattermost_configs:\n\
          \x20 - {{webhook_url: '{url}/mattermost', channel: '{{{{ template \"team.room\" . }}}}'}}\n"
     ));
-    let dry = program.request("POST", "/-/reload?dry_run=true", b"").expect("it answers");
+    let dry = program.request("POST", "/-/reload?dry_run=true", b"").expect("a response");
     assert!(dry.status == 200 && dry.text().contains("team.title"), "{dry:?}");
-    let answer = program.request("POST", "/-/reload", b"").expect("it answers");
-    assert_eq!(answer.status, 200);
+    let response = program.request("POST", "/-/reload", b"").expect("a response");
+    assert_eq!(response.status, 200);
     let name = file.to_str().expect("a plain path");
     for (place, why, end) in [
         ("6:12: receivers[0].discord_configs[0].title", "team.title", "fallback message is sent"),
         ("8:", "field Sumary in type template.Data", "fallback message is sent"),
         ("10:", "team.room", "no notification can be sent"),
     ] {
-        let text = answer.text();
+        let text = response.text();
         let is_it = |line: &&str| line.starts_with(&format!("{name}:{place}"));
         let line = text.lines().find(is_it).unwrap_or_else(|| panic!("no {place} in {text}"));
         let says = [why, end, "receiver \"team\""].iter().all(|part| line.contains(part));
         assert!(says, "{line}");
-        assert!(program.wait_log(why, SOON), "{why}: {}", program.log().join("\n"));
+        assert!(program.wait_log(why, WAIT_MAX), "{why}: {}", program.log().join("\n"));
     }
     assert_eq!(metric(&program, "campana_config_broken_templates"), 3.0);
 
     post(&program, "Down", "It is down.");
     let link = "/#/alerts?receiver=team";
-    let title = told(&program, &sink, "/discord")["embeds"][0]["title"].clone();
+    let title = received_body(&program, &sink, "/discord")["embeds"][0]["title"].clone();
     let title = title.as_str().expect("a title");
     assert!(title.starts_with("[FIRING:1] Down: It is down. http://"), "{title}");
     assert!(
         title.contains(link) && title.contains("template \"team.title\" not defined"),
         "{title}"
     );
-    let event = told(&program, &sink, "/pagerduty");
+    let event = received_body(&program, &sink, "/pagerduty");
     let summary = event["payload"]["summary"].as_str().expect("a summary");
     assert!(summary.starts_with("[FIRING:1] Down: It is down. http://"), "{summary}");
     assert!(summary.contains("can't evaluate field Sumary"), "{summary}");
 
-    // Where it should go is nobody's guess.
+    // A destination that fails to render has no fallback.
     let failed =
         "alertmanager_notifications_failed_total{integration=\"mattermost\",reason=\"other\"}";
     assert!(wait(|| metric(&program, failed) == 1.0), "{}", program.log().join("\n"));
@@ -123,22 +123,22 @@ fn a_page_leaves_although_its_templates_fail(executable: &Path) {
     };
     let counts = ["discord", "pagerduty", "mattermost"].map(replaced);
     assert_eq!(counts, [1.0, 1.0, 0.0]);
-    let is_told =
+    let is_logged =
         |line: &&String| line.contains("Template rendering failed") && line.contains("title: ");
-    assert_eq!(program.log().iter().filter(is_told).count(), 1, "{}", program.log().join("\n"));
+    assert_eq!(program.log().iter().filter(is_logged).count(), 1, "{}", program.log().join("\n"));
 }
 
-fn what_fails_for_some_alerts_only_is_replaced_for_these(executable: &Path) {
+fn the_fallback_message_is_used_only_for_alerts_that_fail(executable: &Path) {
     let sink = Sink::open().expect("a port");
-    let folder = tempfile::tempdir().expect("a folder");
-    let file = folder.path().join("config.yml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let file = directory.path().join("config.yml");
     let text = format!(
         "{ROUTE}receivers:\n- name: team\n  discord_configs:\n  - webhook_url: {}\n    \
          message: '{{{{ slice .CommonAnnotations.n 0 5 }}}}'\n",
         sink.url()
     );
-    fs::write(&file, text).expect("the folder is ours");
-    let data = folder.path().join("data");
+    fs::write(&file, text).expect("the directory is writable");
+    let data = directory.path().join("data");
     let program = Program::start(executable, &file, &data, &[]).expect("it runs");
     post(&program, "Long", "123456789");
     post(&program, "Short", "123");
@@ -147,7 +147,7 @@ fn what_fails_for_some_alerts_only_is_replaced_for_these(executable: &Path) {
         .received()
         .iter()
         .map(|got| serde_json::from_slice::<Value>(&got.body).expect("JSON"))
-        .map(|body| body["embeds"][0]["description"].as_str().expect("a text").to_owned())
+        .map(|body| body["embeds"][0]["description"].as_str().expect("a string").to_owned())
         .collect();
     texts.sort();
     assert_eq!(texts[0], "12345");

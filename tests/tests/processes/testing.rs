@@ -1,4 +1,4 @@
-//! Tests of configurations, as `campanactl test` plays them.
+//! Configuration tests, as run by `campanactl test`.
 
 mod coverage;
 mod reports;
@@ -8,34 +8,35 @@ use std::{fs, path::Path, process::Command};
 
 use campana_tests::drivers::built_program;
 
-/// Runs `campanactl test` in a folder: its exit status, and what it prints.
-fn test(folder: &Path, words: &[&str]) -> (Option<i32>, String) {
+/// Runs `campanactl test` in a directory, and returns its exit code and output.
+fn test(directory: &Path, words: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(built_program("campanactl"));
-    command.current_dir(folder).env("HOME", folder).arg("test").args(words);
+    command.current_dir(directory).env("HOME", directory).arg("test").args(words);
     let output = command.output().expect("it runs");
     (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// A folder with the example and the configuration that it is for.
+/// Returns a directory with the example test file and its configuration.
 fn example() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/testing");
     for name in ["alertmanager.yml", "alerts.test.yml"] {
-        fs::copy(data.join(name), folder.path().join(name)).expect("the folder is ours");
+        fs::copy(data.join(name), directory.path().join(name)).expect("the directory is writable");
     }
-    folder
+    directory
 }
 
 #[test]
 fn the_example_passes_and_another_configuration_fails() {
-    let folder = example();
-    let (code, out) = test(folder.path(), &["alerts.test.yml"]);
+    let directory = example();
+    let (code, out) = test(directory.path(), &["alerts.test.yml"]);
     assert_eq!((code, out.lines().last()), (Some(0), Some("9 tests, 0 failed")), "{out}");
-    let config = fs::read_to_string(folder.path().join("alertmanager.yml")).expect("just copied");
+    let config =
+        fs::read_to_string(directory.path().join("alertmanager.yml")).expect("just copied");
     let changed = config.replacen("severity=\"page\"", "severity=\"critical\"", 1);
-    fs::write(folder.path().join("new.yml"), changed).expect("the folder is ours");
+    fs::write(directory.path().join("new.yml"), changed).expect("the directory is writable");
     let words = ["alerts.test.yml", "--config.file=new.yml", "--run=on-call hears"];
-    let (code, out) = test(folder.path(), &words);
+    let (code, out) = test(directory.path(), &words);
     assert_eq!(code, Some(1));
     assert_eq!(
         out,
@@ -52,13 +53,13 @@ fn the_example_passes_and_another_configuration_fails() {
 }
 
 #[test]
-fn what_is_wrong_with_a_file_is_said_with_its_place() {
-    let folder = example();
+fn file_errors_are_reported_with_their_location() {
+    let directory = example();
     let text = "config: alertmanager.yml\ntests:\n- name: x\n  event: []\n  events:\n  \
                 - {at: 5 minutes, post: A}\n  - {at: 5m, resolve: B}\n  expect:\n  \
                 - {at: 5m, receiver: mial, firing: C}\n- name: y\n";
-    fs::write(folder.path().join("bad.yml"), text).expect("the folder is ours");
-    let (code, out) = test(folder.path(), &["bad.yml", "missing.yml"]);
+    fs::write(directory.path().join("bad.yml"), text).expect("the directory is writable");
+    let (code, out) = test(directory.path(), &["bad.yml", "missing.yml"]);
     assert_eq!(code, Some(1));
     let lines: Vec<&str> = out.lines().filter(|line| line.contains(".yml:")).collect();
     assert_eq!(
@@ -80,21 +81,21 @@ fn what_is_wrong_with_a_file_is_said_with_its_place() {
 }
 
 #[test]
-fn an_incident_can_be_given_away() {
-    let folder = tempfile::tempdir().expect("a folder");
+fn an_incident_can_be_anonymised() {
+    let directory = tempfile::tempdir().expect("a directory");
     let past = Path::new(env!("CARGO_MANIFEST_DIR")).join("data/afternoon/campana");
     let history = format!("--history={}", past.display());
     let mut command = Command::new(built_program("campanactl"));
     let words = ["history", "test", "team=db", "severity=page", "--since=2000-01-01T00:00:00Z"];
-    command.env("HOME", folder.path()).args(words).args([&history, "--anonymise"]);
+    command.env("HOME", directory.path()).args(words).args([&history, "--anonymise"]);
     let output = command.output().expect("it runs");
     let text = String::from_utf8_lossy(&output.stdout);
-    // Routes decide by these, so they are real, and the file says so.
+    // Routes match on these labels, so they are not anonymised, and the file says so.
     assert!(text.contains("because the configuration matches on them: severity=page, team=db"));
     assert!(text.contains("alertname: alertname-1"), "{text}");
     let tests = text.split("\ntests:").nth(1).expect("it has tests");
     assert!(!tests.contains("Fast") && !tests.contains("example:9100"), "{tests}");
-    fs::write(folder.path().join("incident.yml"), &*text).expect("the folder is ours");
-    let (code, out) = test(folder.path(), &["incident.yml"]);
+    fs::write(directory.path().join("incident.yml"), &*text).expect("the directory is writable");
+    let (code, out) = test(directory.path(), &["incident.yml"]);
     assert_eq!(code, Some(0), "{out}");
 }

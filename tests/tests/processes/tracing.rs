@@ -1,5 +1,5 @@
-//! Traces on real sockets: both programs tell a collector, over gRPC and over HTTP, of flushes,
-//! notifications, and requests from both sides.
+//! Tracing on real sockets: both servers export spans for flushes, notifications, and incoming and
+//! outgoing requests to a collector, over gRPC and HTTP.
 #![allow(clippy::disallowed_methods, reason = "the collectors share the global executor")]
 
 use std::{
@@ -41,33 +41,33 @@ use smol::{
 };
 use smol_hyper::rt::FuturesIo;
 
-/// How long anything may take on a loaded machine.
-const PATIENCE: Duration = Duration::from_secs(40);
+/// The timeout for any step on a loaded machine.
+const TIMEOUT: Duration = Duration::from_secs(40);
 
 const PATH: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 
 campana_tests::on_both! {
-    spans_go_out_by_grpc,
-    spans_go_out_by_grpc_packed,
-    spans_go_out_by_grpc_over_tls,
-    spans_go_out_by_http_packed,
-    spans_that_wait_go_out_at_the_end,
-    a_collector_that_refuses_is_said_once,
+    spans_are_exported_over_grpc,
+    spans_are_exported_over_grpc_with_gzip,
+    spans_are_exported_over_grpc_with_tls,
+    spans_are_exported_over_http_with_gzip,
+    pending_spans_are_exported_at_shutdown,
+    a_failing_collector_is_logged_once,
 }
 
-/// What a collector was told.
+/// An export request that the collector received.
 #[derive(Clone, Debug)]
-struct Heard {
+struct Export {
     path: String,
     headers: BTreeMap<String, String>,
-    /// Whether it came packed.
-    packed: bool,
+    /// Whether the message was compressed.
+    compressed: bool,
     message: Vec<u8>,
 }
 
 struct Collector {
     address: SocketAddr,
-    heard: Arc<Mutex<Vec<Heard>>>,
+    exported: Arc<Mutex<Vec<Export>>>,
 }
 
 #[derive(Clone)]
@@ -79,9 +79,9 @@ impl<F: Future<Output: Send + 'static> + Send + 'static> Executor<F> for Tasks {
     }
 }
 
-fn unpacked(bytes: &[u8]) -> Vec<u8> {
+fn decompress(bytes: &[u8]) -> Vec<u8> {
     let mut out = Vec::new();
-    GzDecoder::new(bytes).read_to_end(&mut out).expect("it is packed");
+    GzDecoder::new(bytes).read_to_end(&mut out).expect("valid gzip");
     out
 }
 
@@ -93,7 +93,7 @@ fn pem(name: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("testdata/tls").join(name)
 }
 
-/// TLS of a server that wants clients to prove who they are, and to speak HTTP/2.
+/// Returns a TLS acceptor that requires client certificates and HTTP/2.
 fn tls() -> TlsAcceptor {
     let read = |name| fs::read(pem(name)).expect("a file of the tests");
     let chain = |name| CertificateDer::from_pem_slice(&read(name)).expect("a certificate");
@@ -112,12 +112,13 @@ fn tls() -> TlsAcceptor {
 }
 
 impl Collector {
-    /// Opens one that speaks HTTP/2, and answers with that status of gRPC; or else HTTP/1.
+    /// Opens a collector that responds over HTTP/2 with this gRPC status, or over HTTP/1 for
+    /// `None`.
     fn open(grpc: Option<&'static str>, tls: Option<TlsAcceptor>) -> Self {
         let listener = smol::block_on(TcpListener::bind("127.0.0.1:0")).expect("a port");
         let address = listener.local_addr().expect("it has one");
-        let heard: Arc<Mutex<Vec<Heard>>> = Arc::default();
-        let all = heard.clone();
+        let exported: Arc<Mutex<Vec<Export>>> = Arc::default();
+        let all = exported.clone();
         smol::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 let all = all.clone();
@@ -138,25 +139,25 @@ impl Collector {
                         }
                         None => http1::Builder::new().serve_connection(stream, service).await,
                     };
-                    // A client that goes away ends the connection, and nothing else.
+                    // A client that disconnects only ends its own connection.
                     done.ok();
                 })
                 .detach();
             }
         })
         .detach();
-        Self { address, heard }
+        Self { address, exported }
     }
 
-    fn heard(&self) -> Vec<Heard> {
-        self.heard.lock().expect("no thread panics with it").clone()
+    fn exported(&self) -> Vec<Export> {
+        self.exported.lock().expect("no thread panics with it").clone()
     }
 
     fn spans(&self) -> Vec<Span> {
-        self.heard().iter().flat_map(|heard| spans(&heard.message)).collect()
+        self.exported().iter().flat_map(|exported| spans(&exported.message)).collect()
     }
 
-    /// Waits until a span with that name came, and returns all.
+    /// Waits for a span with this name, and returns all spans.
     fn wait(&self, name: &str) -> Vec<Span> {
         let began = Instant::now();
         loop {
@@ -164,14 +165,14 @@ impl Collector {
             if spans.iter().any(|span| span.name == name) {
                 return spans;
             }
-            assert!(began.elapsed() < PATIENCE, "no {name} in {spans:#?}");
+            assert!(began.elapsed() < TIMEOUT, "no {name} in {spans:#?}");
             thread::sleep(Duration::from_millis(50));
         }
     }
 }
 
 async fn take(
-    all: Arc<Mutex<Vec<Heard>>>,
+    all: Arc<Mutex<Vec<Export>>>,
     request: Request<Incoming>,
     grpc: Option<&'static str>,
 ) -> Result<Response<http_body_util::combinators::BoxBody<Bytes, hyper::Error>>, hyper::Error> {
@@ -181,13 +182,18 @@ async fn take(
     let headers: BTreeMap<String, String> =
         parts.headers.iter().map(|(name, value)| (name.to_string(), text(value))).collect();
     let body = body.collect().await?.to_bytes();
-    let (packed, message) = match grpc {
+    let (compressed, message) = match grpc {
         Some(_) => (body[0] == 1, &body[5..]),
         None => (headers.get("content-encoding").is_some_and(|it| it == "gzip"), &body[..]),
     };
-    let message = if packed { unpacked(message) } else { message.to_vec() };
+    let message = if compressed { decompress(message) } else { message.to_vec() };
     let path = parts.uri.path().to_owned();
-    all.lock().expect("no thread panics with it").push(Heard { path, headers, packed, message });
+    all.lock().expect("no thread panics with it").push(Export {
+        path,
+        headers,
+        compressed,
+        message,
+    });
     let never = |never| match never {};
     let body = Full::new(Bytes::from_static(&[0; 5])).map_err(never);
     let body = match grpc {
@@ -195,14 +201,14 @@ async fn take(
         Some(status) => {
             let mut trailers = HeaderMap::new();
             trailers.insert("grpc-status", status.parse().expect("a number"));
-            trailers.insert("grpc-message", "not%20now".parse().expect("a text"));
+            trailers.insert("grpc-message", "not%20now".parse().expect("a string"));
             body.with_trailers(async { Some(Ok(trailers)) }).boxed()
         }
     };
     Ok(Response::builder().header("content-type", "application/grpc").body(body).expect("valid"))
 }
 
-/// A span, as far as it matters.
+/// The fields of a span that the tests check.
 #[derive(Clone, Debug)]
 struct Span {
     service: String,
@@ -215,7 +221,7 @@ struct Span {
 
 type Fields<T> = Vec<(u32, T)>;
 
-/// Returns the fields of a message: bytes and numbers by their number.
+/// Returns the length-delimited and numeric fields of a protobuf message, with their field numbers.
 fn fields(bytes: &[u8]) -> (Fields<Vec<u8>>, Fields<u64>) {
     let mut reader = Reader::new(bytes, 0);
     let mut texts = Vec::new();
@@ -257,7 +263,7 @@ fn spans(message: &[u8]) -> Vec<Span> {
 struct Test {
     collector: Collector,
     _sink: Sink,
-    _folder: tempfile::TempDir,
+    _directory: tempfile::TempDir,
     program: Program,
 }
 
@@ -267,7 +273,7 @@ impl Test {
         let insecure = acceptor.is_none();
         let collector = Collector::open(grpc, acceptor);
         let sink = Sink::open().expect("a port");
-        let folder = tempfile::tempdir().expect("a folder");
+        let directory = tempfile::tempdir().expect("a directory");
         let kind = if grpc.is_some() { "grpc" } else { "http" };
         let config = format!(
             "route: {{receiver: r, group_wait: 100ms, group_interval: 1s}}\n\
@@ -277,29 +283,29 @@ impl Test {
             sink.url(),
             collector.address.port()
         );
-        let file = folder.path().join("config.yml");
+        let file = directory.path().join("config.yml");
         fs::write(&file, config).expect("written");
-        let data = folder.path().join("data");
+        let data = directory.path().join("data");
         let program = Program::start(executable, &file, &data, &[]).expect("it runs");
-        Self { collector, _sink: sink, _folder: folder, program }
+        Self { collector, _sink: sink, _directory: directory, program }
     }
 
     fn post(&self) {
         let body = br#"[{"labels":{"alertname":"A"}}]"#;
-        let answer = self.program.request("POST", "/api/v2/alerts", body).expect("it answers");
-        assert_eq!(answer.status, 200);
+        let response = self.program.request("POST", "/api/v2/alerts", body).expect("a response");
+        assert_eq!(response.status, 200);
     }
 
-    /// Plays a notification, and checks what the collector is told of it.
-    fn check(&self) -> Heard {
+    /// Triggers a notification, and checks the spans that the collector receives.
+    fn check(&self) -> Export {
         self.post();
         let traceparent = "00-0102030405060708090a0b0c0d0e0f10-1112131415161718-01";
         let get = format!(
             "GET /api/v2/alerts HTTP/1.1\r\nHost: a\r\nTraceparent: {traceparent}\r\n\
              Connection: close\r\n\r\n"
         );
-        let answer = raw(self.program.address(), get.as_bytes()).expect("it answers");
-        assert_eq!(answer.status, 200);
+        let response = raw(self.program.address(), get.as_bytes()).expect("a response");
+        assert_eq!(response.status, 200);
         let spans = self.collector.wait("dispatch.AggregationGroup.flush");
         assert!(spans.iter().all(|span| span.service == "alertmanager"));
         let find = |name: &str| {
@@ -318,41 +324,41 @@ impl Test {
         assert_eq!(served.trace, (1..17).collect::<Vec<u8>>(), "the client's trace goes on");
         assert_eq!(served.parent, (0x11..0x19).collect::<Vec<u8>>());
         assert!(find("POST /api/v2/alerts").parent.is_empty());
-        let heard = self.collector.heard().remove(0);
-        assert_eq!(heard.headers["x-key"], "s3cret");
-        heard
+        let exported = self.collector.exported().remove(0);
+        assert_eq!(exported.headers["x-key"], "s3cret");
+        exported
     }
 }
 
-fn spans_go_out_by_grpc(executable: &Path) {
-    let heard = Test::new(executable, Some("0"), "").check();
-    assert_eq!((&*heard.path, heard.packed), (PATH, false));
-    assert_eq!(heard.headers["content-type"], "application/grpc");
+fn spans_are_exported_over_grpc(executable: &Path) {
+    let exported = Test::new(executable, Some("0"), "").check();
+    assert_eq!((&*exported.path, exported.compressed), (PATH, false));
+    assert_eq!(exported.headers["content-type"], "application/grpc");
 }
 
-fn spans_go_out_by_grpc_packed(executable: &Path) {
-    let heard = Test::new(executable, Some("0"), ", compression: gzip").check();
-    assert!(heard.packed);
-    assert_eq!(heard.headers["grpc-encoding"], "gzip");
+fn spans_are_exported_over_grpc_with_gzip(executable: &Path) {
+    let exported = Test::new(executable, Some("0"), ", compression: gzip").check();
+    assert!(exported.compressed);
+    assert_eq!(exported.headers["grpc-encoding"], "gzip");
 }
 
-fn spans_go_out_by_grpc_over_tls(executable: &Path) {
+fn spans_are_exported_over_grpc_with_tls(executable: &Path) {
     let more = format!(
         ",\n  tls_config: {{ca_file: {}, cert_file: {}, key_file: {}}}",
         pem("ca.pem").display(),
         pem("client.pem").display(),
         pem("client.key").display()
     );
-    let heard = Test::new(executable, Some("0"), &more).check();
-    assert_eq!(heard.path, PATH);
+    let exported = Test::new(executable, Some("0"), &more).check();
+    assert_eq!(exported.path, PATH);
 }
 
-fn spans_go_out_by_http_packed(executable: &Path) {
-    let heard = Test::new(executable, None, ", compression: gzip").check();
-    assert_eq!((&*heard.path, heard.packed), ("/v1/traces", true));
+fn spans_are_exported_over_http_with_gzip(executable: &Path) {
+    let exported = Test::new(executable, None, ", compression: gzip").check();
+    assert_eq!((&*exported.path, exported.compressed), ("/v1/traces", true));
 }
 
-fn spans_that_wait_go_out_at_the_end(executable: &Path) {
+fn pending_spans_are_exported_at_shutdown(executable: &Path) {
     let mut test = Test::new(executable, Some("0"), "");
     test.post();
     assert_eq!(test.program.stop().expect("it ends"), 0);
@@ -360,14 +366,14 @@ fn spans_that_wait_go_out_at_the_end(executable: &Path) {
     assert!(spans.iter().any(|span| span.name == "POST /api/v2/alerts"), "{spans:#?}");
 }
 
-fn a_collector_that_refuses_is_said_once(executable: &Path) {
+fn a_failing_collector_is_logged_once(executable: &Path) {
     let test = Test::new(executable, Some("14"), "");
     test.post();
-    assert!(test.program.wait_log("code = Unavailable desc = not now", PATIENCE));
+    assert!(test.program.wait_log("code = Unavailable desc = not now", TIMEOUT));
     test.post();
     let began = Instant::now();
-    while test.collector.heard().len() < 2 {
-        assert!(began.elapsed() < PATIENCE, "it goes on trying");
+    while test.collector.exported().len() < 2 {
+        assert!(began.elapsed() < TIMEOUT, "it goes on trying");
         thread::sleep(Duration::from_millis(50));
     }
     let log = test.program.log();

@@ -1,9 +1,9 @@
-//! The web side's protection on real sockets, in both programs: TLS, users, limits, sockets from
-//! the service manager, and where notifications may not go.
+//! Web security on real sockets, in both servers: TLS, basic auth, limits, socket activation and
+//! egress restrictions.
 #![allow(clippy::print_stderr, reason = "a skipped test says so")]
 
-mod crowd;
 mod egress;
+mod eviction;
 mod http2;
 mod limits;
 mod long;
@@ -31,7 +31,7 @@ use tempfile::TempDir;
 
 use self::pki::Pki;
 
-/// Every test on both programs.
+/// Generates each test for both servers.
 macro_rules! on_both {
     ($($place:ident :: $name:ident),* $(,)?) => {
         mod campana {
@@ -44,95 +44,94 @@ macro_rules! on_both {
 }
 
 on_both! {
-    tls::certificates_are_replaced_while_it_runs,
-    tls::clients_show_the_certificates_that_are_asked_for,
-    tls::versions_suites_and_groups_are_chosen,
-    tls::http2_is_offered_where_the_library_has_it,
+    tls::certificates_are_reloaded,
+    tls::client_auth_types_are_enforced,
+    tls::versions_suites_and_curves_are_configurable,
+    tls::http2_is_offered_if_the_runtime_supports_it,
     tls::a_bad_file_is_explained,
-    tls::sockets_are_handed_over,
-    users::users_have_passwords,
+    tls::activated_sockets_are_used,
+    users::basic_auth_checks_passwords,
     users::many_wrong_passwords_lock_nobody_out,
-    users::users_are_replaced_while_it_runs,
+    users::users_are_reloaded,
     users::headers_are_set,
     users::the_rate_is_limited,
-    limits::plain_http_is_told_off,
-    limits::slow_handshakes_are_cut_off,
+    limits::plain_http_to_a_tls_port_is_rejected,
+    limits::slow_handshakes_time_out,
     limits::limits_hold_under_tls,
-    limits::nothing_is_there_to_debug,
-    crowd::the_longest_idle_gives_way,
-    crowd::it_does_over_http2,
-    origins::foreign_pages_change_nothing,
+    limits::debug_endpoints_do_not_exist,
+    eviction::the_longest_idle_connection_is_evicted,
+    eviction::idle_http2_connections_are_evicted,
+    origins::cross_origin_requests_change_nothing,
     origins::an_allowed_origin_uses_the_api,
     targets::targets_need_no_escapes,
-    long::long_answers_arrive_whole,
-    long::who_stops_reading_holds_up_nobody,
-    egress::denied_addresses_are_not_told,
+    long::long_responses_arrive_complete,
+    long::a_stalled_reader_blocks_no_other_client,
+    egress::denied_addresses_are_not_contacted,
     egress::redirects_proxies_and_mail_are_guarded,
-    peers::the_tool_comes_in,
-    peers::amtool_and_prometheus_come_in,
+    peers::campanactl_authenticates,
+    peers::amtool_and_prometheus_authenticate,
 }
 
-/// How long a change may take to be seen.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for a change to take effect.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 const CONFIG: &str = "
 route: {receiver: team, group_wait: 1h}
 receivers: [{name: team}]
 ";
 
-/// A program in a folder with certificates: of an authority `ca`, a `server`, a client `good`; and
-/// a client of a `stranger`.
+/// A directory to run a server in, with a CA certificate `ca` and a server certificate `server`.
 struct Test {
-    folder: TempDir,
+    directory: TempDir,
     name: &'static str,
 }
 
 impl Test {
     fn new(name: &'static str) -> Self {
-        let folder = tempfile::tempdir().expect("a folder");
-        fs::write(folder.path().join("config.yml"), CONFIG).expect("the folder is ours");
-        let test = Self { folder, name };
+        let directory = tempfile::tempdir().expect("a directory");
+        fs::write(directory.path().join("config.yml"), CONFIG).expect("the directory is writable");
+        let test = Self { directory, name };
         test.pki().authority("ca");
         test.pki().issue("ca", "server", "IP:127.0.0.1,DNS:localhost");
         test
     }
 
     fn pki(&self) -> Pki<'_> {
-        Pki(self.folder.path())
+        Pki(self.directory.path())
     }
 
     fn write(&self, name: &str, text: &str) {
-        let new = self.folder.path().join("new");
-        let path = self.folder.path().join(name);
-        fs::write(&new, text).expect("the folder is ours");
-        fs::rename(new, path).expect("the folder is ours");
+        let new = self.directory.path().join("new");
+        let path = self.directory.path().join(name);
+        fs::write(&new, text).expect("the directory is writable");
+        fs::rename(new, path).expect("the directory is writable");
     }
 
-    /// Starts the program with a web configuration.
+    /// Starts the server with a web configuration.
     fn start(&self, web: &str) -> Program {
         self.write("web.yml", web);
         self.run(&[&self.web_flag()]).expect("it runs")
     }
 
     fn web_flag(&self) -> String {
-        format!("--web.config.file={}", self.folder.path().join("web.yml").display())
+        format!("--web.config.file={}", self.directory.path().join("web.yml").display())
     }
 
     fn run(&self, flags: &[&str]) -> Result<Program, String> {
         static COUNT: AtomicUsize = AtomicUsize::new(0);
-        // Of its own: several may run at once.
-        let data = self.folder.path().join(format!("data{}", COUNT.fetch_add(1, Relaxed)));
+        // Each server gets its own data directory, because several may run at once.
+        let data = self.directory.path().join(format!("data{}", COUNT.fetch_add(1, Relaxed)));
         let flags: Vec<String> = flags.iter().map(|flag| (*flag).to_owned()).collect();
-        let config = self.folder.path().join("config.yml");
+        let config = self.directory.path().join("config.yml");
         let executable = peer(self.name).unwrap_or_else(|| built_program(self.name));
         Program::start(&executable, &config, &data, &flags)
     }
 }
 
-/// Waits until something holds, which it must in time.
+/// Waits until a condition holds, and panics on timeout.
 #[track_caller]
 fn wait(what: &str, mut holds: impl FnMut() -> bool) {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     while !holds() {
         assert!(Instant::now() < end, "{what}: not in time");
         thread::sleep(Duration::from_millis(100));
@@ -144,30 +143,30 @@ const TLS: &str = "tls_server_config: {cert_file: server.pem, key_file: server.k
 mod tls {
     use super::*;
 
-    pub(super) fn certificates_are_replaced_while_it_runs(name: &'static str) {
+    pub(super) fn certificates_are_reloaded(name: &'static str) {
         let test = Test::new(name);
         let program = test.start(TLS);
         let pki = test.pki();
         let to = program.address();
         let has_http2 = name == "campana";
-        assert!(program.wait_log(&format!("TLS is enabled.\" http2={has_http2}"), PATIENCE));
+        assert!(program.wait_log(&format!("TLS is enabled.\" http2={has_http2}"), TIMEOUT));
         let client = pki.client(None);
         let shown = || {
-            let connection = client.connect(to).expect("they agree");
+            let connection = client.connect(to).expect("the handshake succeeds");
             let chain = connection.conn.peer_certificates().expect("there is one");
             chain[0].clone().into_owned()
         };
         let first = pki.certificate("server");
         assert_eq!(shown(), first);
-        let mut kept = client.connect(to).expect("they agree");
+        let mut kept = client.connect(to).expect("the handshake succeeds");
         let mut ask = move || {
             let get = "GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n";
             kept.write_all(get.as_bytes()).expect("it is open");
-            let mut answer = Vec::new();
-            while !answer.ends_with(b"\r\n\r\nOK") {
+            let mut response = Vec::new();
+            while !response.ends_with(b"\r\n\r\nOK") {
                 let mut byte = [0];
-                kept.read_exact(&mut byte).expect("it answers");
-                answer.push(byte[0]);
+                kept.read_exact(&mut byte).expect("a response");
+                response.push(byte[0]);
             }
         };
         ask();
@@ -175,20 +174,20 @@ mod tls {
         pki.issue("ca", "server", "IP:127.0.0.1");
         let second = pki.certificate("server");
         wait("the second certificate is shown", || shown() == second);
-        assert!(program.wait_log("Reloaded the web configuration", PATIENCE));
+        assert!(program.wait_log("Reloaded the web configuration", TIMEOUT));
         ask();
 
-        fs::write(pki.path("server.pem"), "nonsense").expect("the folder is ours");
+        fs::write(pki.path("server.pem"), "nonsense").expect("the directory is writable");
         wait("the broken file is seen", || {
             assert_eq!(shown(), second, "what works stays");
             program.wait_log("server.pem is not PEM", Duration::from_millis(10))
         });
         test.write("web.yml", "basic_auth_users: {}\n");
-        wait("that TLS cannot end is told", || {
+        wait("the attempt to disable TLS is logged", || {
             assert_eq!(client.status(to), Ok(200));
             program.wait_log("TLS cannot be switched on or off", Duration::from_millis(10))
         });
-        assert!(program.wait_log("keeping the previous one", PATIENCE));
+        assert!(program.wait_log("keeping the previous one", TIMEOUT));
         test.write("web.yml", TLS);
         pki.issue("ca", "server", "IP:127.0.0.1");
         let third = pki.certificate("server");
@@ -196,7 +195,7 @@ mod tls {
         ask();
     }
 
-    pub(super) fn clients_show_the_certificates_that_are_asked_for(name: &'static str) {
+    pub(super) fn client_auth_types_are_enforced(name: &'static str) {
         let test = Test::new(name);
         let pki = test.pki();
         pki.issue("ca", "good", "DNS:good.example,URI:spiffe://x/good");
@@ -205,7 +204,7 @@ mod tls {
         pki.issue("strangers", "stranger", "DNS:good.example");
         let ca = "client_ca_file: ca.pem";
         let sans = "client_allowed_sans: [me@good.example, 'spiffe://x/good']";
-        // Who comes in: without a certificate, `good`, `other`, and a `stranger`.
+        // The expected admission without a certificate, and with `good`, `other` and `stranger`.
         let cases = [
             ("NoClientCert", String::new(), [true, true, true, true]),
             ("RequestClientCert", String::new(), [true, true, true, true]),
@@ -230,7 +229,7 @@ mod tls {
                 }
             }
         }
-        // Authorities are files that may change too.
+        // The client CA file can change at run time too.
         let verify = format!("{TLS}  ").replace(
             '}',
             &format!(", {ca}, client_auth_type: {}}}", { "RequireAndVerifyClientCert" }),
@@ -244,7 +243,7 @@ mod tls {
         assert!(good.status(program.address()).is_err());
     }
 
-    pub(super) fn versions_suites_and_groups_are_chosen(name: &'static str) {
+    pub(super) fn versions_suites_and_curves_are_configurable(name: &'static str) {
         let test = Test::new(name);
         let pki = test.pki();
         let with = |more: &str| test.start(&TLS.replace('}', &format!(", {more}}}")));
@@ -268,10 +267,10 @@ mod tls {
         assert!(hybrid.as_ref().is_some_and(|it| it.ends_with("X25519MLKEM768")), "{hybrid:?}");
     }
 
-    pub(super) fn http2_is_offered_where_the_library_has_it(name: &'static str) {
+    pub(super) fn http2_is_offered_if_the_runtime_supports_it(name: &'static str) {
         let test = Test::new(name);
         test.write("web.yml", TLS);
-        // More than the eight that are the default, and come at once below.
+        // Raise the default of eight, because more concurrent requests follow below.
         let program = test.run(&[&test.web_flag(), "--web.get-concurrency=100"]).expect("it runs");
         let chosen = |program: &Program, offered: &[&str]| {
             let client = test.pki().client_of(None, &[&TLS13], offered);
@@ -294,29 +293,29 @@ mod tls {
             command.output().map(|output| String::from_utf8_lossy(&output.stdout).into_owned())
         };
         let url = |path: &str| format!("https://{}{path}", program.address());
-        let Ok(answer) = curl(&[&url("/-/healthy")]) else {
+        let Ok(response) = curl(&[&url("/-/healthy")]) else {
             eprintln!("skipped: there is no curl");
             return;
         };
         let version = if name == "campana" { "2" } else { "1.1" };
-        assert_eq!(answer, format!("OK {version} 200\n"));
-        // Several at once on one connection, with bodies, an error, and one that is too large.
+        assert_eq!(response, format!("OK {version} 200\n"));
+        // Requests with bodies, one that is too large, and many concurrent ones on one connection.
         let json = ["-H", "Content-Type: application/json", "-d"];
         let alerts = r#"[{"labels": {"alertname": "Two"}}]"#;
         let to = url("/api/v2/alerts");
         let post = [&json[..], &[alerts, &to]].concat();
         assert_eq!(curl(&post).expect("it runs"), format!(" {version} 200\n"));
         let large = test.pki().path("large");
-        fs::write(&large, vec![b'['; 40 << 20]).expect("the folder is ours");
+        fs::write(&large, vec![b'['; 40 << 20]).expect("the directory is writable");
         let large = format!("@{}", large.display());
         let post = [&json[..2], &["--data-binary", &large, &to]].concat();
-        let answer = curl(&post).expect("it runs");
-        assert!(answer.ends_with("413\n") || answer.ends_with(" 000\n"), "{answer}");
+        let response = curl(&post).expect("it runs");
+        assert!(response.ends_with("413\n") || response.ends_with(" 000\n"), "{response}");
         let many = vec![to.clone(); 40];
         let many: Vec<&str> = ["-Z"].into_iter().chain(many.iter().map(String::as_str)).collect();
-        let answer = curl(&many).expect("it runs");
-        assert_eq!(answer.matches("\"alertname\":\"Two\"").count(), 40, "{answer}");
-        assert_eq!(answer.matches(" 200\n").count(), 40, "{answer}");
+        let response = curl(&many).expect("it runs");
+        assert_eq!(response.matches("\"alertname\":\"Two\"").count(), 40, "{response}");
+        assert_eq!(response.matches(" 200\n").count(), 40, "{response}");
     }
 
     pub(super) fn a_bad_file_is_explained(name: &'static str) {
@@ -342,12 +341,12 @@ mod tls {
         assert!(error.contains("no socket activation file descriptors found"), "{error}");
     }
 
-    pub(super) fn sockets_are_handed_over(name: &'static str) {
+    pub(super) fn activated_sockets_are_used(name: &'static str) {
         let test = Test::new(name);
         test.write("web.yml", TLS);
         let start = |standard_input: Stdio| {
             let mut command = Command::new("sh");
-            // The shell keeps its number when it becomes the program.
+            // The shell's process id carries over to the server through `exec`.
             let script = "exec 3<&0 </dev/null; LISTEN_PID=$$ LISTEN_FDS=1 exec \"$@\"";
             command.args(["-c", script, "sh"]).arg(built_program(name));
             command.arg(format!("--config.file={}", test.pki().path("config.yml").display()));
@@ -358,7 +357,7 @@ mod tls {
         };
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let at = listener.local_addr().expect("bound");
-        // The manager keeps its own and hands it to the next one too.
+        // Like a service manager, keep the socket and pass it to the next process too.
         for _ in 0..2 {
             let handed = listener.try_clone().expect("a file");
             let mut program = start(OwnedFd::from(handed).into()).expect("it runs");
@@ -371,13 +370,13 @@ mod tls {
         assert!(error.contains("is not a listening TCP socket"), "{error}");
     }
 
-    /// Starts a program whose standard input is given, which the drivers take away.
+    /// Starts a server with a standard input, which the drivers otherwise set to null.
     fn spawn(command: Command, standard_input: Stdio) -> Result<Program, String> {
         Program::spawn_with(command, standard_input, "msg=\"Listening on\"")
     }
 }
 
-/// Reads a file of the folder.
+/// Reads a file that the test wrote.
 fn read(path: &Path) -> String {
     fs::read_to_string(path).expect("it was written")
 }

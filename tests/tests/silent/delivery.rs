@@ -13,14 +13,14 @@ use campana_tests::{
 };
 use rustix::process::Signal;
 
-use crate::Course;
+use crate::Scenario;
 
-pub(crate) fn all() -> Vec<Course> {
+pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
         a_storm_longer_than_the_peer_timeout_is_delivered_once: "it has no leases",
         an_owed_alert_survives_its_resolution_and_a_kill: "it forgets its alerts",
         a_first_attempt_does_not_wait_for_failing_groups,
-        a_rate_limit_holds_its_webhook_only: "it ignores Retry-After",
+        a_rate_limit_delays_only_its_webhook: "it ignores Retry-After",
         a_pause_resolves_nothing: "it sends a false resolution",
         an_expired_alert_stays_resolved_after_a_restart,
         a_fallback_gets_unmuted_alerts_and_their_resolution: "it has no on_failure",
@@ -40,7 +40,7 @@ receivers:
 - {name: other, webhook_configs: [{url: '{{sink:other}}'}]}
 ";
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 const HOUR: f64 = 3600.0;
 
 fn start(executable: &Path, config: &str) -> Host {
@@ -50,13 +50,13 @@ fn start(executable: &Path, config: &str) -> Host {
 /// Returns the notifications that a sink responded to with a status.
 fn with_status(host: &Host, sink: &str, status: u16) -> Vec<String> {
     let notices = host.notices().into_iter().filter(|notice| notice.sink == sink);
-    let all = notices.zip(host.told(sink));
+    let all = notices.zip(host.notifications(sink));
     all.filter(|(notice, _)| notice.status == status).map(|(_, text)| text).collect()
 }
 
 #[track_caller]
 fn wait_for(host: &Host, holds: impl Fn() -> bool) {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     while !holds() {
         assert!(Instant::now() < end, "{}", host.shown());
         thread::sleep(Duration::from_millis(50));
@@ -67,7 +67,7 @@ fn an_owed_alert_survives_its_resolution_and_a_kill(executable: &Path) {
     let mut host = start(executable, CONFIG);
     host.behave("default", Behaviour::Answers(503)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR)]);
-    wait_for(&host, || !host.told("default").is_empty());
+    wait_for(&host, || !host.notifications("default").is_empty());
     host.post(&[alert("A").ends(0.0)]);
     host.kill();
     host.behave("default", Behaviour::Answers(200)).expect("it is open");
@@ -81,44 +81,44 @@ fn a_first_attempt_does_not_wait_for_failing_groups(executable: &Path) {
     let critical =
         |n| alert(&format!("Old{n}")).label("severity", "critical").starts(0.0).ends(HOUR);
     host.post(&(0..30).map(critical).collect::<Vec<_>>());
-    wait_for(&host, || host.told("default").len() >= 30);
+    wait_for(&host, || host.notifications("default").len() >= 30);
     host.post(&[alert("New").starts(0.0).ends(HOUR)]);
-    wait_for(&host, || host.told("default").contains(&"firing New".to_owned()));
+    wait_for(&host, || host.notifications("default").contains(&"firing New".to_owned()));
 }
 
-fn a_rate_limit_holds_its_webhook_only(executable: &Path) {
+fn a_rate_limit_delays_only_its_webhook(executable: &Path) {
     let mut host = start(executable, CONFIG);
     host.behave("default", Behaviour::AsksToWait(429, 50)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR)]);
-    host.wait_told("default", &["firing A"], PATIENCE);
+    host.wait_notified("default", &["firing A"], TIMEOUT);
     host.post(&[
         alert("B").starts(0.0).ends(HOUR),
         alert("C").label("to", "other").starts(0.0).ends(HOUR),
     ]);
-    wait_for(&host, || host.told("other").len() == 1);
-    host.stays_told("default", &["firing A"], Duration::from_secs(3));
+    wait_for(&host, || host.notifications("other").len() == 1);
+    host.assert_notifications_stay("default", &["firing A"], Duration::from_secs(3));
 }
 
 fn a_pause_resolves_nothing(executable: &Path) {
     let host = start(executable, CONFIG);
     host.post(&[alert("A").starts(0.0).ends(10.0)]);
-    host.wait_told("default", &["firing A"], PATIENCE);
+    host.wait_notified("default", &["firing A"], TIMEOUT);
     // A process that is frozen before it reads the response rightly sends a duplicate.
-    host.stays_told("default", &["firing A"], Duration::from_secs(1));
+    host.assert_notifications_stay("default", &["firing A"], Duration::from_secs(1));
     host.program().signal(Signal::STOP);
     thread::sleep(Duration::from_secs(12));
     host.program().signal(Signal::CONT);
-    host.stays_told("default", &["firing A"], Duration::from_secs(4));
-    host.wait_told("default", &["firing A", "resolved A"], PATIENCE);
+    host.assert_notifications_stay("default", &["firing A"], Duration::from_secs(4));
+    host.wait_notified("default", &["firing A", "resolved A"], TIMEOUT);
 }
 
 fn an_expired_alert_stays_resolved_after_a_restart(executable: &Path) {
     let mut host = start(executable, CONFIG);
     host.post(&[alert("A")]);
-    host.wait_told("default", &["firing A", "resolved A"], PATIENCE);
-    host.stop().expect("it ends in order");
+    host.wait_notified("default", &["firing A", "resolved A"], TIMEOUT);
+    host.stop().expect("it exits cleanly");
     host.start_again().expect("it runs again");
-    host.stays_told("default", &["firing A", "resolved A"], Duration::from_secs(4));
+    host.assert_notifications_stay("default", &["firing A", "resolved A"], Duration::from_secs(4));
 }
 
 fn a_fallback_gets_unmuted_alerts_and_their_resolution(executable: &Path) {
@@ -128,12 +128,12 @@ fn a_fallback_gets_unmuted_alerts_and_their_resolution(executable: &Path) {
     let mut host = start(executable, &config);
     host.behave("default", Behaviour::Answers(404)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR), alert("B").starts(0.0).ends(HOUR)]);
-    wait_for(&host, || !host.told("other").is_empty());
+    wait_for(&host, || !host.notifications("other").is_empty());
     host.post(&[alert("B").ends(0.0), alert("A").ends(0.0)]);
     // The start flushes the digest, which otherwise waits for a minute.
     host.kill();
     host.start_again().expect("it runs again");
-    wait_for(&host, || host.told("other").len() == 2);
+    wait_for(&host, || host.notifications("other").len() == 2);
     let digests = host.notices().into_iter().filter(|notice| notice.sink == "other");
     let digests =
         digests.map(|it| format!("{} {}", it.body["status"], it.body["commonLabels"]["alertname"]));

@@ -1,4 +1,4 @@
-//! An integration that hangs holds up nobody but itself.
+//! A hanging integration delays no other integration.
 
 use std::{collections::BTreeSet, fs, path::Path, process::Command, thread, time::Duration};
 
@@ -7,23 +7,23 @@ use campana_tests::{
     scenario::{AlertSpec, Behaviour, alert},
 };
 
-use crate::Course;
+use crate::Scenario;
 
-pub(crate) fn all() -> Vec<Course> {
+pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        a_webhook_that_hangs_leaves_the_other_of_its_receiver_alone,
-        receivers_that_hang_leave_the_others_alone,
-        a_file_that_hangs_leaves_other_receivers_alone,
+        a_hanging_webhook_does_not_delay_its_sibling,
+        hanging_receivers_do_not_delay_other_receivers,
+        a_hanging_secret_file_does_not_delay_other_receivers,
     ]
 }
 
-/// More than may be under way to one integration, or in all, at once.
+/// More groups than may be in flight at once, per integration or in total.
 const GROUPS: usize = 300;
-/// What telling them takes a debug build on a loaded machine. Who hangs does so for five minutes,
-/// which is how long a flush lasts.
-const PATIENCE: Duration = Duration::from_secs(25);
+/// The time that a debug build on a loaded machine needs to notify all groups. A hanging request
+/// lasts for five minutes, the flush timeout.
+const TIMEOUT: Duration = Duration::from_secs(25);
 
-/// The defaults, but for the wait of new groups.
+/// The default timers, except for `group_wait`.
 const ONE_RECEIVER: &str = "
 route: {receiver: team, group_by: [alertname], group_wait: 1s}
 receivers:
@@ -68,35 +68,35 @@ receivers:
   webhook_configs: [{url: '{{sink:third}}', http_config: {bearer_token_file: '{{pipe}}'}}]
 ";
 
-fn a_webhook_that_hangs_leaves_the_other_of_its_receiver_alone(executable: &Path) {
+fn a_hanging_webhook_does_not_delay_its_sibling(executable: &Path) {
     let mut host = start(executable, ONE_RECEIVER);
     host.behave("hangs", Behaviour::Hangs).expect("it is open");
     host.post(&alerts("team"));
-    tells_all_once(&host);
+    assert_all_notified_once(&host);
 }
 
-fn receivers_that_hang_leave_the_others_alone(executable: &Path) {
+fn hanging_receivers_do_not_delay_other_receivers(executable: &Path) {
     let mut host = start(executable, SEVERAL_RECEIVERS);
     let hanging = ["first", "second", "third"];
     for name in hanging {
         host.behave(name, Behaviour::Hangs).expect("it is open");
         host.post(&alerts(name));
     }
-    // Whatever they can take up they have by then.
+    // By then the hanging receivers hold every slot that they can get.
     thread::sleep(Duration::from_secs(3));
     host.post(&alerts("team"));
-    tells_all_once(&host);
+    assert_all_notified_once(&host);
     for name in hanging {
-        assert!(!host.told(name).is_empty(), "{name} was never tried:\n{}", host.shown());
+        assert!(!host.notifications(name).is_empty(), "{name} was never tried:\n{}", host.shown());
     }
 }
 
-/// Secrets lie where reading never ends, as on a file server that is gone, and each flush wants
+/// Reading the secret files blocks forever, as on an unreachable file server, and every flush reads
 /// them again.
-fn a_file_that_hangs_leaves_other_receivers_alone(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let [pipe, file] = ["pipe", "file"].map(|name| folder.path().join(name));
-    // Nobody ever writes to it.
+fn a_hanging_secret_file_does_not_delay_other_receivers(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let [pipe, file] = ["pipe", "file"].map(|name| directory.path().join(name));
+    // Nothing ever writes to the pipe.
     let made = Command::new("mkfifo").arg(&pipe).status().expect("every system has it");
     assert!(made.success());
     fs::write(&file, "secret").expect("it is ours");
@@ -107,31 +107,32 @@ fn a_file_that_hangs_leaves_other_receivers_alone(executable: &Path) {
     for name in ["first", "second", "third"] {
         host.post(&alerts(name));
     }
-    // Some flushes, each of which lasts for ten seconds.
+    // Wait for several flushes, each of which times out after ten seconds.
     thread::sleep(Duration::from_secs(32));
     host.post(&alerts("team"));
-    tells_all_once(&host);
+    assert_all_notified_once(&host);
 }
 
 fn start(executable: &Path, config: &str) -> Host {
     Host::start(executable, config, &crate::alone(executable, "0s")).expect("it runs")
 }
 
-/// Makes alerts that are a group each.
+/// Returns alerts that form one group each.
 fn alerts(to: &str) -> Vec<AlertSpec> {
     (0..GROUPS).map(|n| alert(&format!("{to}{n:03}")).label("to", to)).collect()
 }
 
-/// The receiver that works hears of every group, and of each once.
+/// Asserts that the working receiver gets every group exactly once.
 #[track_caller]
-fn tells_all_once(host: &Host) {
+fn assert_all_notified_once(host: &Host) {
     let expected: BTreeSet<String> =
         (0..GROUPS).map(|n| format!("firing team{n:03} team")).collect();
     let waited = host.started().elapsed();
-    while host.told("works").len() < GROUPS && host.started().elapsed() < waited + PATIENCE {
+    while host.notifications("works").len() < GROUPS && host.started().elapsed() < waited + TIMEOUT
+    {
         thread::sleep(Duration::from_millis(100));
     }
-    let told = host.told("works");
-    assert_eq!(told.len(), GROUPS, "of {GROUPS} groups in {PATIENCE:?}");
-    assert_eq!(BTreeSet::from_iter(told), expected);
+    let notified = host.notifications("works");
+    assert_eq!(notified.len(), GROUPS, "of {GROUPS} groups in {TIMEOUT:?}");
+    assert_eq!(BTreeSet::from_iter(notified), expected);
 }

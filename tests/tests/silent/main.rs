@@ -1,10 +1,10 @@
-//! Courses in which a page must leave although something is wrong, and in which no false end may be
-//! told: with real processes, on both programs, as one test each.
+//! Scenarios in which a notification must be sent despite a fault, and no false resolution may be
+//! sent. Each is one test per server binary, with real processes.
 //!
-//! Alertmanager plays them as well where it is at hand (`oracle::`), which shows that they ask for
-//! nothing strange; where it does something else, the list says why. Arguments are as for other
-//! tests. Bounds are generous, since the machine may be loaded, and far below what a notification
-//! takes that waits for the next tick or for the end of a flush.
+//! They also run against Alertmanager if it is available (`oracle::`), which validates their
+//! expectations; if it behaves differently, the list gives the reason. The arguments are those of
+//! libtest. Timeouts are generous, because the machine may be loaded, but far shorter than the wait
+//! for the next flush or for a flush to time out.
 #![allow(clippy::print_stdout, reason = "it reports as test programs do")]
 
 mod delivery;
@@ -22,18 +22,18 @@ use campana_tests::{
     runner::{self, Test},
 };
 
-/// One course. It panics where something else happens than it says.
-struct Course {
+/// One scenario, which panics if its expectations are not met.
+struct Scenario {
     name: &'static str,
     run: fn(&Path),
-    /// Why it is nothing for Alertmanager.
+    /// The reason why the scenario does not apply to Alertmanager.
     differs_on_oracle: Option<&'static str>,
 }
 
-/// Names each course by its function; a text says why Alertmanager does something else.
+/// Lists scenarios, named after their functions. An optional string says why Alertmanager differs.
 macro_rules! list {
     ($($name:ident $(: $why:literal)?),* $(,)?) => {
-        vec![$($crate::Course {
+        vec![$($crate::Scenario {
             name: stringify!($name),
             run: $name,
             differs_on_oracle: None$(.or(Some($why)))?,
@@ -42,11 +42,11 @@ macro_rules! list {
 }
 use list;
 
-/// Enough to overlap the sleeping, few enough for two cores to stay in time.
+/// Enough threads to overlap the waits, and few enough for two cores to keep up.
 const THREADS: usize = 24;
 const PROGRAMS: [&str; 2] = ["campana", "campana-std"];
 
-fn all() -> Vec<Course> {
+fn all() -> Vec<Scenario> {
     // The longest first.
     let files = [
         state::all(),
@@ -60,7 +60,7 @@ fn all() -> Vec<Course> {
     files.into_iter().flatten().collect()
 }
 
-/// Returns the flags of a program without gossip. Alertmanager has no warm-up.
+/// Returns the flags for a server without gossip. Alertmanager has no warm-up flag.
 fn alone(executable: &Path, warm_up: &str) -> Vec<String> {
     let mut flags = vec!["--cluster.listen-address=".to_owned()];
     if !executable.ends_with("alertmanager") {
@@ -70,22 +70,22 @@ fn alone(executable: &Path, warm_up: &str) -> Vec<String> {
 }
 
 fn main() -> ExitCode {
-    let original = peer("alertmanager");
-    if original.is_none() {
+    let alertmanager = peer("alertmanager");
+    if alertmanager.is_none() {
         println!("the oracle is skipped: {PEERS} does not name the folder of the real programs");
     }
     let mut tests = Vec::new();
-    for Course { name, run, differs_on_oracle } in all() {
+    for Scenario { name, run, differs_on_oracle } in all() {
         for program in PROGRAMS {
             tests.push(Test::new(format!("{program}::{name}"), move || {
                 run(&built_program(program));
                 Ok(None)
             }));
         }
-        if let Some(original) = original.clone() {
+        if let Some(alertmanager) = alertmanager.clone() {
             tests.push(Test::new(format!("oracle::{name}"), move || {
                 if differs_on_oracle.is_none() {
-                    run(&original);
+                    run(&alertmanager);
                 }
                 Ok(differs_on_oracle)
             }));

@@ -1,4 +1,4 @@
-//! Members of a cluster leave the telling to one another, and never for good.
+//! Cluster members defer notifications to each other, but never indefinitely.
 
 use std::{path::Path, thread, time::Duration};
 
@@ -8,18 +8,18 @@ use campana_tests::{
 };
 use rustix::process::Signal;
 
-use crate::Course;
+use crate::Scenario;
 
-pub(crate) fn all() -> Vec<Course> {
+pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        a_first_member_that_nobody_answers_leaves_it_to_the_second,
-        a_first_member_whose_receiver_hangs_leaves_it_to_the_second,
+        the_second_member_notifies_if_the_first_is_refused,
+        the_second_member_notifies_if_the_first_hangs,
         a_peer_timeout_of_one_second_is_enough,
         a_peer_timeout_of_a_fifth_of_a_second_is_enough,
         a_dead_first_member_costs_one_second,
         a_dead_first_member_costs_a_fifth_of_a_second,
-        somebody_tells_after_an_outage,
-        a_claim_taken_back_wakes_who_was_put_off: "it knows no claims, and both tell",
+        a_member_notifies_after_an_outage,
+        a_released_lease_wakes_the_waiting_member: "it has no leases, so both members notify",
     ]
 }
 
@@ -28,57 +28,62 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
-/// What gossip, clocks and a loaded machine take.
+/// The margin for gossip, clocks and a loaded machine.
 const SLACK: Duration = Duration::from_secs(5);
 
-/// As by default: a flush lasts for ten seconds at least, so the first member begins its next one
-/// before the second has had its turn.
+/// A peer timeout longer than the flush timeout of ten seconds, as with the defaults. The first
+/// member then starts its next flush before the second one's peer wait is over.
 const LONGER_THAN_A_FLUSH: Duration = Duration::from_secs(12);
 
-fn a_first_member_that_nobody_answers_leaves_it_to_the_second(executable: &Path) {
-    has_no_way(executable, LONGER_THAN_A_FLUSH, Behaviour::Refuses);
+fn the_second_member_notifies_if_the_first_is_refused(executable: &Path) {
+    assert_second_member_takes_over(executable, LONGER_THAN_A_FLUSH, Behaviour::Refuses);
 }
 
-fn a_first_member_whose_receiver_hangs_leaves_it_to_the_second(executable: &Path) {
-    has_no_way(executable, LONGER_THAN_A_FLUSH, Behaviour::Hangs);
+fn the_second_member_notifies_if_the_first_hangs(executable: &Path) {
+    assert_second_member_takes_over(executable, LONGER_THAN_A_FLUSH, Behaviour::Hangs);
 }
 
 fn a_peer_timeout_of_one_second_is_enough(executable: &Path) {
-    has_no_way(executable, Duration::from_secs(1), Behaviour::Refuses);
+    assert_second_member_takes_over(executable, Duration::from_secs(1), Behaviour::Refuses);
 }
 
 fn a_peer_timeout_of_a_fifth_of_a_second_is_enough(executable: &Path) {
-    has_no_way(executable, Duration::from_millis(200), Behaviour::Refuses);
+    assert_second_member_takes_over(executable, Duration::from_millis(200), Behaviour::Refuses);
 }
 
-/// The second member tells as soon as the first has had its turn, and at the latest one turn later.
-fn has_no_way(executable: &Path, peer_timeout: Duration, way: Behaviour) {
+/// Asserts that the second member notifies after the first one's peer timeout, and at most one
+/// timeout later.
+fn assert_second_member_takes_over(executable: &Path, peer_timeout: Duration, way: Behaviour) {
     let [a, b] = pair(executable, CONFIG, peer_timeout, &[]);
     a.sink.behave(way);
     a.post("A", None);
     b.post("A", None);
-    wait("the second tells", &[&a, &b], peer_timeout * 2 + SLACK, || b.told() == ["firing A"]);
+    wait("the second member notifies", &[&a, &b], peer_timeout * 2 + SLACK, || {
+        b.notifications() == ["firing A"]
+    });
 }
 
 fn a_dead_first_member_costs_one_second(executable: &Path) {
-    is_dead(executable, Duration::from_secs(1));
+    assert_dead_member_is_skipped(executable, Duration::from_secs(1));
 }
 
 fn a_dead_first_member_costs_a_fifth_of_a_second(executable: &Path) {
-    is_dead(executable, Duration::from_millis(200));
+    assert_dead_member_is_skipped(executable, Duration::from_millis(200));
 }
 
-/// The first member is killed, and nobody has noticed yet.
-fn is_dead(executable: &Path, peer_timeout: Duration) {
+/// Kills the first member, and asserts that the second notifies before it detects the failure.
+fn assert_dead_member_is_skipped(executable: &Path, peer_timeout: Duration) {
     let [a, b] = pair(executable, CONFIG, peer_timeout, &["--cluster.probe-interval=1m"]);
     a.program.signal(Signal::KILL);
     b.post("A", None);
-    wait("the second tells", &[&b], peer_timeout * 2 + SLACK, || b.told() == ["firing A"]);
+    wait("the second member notifies", &[&b], peer_timeout * 2 + SLACK, || {
+        b.notifications() == ["firing A"]
+    });
     assert_eq!(b.peers(), ["a", "b"], "the first still counts");
 }
 
-/// Both members try for a while and fail, then the receiver is back.
-fn somebody_tells_after_an_outage(executable: &Path) {
+/// Both members fail to deliver for a while, and then the receiver recovers.
+fn a_member_notifies_after_an_outage(executable: &Path) {
     let peer_timeout = Duration::from_millis(200);
     let [a, b] = pair(executable, CONFIG, peer_timeout, &[]);
     for member in [&a, &b] {
@@ -89,16 +94,16 @@ fn somebody_tells_after_an_outage(executable: &Path) {
     for member in [&a, &b] {
         member.sink.behave(Behaviour::Answers(200));
     }
-    // A failed attempt is followed by growing pauses.
-    wait("somebody tells", &[&a, &b], SLACK * 2, || {
-        let told = [a.told(), b.told()].concat();
-        told.first().is_some_and(|told| told == "firing A")
+    // Allow for the retry backoff.
+    wait("a member notifies", &[&a, &b], SLACK * 2, || {
+        let notified = [a.notifications(), b.notifications()].concat();
+        notified.first().is_some_and(|notified| notified == "firing A")
     });
 }
 
-/// The first member's ticks are behind: it says that it is its turn shortly before the second would
-/// begin, and is refused for good soon after.
-fn a_claim_taken_back_wakes_who_was_put_off(executable: &Path) {
+/// The first member flushes late: it announces its lease shortly before the second would send, and
+/// fails permanently soon afterwards.
+fn a_released_lease_wakes_the_waiting_member(executable: &Path) {
     let peer_timeout = Duration::from_secs(10);
     let config = CONFIG.replace("group_interval: 2s", "group_interval: 5m");
     let [a, b] = pair(executable, &config, peer_timeout, &[]);
@@ -107,16 +112,18 @@ fn a_claim_taken_back_wakes_who_was_put_off(executable: &Path) {
     thread::sleep(Duration::from_secs(7));
     a.post("A", None);
     thread::sleep(Duration::from_secs(5));
-    assert_eq!(b.told(), [""; 0], "it is the first one's turn");
-    // The request under way breaks off, and the next one is answered.
+    assert_eq!(b.notifications(), [""; 0], "the first member holds the lease");
+    // The request in flight is aborted, and the retry gets a response.
     a.sink.behave(Behaviour::Refuses);
     thread::sleep(Duration::from_millis(100));
     a.sink.behave(Behaviour::Answers(400));
-    // Else its turn would last two seconds longer than this.
-    wait("the second tells", &[&a, &b], Duration::from_secs(4), || b.told() == ["firing A"]);
+    // If the lease were not released, it would outlast this timeout by two seconds.
+    wait("the second member notifies", &[&a, &b], Duration::from_secs(4), || {
+        b.notifications() == ["firing A"]
+    });
 }
 
-/// Starts members `a` and `b`, in this order in line, and waits until they see each other.
+/// Starts members `a` and `b`, in this order of position, and waits until they see each other.
 pub(crate) fn pair(
     executable: &Path,
     config: &str,

@@ -1,4 +1,4 @@
-//! An alert that fires again while its end is being told.
+//! An alert that fires again while its resolved notification is in flight.
 
 use std::{path::Path, time::Duration};
 
@@ -8,12 +8,12 @@ use campana_tests::{
     scenario::{Behaviour, alert},
 };
 
-use crate::Course;
+use crate::Scenario;
 
-pub(crate) fn all() -> Vec<Course> {
+pub(crate) fn all() -> Vec<Scenario> {
     crate::list![
-        a_node_without_peers_tells_what_fires_again,
-        a_node_without_gossip_tells_what_fires_again,
+        a_node_without_peers_notifies_a_refiring_alert,
+        a_node_without_gossip_notifies_a_refiring_alert,
     ]
 }
 
@@ -22,28 +22,28 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
-const PATIENCE: Duration = Duration::from_secs(12);
+const TIMEOUT: Duration = Duration::from_secs(12);
 
-fn a_node_without_peers_tells_what_fires_again(executable: &Path) {
+fn a_node_without_peers_notifies_a_refiring_alert(executable: &Path) {
     let address = format!("--cluster.listen-address={}", free_address());
     fires_again(executable, &[address, "--cluster.settle-timeout=1s".into()]);
 }
 
-fn a_node_without_gossip_tells_what_fires_again(executable: &Path) {
+fn a_node_without_gossip_notifies_a_refiring_alert(executable: &Path) {
     fires_again(executable, &["--cluster.listen-address=".into()]);
 }
 
 fn fires_again(executable: &Path, flags: &[String]) {
     let mut host = Host::start(executable, CONFIG, flags).expect("it runs");
     host.post(&[alert("A")]);
-    host.wait_told("default", &["firing A"], PATIENCE);
+    host.wait_notified("default", &["firing A"], TIMEOUT);
     host.behave("default", Behaviour::AnswersAfter(Duration::from_secs(3))).expect("it is open");
     host.post(&[alert("A").ends(0.0)]);
     let ended = ["firing A", "resolved A"];
-    host.wait_told("default", &ended, PATIENCE);
-    // Posted once, while the receiver has not answered yet.
+    host.wait_notified("default", &ended, TIMEOUT);
+    // Post only once, before the receiver has responded.
     host.post(&[alert("A")]);
     let again = [ended[0], ended[1], "firing A"];
-    host.wait_told("default", &again, PATIENCE);
-    host.stays_told("default", &again, Duration::from_secs(5));
+    host.wait_notified("default", &again, TIMEOUT);
+    host.assert_notifications_stay("default", &again, Duration::from_secs(5));
 }

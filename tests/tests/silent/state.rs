@@ -1,4 +1,4 @@
-//! A member that joins has all of its peers' silences before it tells anything.
+//! A joining member has all of its peers' silences before it sends any notification.
 
 use std::{collections::BTreeSet, fs, path::Path, time::Duration};
 
@@ -10,13 +10,13 @@ use campana_core::{
 };
 use campana_tests::cluster::{Member, Setup, free_address, wait};
 
-use crate::Course;
+use crate::Scenario;
 
-pub(crate) fn all() -> Vec<Course> {
-    crate::list![a_member_that_joins_has_every_silence_before_it_tells]
+pub(crate) fn all() -> Vec<Scenario> {
+    crate::list![a_joining_member_has_every_silence_before_it_notifies]
 }
 
-/// With their comments more than 20 MiB, which is what some members take at once.
+/// Enough silences to exceed 20 MiB with their comments, the most that some members accept at once.
 const SILENCES: usize = 30_000;
 const COMMENT_BYTES: usize = 800;
 
@@ -25,12 +25,12 @@ route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 2
 receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 ";
 
-/// What a debug build on a loaded machine takes to pass the state on.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The time that a debug build on a loaded machine needs to transfer the state.
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-fn a_member_that_joins_has_every_silence_before_it_tells(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let data = folder.path().join("data");
+fn a_joining_member_has_every_silence_before_it_notifies(executable: &Path) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let data = directory.path().join("data");
     fs::create_dir(&data).expect("it is ours");
     let saved = Saved { silences: (0..SILENCES).map(silence).collect(), ..Saved::default() };
     for (_, name, _, bytes) in persist::export(&saved, Duration::from_secs(3600)) {
@@ -44,15 +44,15 @@ fn a_member_that_joins_has_every_silence_before_it_tells(executable: &Path) {
     let b = Member::start_as(setup("b"), &[&a], &[]);
     b.post(&name(SILENCES - 1), None);
     b.post("Loud", None);
-    wait("it says that it is ready", &[&a, &b], PATIENCE, || is_ready(&b));
+    wait("it says that it is ready", &[&a, &b], TIMEOUT, || is_ready(&b));
     assert_eq!(ids(&b).len(), SILENCES, "silences of a member that is ready");
-    wait("it has settled", &[&a, &b], PATIENCE, || b.peers() == ["a", "b"]);
+    wait("it has settled", &[&a, &b], TIMEOUT, || b.peers() == ["a", "b"]);
     assert!(ids(&b) == ids(&a), "they are the same");
-    wait("it tells what is not silenced", &[&a, &b], PATIENCE, || !b.told().is_empty());
+    wait("it notifies the unsilenced alert", &[&a, &b], TIMEOUT, || !b.notifications().is_empty());
     b.post(&name(0), None);
     b.post("Louder", None);
-    wait("it tells what is new", &[&a, &b], PATIENCE, || b.told().len() > 1);
-    assert_eq!(b.told(), ["firing Loud", "firing Louder"]);
+    wait("it notifies the new alert", &[&a, &b], TIMEOUT, || b.notifications().len() > 1);
+    assert_eq!(b.notifications(), ["firing Loud", "firing Louder"]);
 }
 
 /// Returns the name of the alert that a silence is for.
@@ -75,8 +75,8 @@ fn silence(n: usize) -> Silence {
 }
 
 fn is_ready(member: &Member) -> bool {
-    let answer = member.program.request("GET", "/-/ready", b"").expect("it answers");
-    answer.status == 200
+    let response = member.program.request("GET", "/-/ready", b"").expect("a response");
+    response.status == 200
 }
 
 /// Returns the ids of the silences that a member shows.

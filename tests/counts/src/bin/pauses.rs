@@ -1,16 +1,15 @@
-//! Prints how long one node keeps everybody else waiting while it does something large.
+//! Prints how long large operations stall a node's event loop.
 //!
-//! `pauses 1000000` does everything beside a million alerts; names after the number choose what is
-//! printed. Processor time is measured, so that other work on the machine does not count.
+//! `pauses 1000000` runs every operation with a million alerts; names after the number select the
+//! rows to print. It measures CPU time, so other load on the machine does not count.
 
 #![allow(clippy::print_stderr, clippy::print_stdout, reason = "a program for the terminal")]
 
 use std::{process::ExitCode, time::Duration};
 
 use campana_counts::pauses::{
-    Crowd, OPERATIONS, Size, Worker,
-    peers::{MEETINGS, Pair},
-    tidy,
+    LargeNode, OPERATIONS, Size, Worker, coalesce_heap,
+    peers::{JOIN_KINDS, Pair},
 };
 use nix::time::{ClockId, clock_gettime};
 
@@ -26,42 +25,42 @@ fn main() -> ExitCode {
         "operation", "longest ms", "above 5", "all ms", "pieces"
     );
     if OPERATIONS.iter().any(|operation| is_wanted(operation.name)) {
-        let mut crowd = Crowd::new(Size::of(alerts), Worker::thread());
+        let mut node = LargeNode::new(Size::of(alerts), Worker::thread());
         for operation in OPERATIONS {
-            let mut pieces = Vec::new();
-            (operation.play)(&mut crowd, &mut |piece| pieces.push(timed(piece)));
+            let mut steps = Vec::new();
+            (operation.play)(&mut node, &mut |step| steps.push(timed(step)));
             if is_wanted(operation.name) {
-                print(operation.name, &pieces);
+                print(operation.name, &steps);
             }
         }
     }
-    for (name, meeting) in MEETINGS.into_iter().filter(|(name, _)| is_wanted(name)) {
-        let mut pieces = Vec::new();
+    for (name, meeting) in JOIN_KINDS.into_iter().filter(|(name, _)| is_wanted(name)) {
+        let mut steps = Vec::new();
         Pair::new(meeting, Size::of(alerts), Worker::thread)
-            .meet(&mut |piece| pieces.push(timed(piece)));
-        print(name, &pieces);
+            .meet(&mut |step| steps.push(timed(step)));
+        print(name, &steps);
     }
     ExitCode::SUCCESS
 }
 
-/// Prints the longest piece of an operation, how many took more than 5 ms, and the sum of all.
-fn print(name: &str, pieces: &[Duration]) {
+/// Prints an operation's longest step, the number of steps above 5 ms, and the total time.
+fn print(name: &str, steps: &[Duration]) {
     let millis = |time: Duration| time.as_secs_f64() * 1000.0;
-    let longest = millis(pieces.iter().copied().max().unwrap_or_default());
-    let long = pieces.iter().filter(|piece| piece.as_millis() >= 5).count();
-    let all = millis(pieces.iter().sum());
-    println!("{name:<20} {longest:>10.2} {long:>8} {all:>10.0} {:>8}", pieces.len());
+    let longest = millis(steps.iter().copied().max().unwrap_or_default());
+    let long = steps.iter().filter(|step| step.as_millis() >= 5).count();
+    let all = millis(steps.iter().sum());
+    println!("{name:<20} {longest:>10.2} {long:>8} {all:>10.0} {:>8}", steps.len());
 }
 
-/// Does a piece of work, and returns the processor time that it took.
-fn timed(piece: &mut dyn FnMut()) -> Duration {
-    let begin = processor_time();
-    tidy();
-    piece();
-    processor_time().saturating_sub(begin)
+/// Runs one step and returns its CPU time.
+fn timed(step: &mut dyn FnMut()) -> Duration {
+    let begin = cpu_time();
+    coalesce_heap();
+    step();
+    cpu_time().saturating_sub(begin)
 }
 
-/// Returns the processor time that this thread has taken.
-fn processor_time() -> Duration {
+/// Returns this thread's CPU time.
+fn cpu_time() -> Duration {
     clock_gettime(ClockId::CLOCK_THREAD_CPUTIME_ID).expect("every Linux has this clock").into()
 }

@@ -1,4 +1,4 @@
-//! What gossip costs: time that passes in a cluster, and packets.
+//! The cost of gossip: an idle cluster, and encoding and decoding packets.
 
 use std::{
     collections::VecDeque,
@@ -16,7 +16,7 @@ use campana_core::{
 
 use crate::load::START;
 
-/// Members of the cluster.
+/// The number of members in the cluster.
 const MEMBERS: u16 = 5;
 
 fn address(n: u16) -> SocketAddr {
@@ -69,12 +69,12 @@ impl Net {
     }
 
     fn deliver(&mut self) {
-        let mut under_way = VecDeque::new();
+        let mut in_flight = VecDeque::new();
         loop {
             for (from, member) in (0..).zip(&mut self.members) {
                 while let Some(effect) = member.poll() {
                     match effect {
-                        Effect::Datagram { to, bytes } => under_way.push_back((from, to, bytes)),
+                        Effect::Datagram { to, bytes } => in_flight.push_back((from, to, bytes)),
                         Effect::Stream(id, StreamCommand::Open { .. }) => {
                             let failed = StreamEvent::Failed("refused".into());
                             member.on_stream(self.now, id, failed);
@@ -83,7 +83,7 @@ impl Net {
                     }
                 }
             }
-            let Some((from, to, bytes)) = under_way.pop_front() else { break };
+            let Some((from, to, bytes)) = in_flight.pop_front() else { break };
             let to = usize::from(to.port() - address(0).port());
             self.members[to].on_datagram(self.now, address(from), &bytes);
         }
@@ -106,7 +106,7 @@ impl Net {
     }
 }
 
-/// Ten seconds of five members that are all well: probes, their answers, gossip ticks.
+/// Ten seconds of five healthy members: probes, acks and gossip ticks.
 pub(super) fn swim() -> Box<dyn FnMut()> {
     let mut net = Net::new();
     net.run(Duration::from_secs(20));
@@ -114,13 +114,13 @@ pub(super) fn swim() -> Box<dyn FnMut()> {
     Box::new(move || net.run(Duration::from_secs(10)))
 }
 
-/// What a gossip tick sends: news of a member, and records.
+/// The messages of one gossip tick: state records and a membership update.
 fn messages() -> Vec<Message> {
     let record = |n: u8| Message::User((0..150u8).map(|i| i.wrapping_mul(n) ^ n).collect());
     (1..7).map(record).chain([alive(1)]).collect()
 }
 
-/// Messages to packets, packing and checksum included.
+/// Encoding messages into packets, including compression and checksum.
 pub(super) fn encode() -> Box<dyn FnMut()> {
     let messages = messages();
     Box::new(move || {
@@ -131,7 +131,7 @@ pub(super) fn encode() -> Box<dyn FnMut()> {
     })
 }
 
-/// Packets to messages.
+/// Decoding packets into messages.
 pub(super) fn decode() -> Box<dyn FnMut()> {
     let parts: Vec<Vec<u8>> = messages().iter().map(encoded).collect();
     let all: Vec<Vec<u8>> = packets(b"", &parts, true).collect();

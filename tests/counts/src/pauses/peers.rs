@@ -1,5 +1,5 @@
-//! Two members of a cluster, and what travels between them at once: one knows a lot, the other one
-//! nothing when it joins, or what it knew before it was away.
+//! Two cluster members on a network without latency. The first has a large state; the second joins
+//! with no state, or rejoins with a stale one.
 
 use std::{
     collections::BTreeMap,
@@ -14,48 +14,48 @@ use campana_core::{
     time::Instant,
 };
 
-use super::{Crowd, Meter, Size, Worker};
+use super::{LargeNode, Meter, Size, Worker};
 
-/// Returns where a member is.
+/// Returns a member's gossip address.
 pub(super) fn address(member: usize) -> SocketAddr {
     (Ipv4Addr::new(10, 0, 0, 1 + member as u8), 9094).into()
 }
 
-/// How the second member comes to the first.
+/// How the second member joins the first.
 #[derive(Clone, Copy, Debug)]
-pub enum Meeting {
-    /// It knows nothing.
+pub enum JoinKind {
+    /// It joins with no state.
     Joins,
-    /// It was away for an hour, in which a quarter of the log has changed.
+    /// It rejoins after an hour, in which a quarter of the notification log has changed.
     Returns,
 }
 
-/// Both ways, with their names.
-pub const MEETINGS: [(&str, Meeting); 2] =
-    [("peer-joins", Meeting::Joins), ("peer-returns", Meeting::Returns)];
+/// Both cases, with their operation names.
+pub const JOIN_KINDS: [(&str, JoinKind); 2] =
+    [("peer-joins", JoinKind::Joins), ("peer-returns", JoinKind::Returns)];
 
 /// Two members.
 #[derive(Debug)]
 pub struct Pair {
-    members: [Crowd; 2],
-    /// What the other side calls a stream of a member.
+    members: [LargeNode; 2],
+    /// Maps a member's stream to the id that the other member has for it.
     streams: BTreeMap<(usize, StreamId), StreamId>,
     accepted: u64,
 }
 
 impl Pair {
-    /// Makes a member that knows so much, and one that is about to meet it.
-    pub fn new(meeting: Meeting, size: Size, worker: fn() -> Worker) -> Self {
+    /// Creates a member of this size, and another that is about to join it.
+    pub fn new(meeting: JoinKind, size: Size, worker: fn() -> Worker) -> Self {
         let nothing = Size::of(0);
         let other = match meeting {
-            Meeting::Joins => nothing,
-            Meeting::Returns => Size { records: size.records, stale: size.records / 4, ..nothing },
+            JoinKind::Joins => nothing,
+            JoinKind::Returns => Size { records: size.records, stale: size.records / 4, ..nothing },
         };
-        let members = [Crowd::member(size, 0, worker()), Crowd::member(other, 1, worker())];
+        let members = [LargeNode::member(size, 0, worker()), LargeNode::member(other, 1, worker())];
         Self { members, streams: BTreeMap::new(), accepted: 0 }
     }
 
-    /// Lets time pass until the second one knows the log of the first one. The meter is for both.
+    /// Runs until both members have the same notification log. The meter measures both.
     pub fn meet(&mut self, meter: Meter<'_>) {
         let end = self.members[0].now.instant + Duration::from_secs(3600);
         while self.members[0].node.nflog().iter().ne(self.members[1].node.nflog().iter()) {
@@ -83,7 +83,7 @@ impl Pair {
         }
     }
 
-    /// Brings to the other member what one of them sent.
+    /// Delivers one member's output to the other.
     fn carry(&mut self, from: usize, output: Output) {
         let to = 1 - from;
         let (own, other) = match output {
@@ -105,7 +105,7 @@ impl Pair {
             Output::Stream(id, command) => {
                 let Some(&there) = self.streams.get(&(from, id)) else { return };
                 let events = match command {
-                    // As they are read from a socket.
+                    // Split the data as reads from a socket would.
                     StreamCommand::Write(bytes) => {
                         bytes.chunks(64 << 10).map(|it| StreamEvent::Data(it.to_vec())).collect()
                     }

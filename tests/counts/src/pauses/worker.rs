@@ -1,4 +1,4 @@
-//! Who does what the owner of a node leaves to others.
+//! Runs the jobs that a node offloads from its event loop.
 
 use std::{
     hint,
@@ -11,13 +11,13 @@ use campana_core::node::{Done, Work};
 
 const PACE: Duration = Duration::from_millis(1);
 
-/// Who does it.
+/// The place where jobs run.
 #[derive(Debug)]
 pub enum Worker {
-    /// The owner, between two pieces: every run is then the same, as counts need it.
-    Owner,
-    /// A thread, as runtimes have, with the ways to it and back. For times: on the owner's thread,
-    /// what such work allocates would be in the way of the owner's next allocations.
+    /// On the event loop, between two steps. This makes runs deterministic, as counts require.
+    EventLoop,
+    /// On a thread, as in the runtimes, with channels to and from it. This is for timings: on the
+    /// event loop's thread, a job's allocations would slow down the loop's next allocations.
     Thread(Sender<Work>, Receiver<Done>),
 }
 
@@ -27,23 +27,23 @@ impl Worker {
         let (work, todo) = channel::<Work>();
         let (finished, done) = channel();
         thread::spawn(move || {
-            while let Some(work) = receive(&todo, tidy) {
-                finished.send(work.run()).expect("the owner waits for it");
+            while let Some(work) = receive(&todo, coalesce_heap) {
+                finished.send(work.run()).expect("the event loop waits for the result");
             }
         });
         Self::Thread(work, done)
     }
 
-    /// Has work done, and waits for it. Every millisecond the owner does `meanwhile`.
+    /// Runs a job and waits for its result, calling `meanwhile` every millisecond.
     pub(super) fn run(&self, work: Work, meanwhile: impl FnMut()) -> Done {
         let Self::Thread(todo, done) = self else { return work.run() };
         todo.send(work).expect("the thread lives as long as this");
-        receive(done, meanwhile).expect("the thread answers what it is given")
+        receive(done, meanwhile).expect("the thread returns a result for every job")
     }
 }
 
-/// Lets the allocator join the freed blocks of this thread, as the programs do.
-pub fn tidy() {
+/// Makes the allocator coalesce this thread's freed blocks, as the servers do.
+pub fn coalesce_heap() {
     drop(hint::black_box(Vec::<u8>::with_capacity(4096)));
 }
 

@@ -1,4 +1,4 @@
-//! Three members.
+//! Gossip in a cluster of three members.
 
 use std::{
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     super::{
-        Bench, Server, Which,
+        Bench, Implementation, Server,
         client::post_all,
         load::{self, Groups},
         micros_each, percentile,
@@ -22,18 +22,18 @@ use super::{
 use campana_tests::{cluster::free_address, sink::Sink};
 
 const STORM: usize = 5000;
-const SETTLING: Duration = Duration::from_secs(60);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Changes a second, and for how many.
+/// The changes per second, and the duration of the load in seconds.
 const RATE: usize = 1000;
 const SECONDS: usize = 5;
 const CONNECTIONS: usize = 4;
 
-/// Between two silences whose way is measured: of no length that the gossip interval is a multiple
-/// of, so that they fall on all parts of it.
+/// The time between two silences whose replication is measured. It does not divide the gossip
+/// interval, so that the silences sample all phases of it.
 const PAUSE: Duration = Duration::from_millis(103);
-/// How long a silence may be under way.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout for a silence to replicate.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) fn gossip(bench: &mut Bench) -> Result<(), String> {
     bench.each("three members", |bench, which| {
@@ -49,7 +49,7 @@ pub(super) fn gossip(bench: &mut Bench) -> Result<(), String> {
     })
 }
 
-fn start(bench: &Bench, which: Which, config: &str) -> Result<Vec<Server>, String> {
+fn start(bench: &Bench, which: Implementation, config: &str) -> Result<Vec<Server>, String> {
     let addresses: Vec<_> = (0..3).map(|_| free_address()).collect();
     let mut members = Vec::new();
     for (number, address) in addresses.iter().enumerate() {
@@ -61,7 +61,7 @@ fn start(bench: &Bench, which: Which, config: &str) -> Result<Vec<Server>, Strin
         let flags: Vec<&str> = flags.iter().map(String::as_str).collect();
         members.push(bench.start(which, config, &flags)?);
     }
-    let end = Instant::now() + SETTLING;
+    let end = Instant::now() + SETTLE_TIMEOUT;
     for member in &members {
         while !is_settled(member)? {
             if Instant::now() > end {
@@ -81,7 +81,7 @@ fn is_settled(member: &Server) -> Result<bool, String> {
     Ok(cluster["status"] == "ready" && cluster["peers"].as_array().is_some_and(|p| p.len() == 3))
 }
 
-/// Makes silences on the first member and waits for each on the third.
+/// Creates silences on the first member and waits for each to reach the third.
 fn spread(bench: &mut Bench, members: &[Server], when: &str, count: usize) -> Result<(), String> {
     let mut took = Vec::new();
     let mut waiting: Vec<(String, Instant)> = Vec::new();
@@ -95,14 +95,15 @@ fn spread(bench: &mut Bench, members: &[Server], when: &str, count: usize) -> Re
         {
             due += PAUSE;
             first.post("/api/v2/silences", &body).map_err(|e| e.to_string())?;
-            let answer: Value = serde_json::from_slice(first.body()).map_err(|e| e.to_string())?;
-            let id = answer["silenceID"].as_str().unwrap_or("?");
+            let response: Value =
+                serde_json::from_slice(first.body()).map_err(|e| e.to_string())?;
+            let id = response["silenceID"].as_str().unwrap_or("?");
             waiting.push((format!("/api/v2/silence/{id}"), Instant::now()));
         }
         let mut later = Vec::new();
         for (path, since) in waiting {
             let is_there = last.get(&path).map_err(|e| e.to_string())?.status == 200;
-            if is_there || since.elapsed() > PATIENCE {
+            if is_there || since.elapsed() > TIMEOUT {
                 took.push(since.elapsed())
             } else {
                 later.push((path, since))
@@ -119,7 +120,7 @@ fn spread(bench: &mut Bench, members: &[Server], when: &str, count: usize) -> Re
     Ok(())
 }
 
-/// Makes a thousand changes a second for some seconds, on the first member.
+/// Makes 1,000 changes per second on the first member for several seconds.
 fn change(bench: &mut Bench, members: &[Server]) -> Result<(), String> {
     let count = RATE * SECONDS;
     let bodies = load::silences(2_000_000, 2_000_000 + count);
@@ -127,7 +128,7 @@ fn change(bench: &mut Bench, members: &[Server]) -> Result<(), String> {
     let sent_before = sent(members)?;
     let used = cpu(members)?;
     let took = post_in_time(&members[0], &bodies)?;
-    // Whatever is sent by gossip is there by then.
+    // Everything that is gossiped has arrived by then.
     thread::sleep(Duration::from_secs(2));
     let used = cpu(members)? - used;
     let which = members[0].which;
@@ -147,8 +148,8 @@ fn change(bench: &mut Bench, members: &[Server]) -> Result<(), String> {
     Ok(())
 }
 
-/// Posts a body every millisecond over some connections, so that a slow answer does not hold up
-/// the next body, and returns how long that took.
+/// Posts one body per millisecond and returns the total time. It uses several connections so that a
+/// slow response does not delay the next body.
 fn post_in_time(to: &Server, bodies: &[Vec<u8>]) -> Result<Duration, String> {
     let next = AtomicUsize::new(0);
     let began = Instant::now();
@@ -159,9 +160,9 @@ fn post_in_time(to: &Server, bodies: &[Vec<u8>]) -> Result<Duration, String> {
             let Some(body) = bodies.get(number) else { return Ok(()) };
             let due = began + Duration::from_secs(1) * number as u32 / RATE as u32;
             thread::sleep(due.saturating_duration_since(Instant::now()));
-            let answer = client.post("/api/v2/silences", body).map_err(|e| e.to_string())?;
-            if answer.status != 200 {
-                return Err(format!("a silence was answered {}", answer.status));
+            let response = client.post("/api/v2/silences", body).map_err(|e| e.to_string())?;
+            if response.status != 200 {
+                return Err(format!("a silence was answered {}", response.status));
             }
         }
     };
@@ -190,7 +191,7 @@ fn fire(bench: &mut Bench, members: &[Server], sink: &Sink, groups: usize) -> Re
     let posted = Instant::now();
     thread::sleep(Duration::from_secs(5));
     spread(bench, members, "in a storm", 10)?;
-    // The last had a turn after `group_wait` and twice the timeout of a peer.
+    // The last member notifies after `group_wait` plus twice the peer timeout.
     thread::sleep(Duration::from_secs(42).saturating_sub(posted.elapsed()));
     let (lost, doubled) = compare(sink, groups);
     let what = format!("{groups} groups at once");
@@ -211,7 +212,7 @@ fn sent(members: &[Server]) -> Result<f64, String> {
     members.iter().map(|member| metric(member, name)).sum()
 }
 
-/// Returns how many silences a member has.
+/// Returns the number of active silences on a member.
 pub(super) fn active(member: &Server) -> Result<f64, String> {
     metric(member, "alertmanager_silences{state=\"active\"}")
 }

@@ -1,10 +1,10 @@
-//! What one more costs, with more and more of them on one server.
+//! The marginal cost of an item as the number of items on one server grows.
 
 use std::time::Duration;
 
 use super::{
     super::{
-        Bench, Which,
+        Bench, Implementation,
         client::post_all,
         load::{self, Groups},
         micros_each,
@@ -14,18 +14,18 @@ use super::{
 
 const SIZES: [usize; 4] = [1000, 10_000, 100_000, 1_000_000];
 
-/// Until a size is reached over more connections than the usual four: that part is not measured,
-/// and silences that come together share a write to the disk.
+/// The number of connections that fill the server, more than the usual four. Filling is not
+/// measured, and concurrent silences share a disk write.
 const FILLING: usize = 64;
 const CONNECTIONS: usize = 4;
 
-/// What is there more and more of.
+/// A kind of item whose number grows.
 struct Kind {
     name: &'static str,
     path: &'static str,
-    /// Returns the bodies of posts of number `from` to `to`.
+    /// Returns the POST bodies for the items `from..to`.
     make: fn(from: usize, to: usize) -> Vec<Vec<u8>>,
-    /// Beyond it Alertmanager would need some minutes a round.
+    /// The maximum size for Alertmanager, which would need minutes per round above it.
     peer_max: usize,
 }
 
@@ -51,16 +51,16 @@ fn alerts(from: usize, to: usize, groups: Groups) -> Vec<Vec<u8>> {
 
 pub(super) fn growth(bench: &mut Bench) -> Result<(), String> {
     for kind in KINDS {
-        bench.each(kind.name, |bench, which| climb(bench, which, &kind))?;
+        bench.each(kind.name, |bench, which| measure_growth(bench, which, &kind))?;
     }
     Ok(())
 }
 
-fn climb(bench: &mut Bench, which: Which, kind: &Kind) -> Result<(), String> {
+fn measure_growth(bench: &mut Bench, which: Implementation, kind: &Kind) -> Result<(), String> {
     let server = bench.start(which, &quiet(), &[])?;
     let mut there = 0;
     for size in SIZES {
-        if !bench.has_size(size) || which == Which::Alertmanager && size > kind.peer_max {
+        if !bench.has_size(size) || which == Implementation::Alertmanager && size > kind.peer_max {
             continue;
         }
         while there < size {
@@ -68,12 +68,12 @@ fn climb(bench: &mut Bench, which: Which, kind: &Kind) -> Result<(), String> {
             post_all(server.address(), kind.path, &(kind.make)(there, next), FILLING)?;
             there = next;
         }
-        server.rest()?;
+        server.wait_idle()?;
         let count = (size / 10).clamp(1000, 5000);
         let more = (kind.make)(there, there + count);
         let cpu = server.cpu()?;
         post_all(server.address(), kind.path, &more, CONNECTIONS)?;
-        server.rest()?;
+        server.wait_idle()?;
         there += count;
         let each = micros_each(server.cpu()? - cpu, count);
         let what = format!("additional {}, at {size}", kind.name);

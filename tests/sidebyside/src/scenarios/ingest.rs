@@ -1,4 +1,4 @@
-//! Alerts in: new ones, known ones, and what they occupy.
+//! Ingestion of new and existing alerts, and their memory use.
 
 use std::{
     net::SocketAddr,
@@ -24,17 +24,17 @@ const PATH: &str = "/api/v2/alerts";
 pub(super) fn idle(bench: &mut Bench) -> Result<(), String> {
     bench.each("an idle server", |bench, which| {
         let server = bench.start(which, &quiet(), &[])?;
-        look(bench, &server, "")?;
+        measure_idle(bench, &server, "")?;
         drop(server);
         match bench.start_small(which, &quiet())? {
-            Some(server) => look(bench, &server, "small profile: "),
+            Some(server) => measure_idle(bench, &server, "small profile: "),
             None => Ok(()),
         }
     })
 }
 
-/// Notes what a server occupies that has nothing to do.
-fn look(bench: &mut Bench, server: &Server, of: &str) -> Result<(), String> {
+/// Records the memory, binary size and startup time of an idle server.
+fn measure_idle(bench: &mut Bench, server: &Server, of: &str) -> Result<(), String> {
     thread::sleep(Duration::from_secs(2));
     let resident = server.resident()? / MIB;
     let size = server.size()? / MIB;
@@ -61,7 +61,7 @@ pub(super) fn ingest(bench: &mut Bench) -> Result<(), String> {
     Ok(())
 }
 
-/// Posts and notes what it cost.
+/// Posts the bodies and records the cost.
 fn post(
     bench: &mut Bench,
     server: &Server,
@@ -74,7 +74,7 @@ fn post(
     let began = Instant::now();
     let mut took = post_all(server.address(), PATH, bodies, CONNECTIONS)?;
     let wall = began.elapsed().as_secs_f64();
-    server.rest()?;
+    server.wait_idle()?;
     let cpu = server.cpu()? - cpu;
     let each = micros_each(cpu, size);
     bench.note(&format!("{what}: CPU per alert"), "µs", which, each);
@@ -96,7 +96,7 @@ pub(super) fn refresh(bench: &mut Bench) -> Result<(), String> {
         bench.each(&format!("{size} existing alerts"), |bench, which| {
             let server = bench.start(which, &quiet(), &[])?;
             post_all(server.address(), PATH, &first, CONNECTIONS)?;
-            server.rest()?;
+            server.wait_idle()?;
             let again = load::alerts(0, size, Groups::Some(1000), &load::from_now(HOUR * 2));
             let cpu = server.cpu()?;
             for _ in 0..3 {
@@ -105,7 +105,7 @@ pub(super) fn refresh(bench: &mut Bench) -> Result<(), String> {
             let each = micros_each(server.cpu()? - cpu, size * 3);
             let what = format!("{size} existing: CPU per alert");
             bench.note(&what, "µs", which, each);
-            server.rest()?;
+            server.wait_idle()?;
             read_meanwhile(bench, &server, &again, size)
         })?;
     }
@@ -141,7 +141,7 @@ fn read_meanwhile(
     Ok(())
 }
 
-/// Asks for all groups, once a second or as fast as the answers come.
+/// Requests all groups once per second, or back to back if responses take longer.
 fn read(to: SocketAddr, is_over: &AtomicBool) -> Result<(), String> {
     let mut client = Client::connect(to).map_err(|e| e.to_string())?;
     while !is_over.load(Ordering::Relaxed) {
@@ -171,7 +171,7 @@ pub(super) fn memory(bench: &mut Bench) -> Result<(), String> {
             let server = bench.start(which, &quiet(), &[])?;
             let idle = server.resident()?;
             post_all(server.address(), PATH, &bodies, CONNECTIONS)?;
-            server.rest()?;
+            server.wait_idle()?;
             let each = (server.resident()? - idle) / size as f64;
             let what = format!("{size} in {how}");
             bench.note(&what, "bytes per alert", which, each);
@@ -181,7 +181,7 @@ pub(super) fn memory(bench: &mut Bench) -> Result<(), String> {
         })?;
     }
     if bench.has_size(100_000) {
-        notify::memory_when_told(bench, 100_000)?;
+        notify::memory_after_notifying(bench, 100_000)?;
     }
     Ok(())
 }

@@ -26,21 +26,21 @@ pub(super) fn inhibition(bench: &mut Bench) -> Result<(), String> {
         let began = Instant::now();
         post_all(server.address(), "/api/v2/alerts", &sources, 4)?;
         post_all(server.address(), "/api/v2/alerts", &targets, 4)?;
-        // Targets are told by nobody; each source's group is, and at once, since its alerts are
-        // older than its wait.
+        // Targets are never notified. Each source group is notified immediately, because its alerts
+        // are older than `group_wait`.
         wait_for(&sink, GROUPS, Duration::from_secs(120))?;
         let wall = began.elapsed().as_secs_f64();
-        server.rest()?;
+        server.wait_idle()?;
         let each = micros_each(server.cpu()? - cpu, COUNT * 2);
         bench.note("CPU per alert", "µs", which, each);
         bench.note("time until notified", "s", which, wall);
         let more = sink.count() - GROUPS;
         bench.note("notified despite inhibition", "groups", which, more as f64);
         let cpu = server.cpu()?;
-        let answer = server.connect()?.get("/api/v2/alerts").map_err(|e| e.to_string())?;
-        let took = answer.took.as_secs_f64() * 1000.0;
+        let response = server.connect()?.get("/api/v2/alerts").map_err(|e| e.to_string())?;
+        let took = response.took.as_secs_f64() * 1000.0;
         bench.note("list all alerts", "ms", which, took);
-        server.rest()?;
+        server.wait_idle()?;
         let cpu = (server.cpu()? - cpu) * 1000.0;
         bench.note("list all alerts: CPU", "ms", which, cpu);
         Ok(())
@@ -54,14 +54,14 @@ fn rules(url: &str) -> String {
          receivers: [{{name: team, webhook_configs: [{{url: '{url}'}}]}}]\ninhibit_rules:\n"
     );
     for rule in 0..RULES {
-        // The first rule is the one that matters; the others have sources that never come.
+        // Only the first rule applies; no alert matches the sources of the others.
         let role = if rule == 0 { "source".into() } else { format!("other{rule}") };
         writeln!(
             text,
             "- {{source_matchers: ['role=\"{role}\"'], target_matchers: ['role=\"target\"'], \
              equal: [instance]}}"
         )
-        .expect("a string takes everything");
+        .expect("writing to a string cannot fail");
     }
     text
 }

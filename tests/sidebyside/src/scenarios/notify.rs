@@ -1,4 +1,4 @@
-//! Notifications out.
+//! Notification throughput and latency.
 
 use std::{
     collections::BTreeMap,
@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use super::{
     super::{
-        Bench, Which,
+        Bench, Implementation,
         client::post_all,
         load::{self, Groups},
         micros_each, percentile,
@@ -21,15 +21,15 @@ use campana_tests::sink::Sink;
 
 const ALERTS: &str = "/api/v2/alerts";
 
-/// Waits until a sink got so many requests.
+/// Waits until a sink has received `count` requests.
 ///
 /// # Errors
-/// That it did not.
-pub(super) fn wait_for(sink: &Sink, count: usize, patience: Duration) -> Result<(), String> {
-    let end = Instant::now() + patience;
+/// On timeout.
+pub(super) fn wait_for(sink: &Sink, count: usize, timeout: Duration) -> Result<(), String> {
+    let end = Instant::now() + timeout;
     while sink.count() < count {
         if Instant::now() > end {
-            return Err(format!("{} of {count} webhooks after {patience:?}", sink.count()));
+            return Err(format!("{} of {count} webhooks after {timeout:?}", sink.count()));
         }
         thread::sleep(Duration::from_millis(2));
     }
@@ -52,7 +52,7 @@ pub(super) fn notify(bench: &mut Bench) -> Result<(), String> {
             post_all(server.address(), ALERTS, &bodies, 4)?;
             wait_for(&sink, size, Duration::from_secs(300))?;
             let wall = began.elapsed().as_secs_f64();
-            server.rest()?;
+            server.wait_idle()?;
             let each = micros_each(server.cpu()? - cpu, size);
             bench.note(&format!("{size}: CPU per notification"), "µs", which, each);
             bench.note(&format!("{size}: time until all notified"), "s", which, wall);
@@ -69,19 +69,19 @@ pub(super) fn notify(bench: &mut Bench) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns how many groups were not told, and how many tellings were too many.
+/// Returns the number of groups that were not notified, and the number of duplicates.
 pub(super) fn compare(sink: &Sink, size: usize) -> (usize, usize) {
-    let mut told: BTreeMap<String, usize> = BTreeMap::new();
+    let mut notified: BTreeMap<String, usize> = BTreeMap::new();
     for received in sink.received() {
         let body: Value = serde_json::from_slice(&received.body).unwrap_or(Value::Null);
-        *told.entry(body["groupKey"].to_string()).or_default() += 1;
+        *notified.entry(body["groupKey"].to_string()).or_default() += 1;
     }
-    (size.saturating_sub(told.len()), told.values().map(|times| times - 1).sum())
+    (size.saturating_sub(notified.len()), notified.values().map(|times| times - 1).sum())
 }
 
-/// Notes the memory of alerts in a group each that were told. They come a thousand at a time, so
-/// that notifications which wait are not part of it.
-pub(super) fn memory_when_told(bench: &mut Bench, size: usize) -> Result<(), String> {
+/// Records the memory of notified alerts with one group each. They are posted a thousand at a time,
+/// so that queued notifications are not included.
+pub(super) fn memory_after_notifying(bench: &mut Bench, size: usize) -> Result<(), String> {
     let bodies = load::alerts(0, size, Groups::Each, &load::from_now(Duration::from_secs(3600)));
     let what = format!("{size} in one group each, notified once");
     bench.each(&what, |bench, which| {
@@ -94,7 +94,7 @@ pub(super) fn memory_when_told(bench: &mut Bench, size: usize) -> Result<(), Str
             posted = size.min(posted + some.len() * load::BATCH);
             wait_for(&sink, posted, Duration::from_secs(60))?;
         }
-        server.rest()?;
+        server.wait_idle()?;
         let each = (server.resident()? - idle) / size as f64;
         bench.note(&what, "bytes per alert", which, each);
         Ok(())
@@ -146,7 +146,7 @@ pub(super) fn resolve(bench: &mut Bench) -> Result<(), String> {
         bench.note("time until all notified", "s", which, wall);
         let each = micros_each(idle, SIZE);
         bench.note("CPU per flush without changes", "µs", which, each);
-        // As many again must not come: everything is told once as firing and once as over.
+        // No more may follow: each group is notified once as firing and once as resolved.
         thread::sleep(Duration::from_secs(6));
         let more = (sink.count() - SIZE * 2) as f64;
         bench.note("duplicates", "groups", which, more);
@@ -154,7 +154,7 @@ pub(super) fn resolve(bench: &mut Bench) -> Result<(), String> {
     })
 }
 
-/// Returns the CPU seconds of one interval in which every group looks and has nothing to say.
+/// Returns the CPU seconds of one group interval in which every flush has nothing to send.
 fn idle_ticks(server: &super::super::Server) -> Result<f64, String> {
     thread::sleep(Duration::from_secs(1));
     let cpu = server.cpu()?;
@@ -162,7 +162,7 @@ fn idle_ticks(server: &super::super::Server) -> Result<f64, String> {
     Ok(server.cpu()? - cpu)
 }
 
-/// Whether a server keeps its alerts when it ends.
-pub(super) fn keeps_alerts(which: Which) -> bool {
-    which != Which::Alertmanager
+/// Returns whether a server keeps its alerts across a restart.
+pub(super) fn keeps_alerts(which: Implementation) -> bool {
+    which != Implementation::Alertmanager
 }

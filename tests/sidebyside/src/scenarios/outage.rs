@@ -1,4 +1,4 @@
-//! A receiver that is away for a while.
+//! A temporary receiver outage.
 
 use std::{
     collections::BTreeMap,
@@ -19,9 +19,9 @@ use super::{
 };
 
 const GROUPS: usize = 50;
-const AWAY: Duration = Duration::from_secs(60);
+const OUTAGE: Duration = Duration::from_secs(60);
 /// Alertmanager waits for up to ninety seconds between two attempts.
-const PATIENCE: Duration = Duration::from_secs(200);
+const TIMEOUT: Duration = Duration::from_secs(200);
 
 pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
     let ends = load::from_now(Duration::from_secs(3 * 3600));
@@ -31,35 +31,35 @@ pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
         sink.behave(Behaviour::Answers(503));
         let server = bench.start(which, &config(&sink.url(), "1s", "5m"), &[])?;
         post_all(server.address(), "/api/v2/alerts", &alerts, 1)?;
-        thread::sleep(AWAY);
+        thread::sleep(OUTAGE);
         let asked = sink.count();
         sink.behave(Behaviour::Answers(200));
         let back = Instant::now();
-        let told = loop {
-            let told = accepted(&sink);
-            if told.len() == GROUPS || back.elapsed() > PATIENCE {
-                break told;
+        let notified = loop {
+            let notified = accepted(&sink);
+            if notified.len() == GROUPS || back.elapsed() > TIMEOUT {
+                break notified;
             }
             thread::sleep(Duration::from_millis(10));
         };
-        let last = told.values().filter_map(|times| times.first()).max();
+        let last = notified.values().filter_map(|times| times.first()).max();
         let last = last.map_or(0.0, |at| at.duration_since(back).as_secs_f64());
         thread::sleep(Duration::from_secs(5));
         let twice = accepted(&sink).values().filter(|times| times.len() > 1).count();
         bench.note("requests during the outage", "", which, asked as f64);
-        bench.note("notified", "groups", which, told.len() as f64);
+        bench.note("notified", "groups", which, notified.len() as f64);
         bench.note("last delivery after recovery", "s", which, last);
         bench.note("duplicates", "groups", which, twice as f64);
         Ok(())
     })
 }
 
-/// Returns when each group was told.
+/// Returns the times at which each group was delivered.
 fn accepted(sink: &Sink) -> BTreeMap<String, Vec<Instant>> {
-    let mut told: BTreeMap<String, Vec<Instant>> = BTreeMap::new();
+    let mut notified: BTreeMap<String, Vec<Instant>> = BTreeMap::new();
     for request in sink.received().into_iter().filter(|it| it.status == 200) {
         let body: Value = serde_json::from_slice(&request.body).unwrap_or_default();
-        told.entry(body["groupKey"].to_string()).or_default().push(request.at);
+        notified.entry(body["groupKey"].to_string()).or_default().push(request.at);
     }
-    told
+    notified
 }

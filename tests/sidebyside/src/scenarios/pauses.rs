@@ -1,4 +1,4 @@
-//! How long a small post waits while the server does something large.
+//! The latency of a small post while the server does a large operation.
 
 mod probe;
 
@@ -10,7 +10,7 @@ use std::{
 use self::probe::Waits;
 use super::{
     super::{
-        Bench, Server, Which,
+        Bench, Implementation, Server,
         client::{Client, post_all},
         load::{self, Groups},
         percentile,
@@ -19,14 +19,15 @@ use super::{
 };
 use campana_tests::{cluster::free_address, sink::Sink};
 
-/// How much a server knows, and how many seconds after its start it does what nobody can ask for.
+/// The size of a server's state, and the times in seconds after startup of the operations that no
+/// request can trigger.
 #[derive(Clone, Copy)]
 struct Size {
     alerts: usize,
     storm: u64,
     checkpoint: u64,
     collection: u64,
-    /// Seconds between two turns of the groups that are told.
+    /// The `group_interval` of the notified groups, in seconds.
     interval: u64,
 }
 
@@ -35,24 +36,26 @@ const SIZES: [Size; 2] = [
     Size { alerts: 1_000_000, storm: 17, checkpoint: 37, collection: 56, interval: 3 },
 ];
 
-/// Alertmanager looks at every silence for every alert, which would take it hours beyond.
+/// The maximum size for Alertmanager, which compares every alert with every silence and would take
+/// hours above it.
 const PEER_MAX: usize = 10_000;
 
-/// Alerts of a group, and alerts for each silence that matches none of them.
+/// The number of alerts per group, and per silence. No silence matches an alert.
 const EACH: usize = 4;
 const PER_SILENCE: usize = 20;
 
-/// One of so many groups is told.
-const PER_TOLD: usize = 5;
+/// One in this many groups is notified.
+const PER_NOTIFIED: usize = 5;
 
-/// Until everything is there over more connections than the usual four: that is not measured.
+/// The number of connections that fill the server, more than the usual four. Filling is not
+/// measured.
 const FILLING: usize = 64;
 
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
 
-/// How long something large may take.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// The timeout for a large operation.
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 const ALERTS: &str = "/api/v2/alerts";
 const SILENCES: &str = "/api/v2/silences";
@@ -61,22 +64,22 @@ const TOO_SLOW: &str = "what comes before took too long on this machine; raise t
 
 type Outcome = Result<(), String>;
 
-/// One round of one program at one size.
+/// One round of one server at one size.
 struct Round<'a> {
     bench: &'a mut Bench,
-    which: Which,
+    which: Implementation,
     size: Size,
     load: &'a Load,
     waits: Waits,
 }
 
-/// What a server is to know.
+/// The state that a server is filled with.
 struct Load {
     alerts: Vec<Vec<u8>>,
     silences: Vec<Vec<u8>>,
-    /// One of the alerts, of a group that is not told.
+    /// One of the alerts, from a group that is not notified.
     known: Vec<u8>,
-    /// The notification log, and the same an hour later: a quarter was told again.
+    /// The notification log, and the same log an hour later, with a quarter of the entries updated.
     logs: [Vec<u8>; 2],
 }
 
@@ -87,13 +90,13 @@ pub(super) fn pauses(bench: &mut Bench) -> Outcome {
         }
         let load = Load::new(size.alerts);
         bench.each(&format!("{} alerts", size.alerts), |bench, which| {
-            if which == Which::Alertmanager && size.alerts > PEER_MAX {
+            if which == Implementation::Alertmanager && size.alerts > PEER_MAX {
                 return Ok(());
             }
             let mut round = Round { bench, which, size, load: &load, waits: Waits::default() };
-            round.ask()?;
-            round.live()?;
-            round.sum_up();
+            round.measure_requested()?;
+            round.measure_scheduled()?;
+            round.record_totals();
             Ok(())
         })?;
     }
@@ -116,12 +119,12 @@ impl Load {
 }
 
 impl Round<'_> {
-    /// Asks a server for one large thing after the other, and lets it meet other members.
-    fn ask(&mut self) -> Outcome {
+    /// Measures the large operations that requests and joining members trigger.
+    fn measure_requested(&mut self) -> Outcome {
         let address = free_address();
         let server = &self.start(&quiet(), &[&format!("--cluster.listen-address={address}")])?;
         self.fill(server)?;
-        server.rest()?;
+        server.wait_idle()?;
         self.during(server, "idle", |_| Ok(()))?;
         let one = "/api/v2/alerts?filter=alertname%3DHighRequestLatency0000000";
         self.request(server, "query for one alert name", "GET", one)?;
@@ -130,40 +133,40 @@ impl Round<'_> {
         self.request(server, "reload without changes", "POST", "/-/reload")?;
 
         let peer = format!("--cluster.peer={address}");
-        self.meet(server, "member joins", &peer, &[])?;
-        self.meet(server, "member rejoins after an hour", &peer, &self.load.logs[1])?;
+        self.measure_join(server, "member joins", &peer, &[])?;
+        self.measure_join(server, "member rejoins after an hour", &peer, &self.load.logs[1])?;
 
-        if self.which != Which::Alertmanager {
+        if self.which != Implementation::Alertmanager {
             self.request(server, "reload dry run", "POST", "/-/reload?dry_run=true")?;
         }
         server.write_config(&quiet().replace("[alertname]", "[alertname, namespace]"))?;
         self.request(server, "reload with new grouping", "POST", "/-/reload")
     }
 
-    /// Starts another member with a log of its own, until both have what the other one knows.
-    fn meet(&mut self, server: &Server, what: &str, peer: &str, log: &[u8]) -> Outcome {
+    /// Starts another member with its own notification log, and measures until both are in sync.
+    fn measure_join(&mut self, server: &Server, what: &str, peer: &str, log: &[u8]) -> Outcome {
         let own = format!("--cluster.listen-address={}", free_address());
         let flags = [&own, peer, "--cluster.gossip-interval=20ms", "--cluster.settle-timeout=5m"];
         let silences = self.load.silences.len() as f64;
-        let folder = Server::prepare(&quiet(), log)?;
+        let directory = Server::prepare(&quiet(), log)?;
         let mut member = None;
         self.during(server, what, |bench| {
-            let member = member.insert(bench.start_in(server.which, folder, &flags)?);
-            member.stand_back()?;
+            let member = member.insert(bench.start_in(server.which, directory, &flags)?);
+            member.set_idle_priority()?;
             until("the other member does not get the state", || {
                 let mut client = member.connect()?;
-                client.demand("GET", "/api/v2/status", b"")?;
+                client.request_ok("GET", "/api/v2/status", b"")?;
                 let is_settled = json(&client)?["cluster"]["status"] == "ready";
                 Ok(is_settled && gossip::active(member)? >= silences)
             })?;
-            member.rest()
+            member.wait_idle()
         })?;
-        // It says goodbye, so that nobody goes on looking for it.
+        // Leave gracefully, so that the other member does not keep probing this one.
         member.map_or(Ok(()), |mut member| member.program.stop().map(drop))
     }
 
-    /// Lets a server do what is due.
-    fn live(&mut self) -> Outcome {
+    /// Measures the large operations that the server's timers trigger.
+    fn measure_scheduled(&mut self) -> Outcome {
         let Size { alerts, storm, checkpoint, collection, interval } = self.size;
         let sink = Sink::open().map_err(|e| e.to_string())?;
         let flags = [
@@ -171,14 +174,14 @@ impl Round<'_> {
             &format!("--data.maintenance-interval={checkpoint}s"),
             &format!("--alerts.gc-interval={collection}s"),
         ];
-        let server = &self.start(&lively(&sink.url(), interval), &flags)?;
+        let server = &self.start(&notifying_config(&sink.url(), interval), &flags)?;
         let began = Instant::now();
         let at = |seconds| began + Duration::from_secs(seconds);
         self.fill(server)?;
 
-        let told = alerts / EACH / PER_TOLD;
-        self.when(server, at(storm), &format!("{told} groups due at once"), || {
-            notify::wait_for(&sink, told, PATIENCE)
+        let notified = alerts / EACH / PER_NOTIFIED;
+        self.when(server, at(storm), &format!("{notified} groups due at once"), || {
+            notify::wait_for(&sink, notified, TIMEOUT)
         })?;
         self.silence(server)?;
         let saved_at = server.saved_at();
@@ -186,33 +189,34 @@ impl Round<'_> {
             until("it makes no checkpoint", || Ok(server.saved_at() > saved_at))
         })?;
 
-        let ended = load::ended((0..alerts).step_by(PER_TOLD), Groups::Some(alerts / EACH));
+        let ended = load::ended((0..alerts).step_by(PER_NOTIFIED), Groups::Some(alerts / EACH));
         post_all(server.address(), ALERTS, &ended, 4)?;
-        notify::wait_for(&sink, told * 2, PATIENCE)?;
-        let what = format!("{} resolved alerts garbage-collected", alerts / PER_TOLD);
+        notify::wait_for(&sink, notified * 2, TIMEOUT)?;
+        let what = format!("{} resolved alerts garbage-collected", alerts / PER_NOTIFIED);
         self.when(server, at(collection), &what, || {
             sleep_until(at(collection + 1));
             Ok(())
         })
     }
 
-    /// Mutes everything, each time until the groups that are told have seen it.
+    /// Creates, deletes and expires a silence for all alerts, each time waiting until the notified
+    /// groups have flushed.
     fn silence(&mut self, server: &Server) -> Outcome {
         let turn = Duration::from_secs(self.size.interval);
         let mut client = server.connect()?;
         self.during(server, "silence for all alerts created", |_| {
-            client.demand("POST", SILENCES, &silence_for_all(HOUR))?;
+            client.request_ok("POST", SILENCES, &silence_for_all(HOUR))?;
             thread::sleep(turn);
             Ok(())
         })?;
-        let answer = json(&client)?;
-        let id = answer["silenceID"].as_str().ok_or("the answer has no id")?;
+        let response = json(&client)?;
+        let id = response["silenceID"].as_str().ok_or("the answer has no id")?;
         self.during(server, "silence for all alerts deleted", |_| {
-            client.demand("DELETE", &format!("/api/v2/silence/{id}"), b"")?;
+            client.request_ok("DELETE", &format!("/api/v2/silence/{id}"), b"")?;
             thread::sleep(turn / 3);
             Ok(())
         })?;
-        client.demand("POST", SILENCES, &silence_for_all(turn + SECOND / 2))?;
+        client.request_ok("POST", SILENCES, &silence_for_all(turn + SECOND / 2))?;
         thread::sleep(turn);
         self.during(server, "silence for all alerts expires", |_| {
             thread::sleep(turn / 2);
@@ -220,7 +224,7 @@ impl Round<'_> {
         })
     }
 
-    /// Starts a server that has the log.
+    /// Starts a server with the notification log.
     fn start(&self, config: &str, flags: &[&str]) -> Result<Server, String> {
         self.bench.start_in(self.which, Server::prepare(config, &self.load.logs[0])?, flags)
     }
@@ -231,13 +235,13 @@ impl Round<'_> {
         post_all(server.address(), SILENCES, &self.load.silences, FILLING).map(drop)
     }
 
-    /// Measures while a request is answered.
+    /// Measures while a request is being served.
     fn request(&mut self, server: &Server, what: &str, method: &str, path: &str) -> Outcome {
-        let mut client = server.connect()?.forgetful();
-        self.during(server, what, |_| client.demand(method, path, b"").map(drop))
+        let mut client = server.connect()?.discarding();
+        self.during(server, what, |_| client.request_ok(method, path, b"").map(drop))
     }
 
-    /// Measures what a server begins by itself at a moment, until it has ended.
+    /// Measures an operation that the server starts by itself at `at`, until it finishes.
     fn when(
         &mut self,
         server: &Server,
@@ -245,7 +249,7 @@ impl Round<'_> {
         what: &str,
         wait: impl FnOnce() -> Outcome,
     ) -> Outcome {
-        // Its clock began before it was ready.
+        // The server's timers started before it was ready.
         let earliest = at - server.ready_after.min(SECOND);
         if Instant::now() > earliest {
             return Err(format!("{what}: {TOO_SLOW}"));
@@ -254,7 +258,7 @@ impl Round<'_> {
         self.during(server, what, |_| wait())
     }
 
-    /// Notes how long a small post takes at most while something is done.
+    /// Records the maximum latency of a small post while `work` runs.
     fn during(
         &mut self,
         server: &Server,
@@ -270,8 +274,8 @@ impl Round<'_> {
         Ok(())
     }
 
-    /// Notes how long posts took beside all of it.
-    fn sum_up(&mut self) {
+    /// Records the p99 latency of posts across all operations.
+    fn record_totals(&mut self) {
         let Waits { known, new, bare } = std::mem::take(&mut self.waits);
         for (what, mut took) in
             [("existing alert", known), ("new alert", new), ("baseline server", bare)]
@@ -287,8 +291,8 @@ impl Round<'_> {
     }
 }
 
-/// A configuration under which every fifth group is told, and has a turn every few seconds.
-fn lively(url: &str, interval: u64) -> String {
+/// A configuration in which every fifth group is notified and flushes every few seconds.
+fn notifying_config(url: &str, interval: u64) -> String {
     format!(
         "route: {{receiver: team, group_by: [alertname], group_wait: 10h, repeat_interval: 4d, \
          routes: [{{matchers: ['service=~\".*[05]\"'], group_wait: 0s, \
@@ -315,9 +319,9 @@ fn sleep_until(at: Instant) {
     thread::sleep(at.saturating_duration_since(Instant::now()));
 }
 
-/// Waits until something holds; `otherwise` is the error.
+/// Waits until a condition holds; `otherwise` is the error on timeout.
 fn until(otherwise: &str, mut holds: impl FnMut() -> Result<bool, String>) -> Outcome {
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     while !holds()? {
         if Instant::now() > end {
             return Err(otherwise.into());

@@ -1,4 +1,4 @@
-//! Questions, at rest and under load.
+//! API queries, on an idle server and under load.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -30,18 +30,18 @@ pub(super) fn query(bench: &mut Bench) -> Result<(), String> {
         bench.each(&format!("{size} alerts"), |bench, which| {
             let server = bench.start(which, &quiet(), &[])?;
             post_all(server.address(), ALERTS, &bodies, 4)?;
-            server.rest()?;
+            server.wait_idle()?;
             for (path, name) in [(ALERTS, "all"), (ONE, "one name"), (GROUPS, "groups")] {
                 ask(bench, &server, &format!("{size}, {name}"), path, asked)?;
             }
-            ask_under_load(bench, &server, &bodies, size, asked)?;
+            query_under_load(bench, &server, &bodies, size, asked)?;
             post_meanwhile(bench, &server, &bodies[..1], size)
         })?;
     }
     Ok(())
 }
 
-/// Asks some times on a server that does nothing else.
+/// Repeats a query on an otherwise idle server.
 fn ask(
     bench: &mut Bench,
     server: &Server,
@@ -55,7 +55,7 @@ fn ask(
     for _ in 0..times {
         took.push(client.get(path).map_err(|e| e.to_string())?.took);
     }
-    server.rest()?;
+    server.wait_idle()?;
     let which = server.which;
     let cpu = (server.cpu()? - cpu) * 1000.0 / times as f64;
     let half = percentile(&mut took, 50).as_secs_f64() * 1000.0;
@@ -64,8 +64,8 @@ fn ask(
     Ok(())
 }
 
-/// Asks while somebody posts as fast as the server takes it.
-fn ask_under_load(
+/// Queries while another client posts as fast as the server accepts.
+fn query_under_load(
     bench: &mut Bench,
     server: &Server,
     bodies: &[Vec<u8>],
@@ -104,7 +104,7 @@ fn keep_posting(server: &Server, bodies: &[Vec<u8>], is_over: &AtomicBool) -> Re
     Ok(())
 }
 
-/// Posts small bodies, first alone, then while somebody reads everything.
+/// Posts small bodies, first alone, then while another client lists all alerts.
 fn post_meanwhile(
     bench: &mut Bench,
     server: &Server,

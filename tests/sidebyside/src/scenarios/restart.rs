@@ -1,4 +1,4 @@
-//! Ending and starting again.
+//! Clean restarts and restarts after a crash.
 
 use std::{
     thread,
@@ -31,7 +31,7 @@ pub(super) fn restart(bench: &mut Bench) -> Result<(), String> {
     bench.each(&format!("{groups} groups"), |bench, which| {
         let sink = Sink::open().map_err(|e| e.to_string())?;
         let mut server = bench.start(which, &config(&sink.url(), "1s", "10h"), &[])?;
-        // The silences come last: each new alert costs Alertmanager some milliseconds beside them.
+        // Post the silences last, because they add milliseconds to each new alert in Alertmanager.
         post_all(server.address(), ALERTS, &alerts, 4)?;
         wait_for(&sink, groups, Duration::from_secs(600))?;
         post_all(server.address(), "/api/v2/silences", &load::silences(0, SILENCES), 4)?;
@@ -44,8 +44,8 @@ pub(super) fn restart(bench: &mut Bench) -> Result<(), String> {
         bench.note("shutdown time", "ms", which, milliseconds(both.saturating_sub(ready)));
         bench.note("memory after restart", "MiB", which, server.resident()? / MIB);
         check(bench, &server, groups)?;
-        // The senders repeat themselves, which must not lead to a word. To Alertmanager the alerts
-        // are new, so there a part of them has to do.
+        // The senders repeat their alerts, which must cause no notification. For Alertmanager the
+        // alerts are new and expensive, so it gets only a sample.
         let repeated = if keeps_alerts(which) { alerts.len() } else { alerts.len().min(16) };
         let before = sink.count();
         post_all(server.address(), ALERTS, &alerts[..repeated], 4)?;
@@ -56,7 +56,7 @@ pub(super) fn restart(bench: &mut Bench) -> Result<(), String> {
     })
 }
 
-/// Checks that what was there is there.
+/// Checks that the silences and alerts were restored.
 fn check(bench: &mut Bench, server: &Server, groups: usize) -> Result<(), String> {
     let which = server.which;
     let silences = ask(server, "/api/v2/silences")?;
@@ -80,7 +80,7 @@ fn ask(server: &Server, path: &str) -> Result<usize, String> {
     list.as_array().map(Vec::len).ok_or_else(|| format!("{path} is no list"))
 }
 
-/// Ends the server without a warning, right after news.
+/// Kills the server with SIGKILL shortly after new silences and notifications.
 fn kill(
     bench: &mut Bench,
     server: &mut Server,

@@ -1,10 +1,10 @@
-//! Silences that match nothing: they should cost nothing.
+//! Silences that match no alert, which should not slow down ingestion.
 
 use std::time::{Duration, Instant};
 
 use super::{
     super::{
-        Bench, Which,
+        Bench, Implementation,
         client::post_all,
         load::{self, Groups},
         micros_each,
@@ -15,7 +15,8 @@ use super::{
 const PATH: &str = "/api/v2/silences";
 
 pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
-    // Alertmanager looks at every silence for every alert: fewer alerts where that takes minutes.
+    // Alertmanager compares every alert with every silence, so use fewer alerts where that would
+    // take minutes.
     for (size, alerts) in [(1000, 10_000), (10_000, 2000), (50_000, 400)] {
         if !bench.has_size(size) {
             continue;
@@ -27,7 +28,7 @@ pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
             let server = bench.start(which, &quiet(), &[])?;
             let cpu = server.cpu()?;
             post_all(server.address(), PATH, &silences, 4)?;
-            server.rest()?;
+            server.wait_idle()?;
             let each = micros_each(server.cpu()? - cpu, size);
             bench.note(&format!("{size}: CPU per silence"), "µs", which, each);
             let cpu = server.cpu()?;
@@ -35,14 +36,14 @@ pub(super) fn silences(bench: &mut Bench) -> Result<(), String> {
             post_all(server.address(), "/api/v2/alerts", &bodies, 4)?;
             server.connect()?.get("/api/v2/alerts").map_err(|e| e.to_string())?;
             let wall = began.elapsed().as_secs_f64();
-            server.rest()?;
+            server.wait_idle()?;
             let each = micros_each(server.cpu()? - cpu, alerts);
             let what = format!("{size}: CPU per alert, posted and queried");
             bench.note(&what, "µs", which, each);
             let what = format!("{size}: time per alert, posted and queried");
             bench.note(&what, "µs", which, micros_each(wall, alerts));
-            let answer = server.connect()?.get(PATH).map_err(|e| e.to_string())?;
-            let took = answer.took.as_secs_f64() * 1000.0;
+            let response = server.connect()?.get(PATH).map_err(|e| e.to_string())?;
+            let took = response.took.as_secs_f64() * 1000.0;
             bench.note(&format!("{size}: list all silences"), "ms", which, took);
             Ok(())
         })?;
@@ -59,13 +60,13 @@ pub(super) fn import(bench: &mut Bench) -> Result<(), String> {
         let server = bench.start(which, &quiet(), &[])?;
         let cpu = server.cpu()?;
         let began = Instant::now();
-        if which == Which::Alertmanager {
+        if which == Implementation::Alertmanager {
             post_all(server.address(), PATH, &silences, 8)?;
         } else {
             post_all(server.address(), "/api/v2/silences/import", &lists, 1)?;
         }
         let wall = began.elapsed().as_secs_f64();
-        server.rest()?;
+        server.wait_idle()?;
         let each = micros_each(server.cpu()? - cpu, SIZE);
         let active = gossip::active(&server)?;
         if active != SIZE as f64 {

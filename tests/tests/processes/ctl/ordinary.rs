@@ -5,10 +5,10 @@ use std::fs;
 use campana_tests::drivers::{Program, built_program};
 use serde_json::{Value, json};
 
-use super::Desk;
+use super::Workdir;
 
-fn serve(desk: &Desk) -> (Program, String) {
-    let path = |name| desk.folder.path().join(name);
+fn serve(workdir: &Workdir) -> (Program, String) {
+    let path = |name| workdir.directory.path().join(name);
     let server = Program::start(&built_program("campana"), &path("small.yml"), &path("data"), &[]);
     let server = server.expect("it starts");
     let flag = format!("--alertmanager.url={}", server.url());
@@ -16,24 +16,24 @@ fn serve(desk: &Desk) -> (Program, String) {
 }
 
 /// Runs a command that must succeed, and returns its output.
-fn run(desk: &Desk, args: &[&str], input: &str) -> String {
-    let did = desk.run(&desk.ours, args, input);
-    assert_eq!(did.code, 0, "{args:?}: {did:?}");
-    did.out
+fn run(workdir: &Workdir, args: &[&str], input: &str) -> String {
+    let result = workdir.run(&workdir.ours, args, input);
+    assert_eq!(result.code, 0, "{args:?}: {result:?}");
+    result.out
 }
 
 #[test]
 fn amtool_takes_a_first_argument_that_is_not_a_matcher_as_the_alert_name() {
-    let desk = Desk::new();
-    let (_server, url) = serve(&desk);
+    let workdir = Workdir::new();
+    let (_server, url) = serve(&workdir);
     for name in ["{alertname=x}", "{a=b,c=d}", "=x", "a=\"b"] {
         let annotation = r#"--annotation="a b" = "c\nd""#;
         run(
-            &desk,
+            &workdir,
             &[&url, "alert", "add", name, annotation, "--end=2200-01-02 03:04:05 +0100"],
             "",
         );
-        let found = run(&desk, &[&url, "alert", "query", "-o", "json", name], "");
+        let found = run(&workdir, &[&url, "alert", "query", "-o", "json", name], "");
         let found: Vec<Value> = serde_json::from_str(&found).expect("JSON");
         let [alert] = &found[..] else { panic!("{name}: {found:?}") };
         assert_eq!(alert["labels"], json!({"alertname": name}));
@@ -44,16 +44,16 @@ fn amtool_takes_a_first_argument_that_is_not_a_matcher_as_the_alert_name() {
 
 #[test]
 fn imported_silences_may_have_nulls_and_any_case() {
-    let desk = Desk::new();
-    let (_server, url) = serve(&desk);
+    let workdir = Workdir::new();
+    let (_server, url) = serve(&workdir);
     let export = json!([{
         "id": null, "status": null, "annotations": {"Ticket": null},
         "Matchers": [{"name": "a", "value": "b", "isRegex": false, "isEqual": null}],
         "StartsAt": "2020-01-01T00:00:00Z", "endsAt": "2200-01-01T00:00:00Z",
         "createdBy": "me", "comment": "why",
     }]);
-    run(&desk, &[&url, "silence", "import"], &format!("{export}\nnull\n{export}\n"));
-    let found = run(&desk, &[&url, "silence", "query", "-o", "json"], "");
+    run(&workdir, &[&url, "silence", "import"], &format!("{export}\nnull\n{export}\n"));
+    let found = run(&workdir, &[&url, "silence", "query", "-o", "json"], "");
     let found: Vec<Value> = serde_json::from_str(&found).expect("JSON");
     assert_eq!(found.len(), 2);
     let matcher = json!({"name": "a", "value": "b", "isRegex": false, "isEqual": true});
@@ -63,12 +63,18 @@ fn imported_silences_may_have_nulls_and_any_case() {
 
 #[test]
 fn template_data_may_have_nulls_and_any_case() {
-    let desk = Desk::new();
+    let workdir = Workdir::new();
     let data = r#"{"Receiver":"r","status":null,"alerts":[null,{"Labels":{"A":null,"b":"c"}}]}"#;
-    fs::write(desk.folder.path().join("nulls.json"), data).expect("a file");
+    fs::write(workdir.directory.path().join("nulls.json"), data).expect("a file");
     let text = "--template.text={{ .Receiver }} {{ (index .Alerts 1).Labels.Names }}";
     let render = ["template", "render", "--template.glob=a.tmpl", text];
-    assert_eq!(run(&desk, &[&render[..], &["--template.data=nulls.json"]].concat(), ""), "r [A b]");
-    let did = desk.ours(&[&render[..], &["--template.data=baddata.json"]].concat());
-    assert!(did.err.contains("baddata.json: ") && did.err.contains("line 1 column"), "{did:?}");
+    assert_eq!(
+        run(&workdir, &[&render[..], &["--template.data=nulls.json"]].concat(), ""),
+        "r [A b]"
+    );
+    let result = workdir.ours(&[&render[..], &["--template.data=baddata.json"]].concat());
+    assert!(
+        result.err.contains("baddata.json: ") && result.err.contains("line 1 column"),
+        "{result:?}"
+    );
 }

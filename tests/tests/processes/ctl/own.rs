@@ -1,18 +1,18 @@
-//! What amtool does not have: texts made of the table, pictures, timelines, advice; and the files
-//! with defaults.
+//! Features that amtool lacks: help generated from the command table, route diagrams, timelines and
+//! lint warnings. Also covers the files with default flags.
 
 use std::{env, fs, path::Path};
 
 use campana_tests::drivers::built_program;
 
-use super::Desk;
+use super::Workdir;
 
 /// Compares with a file of `tests/golden`, or writes it when `CAMPANA_GOLDEN=write`.
 #[track_caller]
 fn golden(name: &str, text: &str) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden").join(name);
     if env::var("CAMPANA_GOLDEN").is_ok_and(|value| value == "write") {
-        fs::write(&path, text).expect("the folder is there");
+        fs::write(&path, text).expect("the directory exists");
     }
     let kept = fs::read_to_string(&path).unwrap_or_default();
     assert!(
@@ -22,13 +22,13 @@ fn golden(name: &str, text: &str) {
 }
 
 #[test]
-fn texts_made_of_the_table_are_kept() {
-    let desk = Desk::new();
+fn help_manual_and_completions_match_golden_files() {
+    let workdir = Workdir::new();
     let ours = built_program("campanactl");
     let print = |args: &[&str]| {
-        let did = desk.run(&ours, args, "");
-        assert!(did.code == 0 && did.err.is_empty(), "{args:?}: {did:?}");
-        did.out
+        let result = workdir.run(&ours, args, "");
+        assert!(result.code == 0 && result.err.is_empty(), "{args:?}: {result:?}");
+        result.out
     };
     golden("campanactl-help.txt", &print(&["--help-long"]));
     golden("campanactl-help-silence-add.txt", &print(&["silence", "add", "--help"]));
@@ -37,32 +37,33 @@ fn texts_made_of_the_table_are_kept() {
         golden(&format!("campanactl.{shell}"), &print(&["completion", shell]));
     }
     assert_eq!(print(&["help", "silence", "add"]), print(&["silence", "add", "-h"]));
-    // Help is given whatever else is wrong with the line.
+    // Help is printed even if the rest of the command line is invalid.
     assert_eq!(print(&["silence", "add", "-h", "--bogus"]), print(&["silence", "add", "-h"]));
-    assert!(desk.ours(&["--help"]).out.starts_with("usage: amtool "));
-    assert!(desk.ours(&["--version"]).out.starts_with("amtool, version 0."));
+    assert!(workdir.ours(&["--help"]).out.starts_with("usage: amtool "));
+    assert!(workdir.ours(&["--version"]).out.starts_with("amtool, version 0."));
     assert!(print(&["--version"]).starts_with("campanactl, version "));
-    assert!(desk.ours(&["nope"]).err.starts_with("amtool: error: "));
+    assert!(workdir.ours(&["nope"]).err.starts_with("amtool: error: "));
 }
 
 #[test]
 fn routes_are_drawn() {
-    let desk = Desk::new();
+    let workdir = Workdir::new();
     let draw = |form: &str| {
-        let did = desk.ours(&["config", "routes", "--config.file=tree.yml", "--format", form]);
-        assert!(did.code == 0 && did.err.is_empty(), "{did:?}");
-        did.out
+        let result =
+            workdir.ours(&["config", "routes", "--config.file=tree.yml", "--format", form]);
+        assert!(result.code == 0 && result.err.is_empty(), "{result:?}");
+        result.out
     };
     golden("routes.mmd", &draw("mermaid"));
     golden("routes.dot", &draw("dot"));
-    assert_eq!(desk.ours(&["config", "routes", "--format=png"]).code, 1);
+    assert_eq!(workdir.ours(&["config", "routes", "--format=png"]).code, 1);
 }
 
 #[test]
-fn a_timeline_tells_when_and_why() {
-    let desk = Desk::new();
+fn a_timeline_shows_times_and_reasons() {
+    let workdir = Workdir::new();
     fs::write(
-        desk.folder.path().join("times.yml"),
+        workdir.directory.path().join("times.yml"),
         "
 route:
   receiver: hook
@@ -77,12 +78,12 @@ receivers:
 - {name: quiet, webhook_configs: [{url: 'http://127.0.0.1:9/', send_resolved: false}]}
 ",
     )
-    .expect("the folder is ours");
+    .expect("the directory is writable");
     let run = |more: &[&str]| {
         let args = ["timeline", "--config.file=times.yml", "--from=2026-01-31T19:50:00Z"];
-        let did = desk.ours(&[&args[..], more].concat());
-        assert!(did.code == 0 && did.err.is_empty(), "{did:?}");
-        did.out
+        let result = workdir.ours(&[&args[..], more].concat());
+        assert!(result.code == 0 && result.err.is_empty(), "{result:?}");
+        result.out
     };
     golden("timeline.txt", &run(&["alertname=X", "team=db"]));
     golden("timeline-resolved.txt", &run(&["alertname=X", "team=db", "--resolve-after=3m"]));
@@ -91,13 +92,13 @@ receivers:
     assert_eq!(json[0]["afterSeconds"], 10.0);
     assert_eq!(json[0]["notifications"][1]["integration"], "webhook[1]");
     for bad in [&["--for=x"][..], &["--resend=0s"], &["team"], &["--config.file=bad.yml"]] {
-        assert_eq!(desk.ours(&[&["timeline"], bad].concat()).code, 1, "{bad:?}");
+        assert_eq!(workdir.ours(&[&["timeline"], bad].concat()).code, 1, "{bad:?}");
     }
 }
 
 #[test]
-fn advice_is_given_and_is_no_error() {
-    let desk = Desk::new();
+fn lint_warnings_are_printed_and_are_not_errors() {
+    let workdir = Workdir::new();
     let text = "
 route:
   receiver: a
@@ -111,9 +112,9 @@ receivers: [{name: a}, {name: b}]
 inhibit_rules:
 - {source_matchers: [s=p], target_matchers: [s=w], equal: [s]}
 ";
-    let did = desk.run(&desk.ours, &["check-config"], text);
-    assert_eq!(did.code, 0, "{did:?}");
-    assert!(did.out.contains("SUCCESS"), "{did:?}");
+    let result = workdir.run(&workdir.ours, &["check-config"], text);
+    assert_eq!(result.code, 0, "{result:?}");
+    assert!(result.out.contains("SUCCESS"), "{result:?}");
     for (place, advice) in [
         ("2:1: route: ", "notifications repeat every 30m"),
         ("8:5: route.routes[1]: ", "never reached"),
@@ -121,19 +122,19 @@ inhibit_rules:
         ("10:24: receivers[1]: ", "not used"),
         ("12:3: inhibit_rules[0]: ", "never inhibits"),
     ] {
-        let found = did.err.lines().any(|line| {
+        let found = result.err.lines().any(|line| {
             line.starts_with(&format!("Warning: /dev/stdin:{place}")) && line.contains(advice)
         });
-        assert!(found, "{place}{advice}\n{}", did.err);
+        assert!(found, "{place}{advice}\n{}", result.err);
     }
-    assert_eq!(did.err.lines().count(), 5, "{}", did.err);
+    assert_eq!(result.err.lines().count(), 5, "{}", result.err);
 }
 
 #[test]
-fn strict_fails_where_somebody_is_not_told() {
-    let desk = Desk::new();
+fn strict_fails_if_a_receiver_would_not_be_notified() {
+    let workdir = Workdir::new();
     let write = |name: &str, text: &str| {
-        fs::write(desk.folder.path().join(name), text).expect("the folder is ours");
+        fs::write(workdir.directory.path().join(name), text).expect("the directory is writable");
     };
     let with_title = |title: &str| {
         format!(
@@ -151,13 +152,13 @@ receivers:
     };
     write("t.tmpl", r#"{{ define "b" }}{{ template "c" . }}{{ end }}"#);
     write("c.yml", &with_title("{{ .Status }}"));
-    let fine = desk.ours(&["check-config", "--strict", "c.yml"]);
+    let fine = workdir.ours(&["check-config", "--strict", "c.yml"]);
     assert_eq!(fine.code, 0, "{fine:?}");
-    assert!(fine.err.contains("repeat every 30m"), "other advice is no failure: {fine:?}");
+    assert!(fine.err.contains("repeat every 30m"), "other lint warnings do not fail: {fine:?}");
 
     write("c.yml", &with_title(r#"{{ if .CommonLabels.x }}{{ template "b" . }}{{ end }}"#));
-    let lax = desk.ours(&["check-config", "c.yml"]);
-    let strict = desk.ours(&["check-config", "--strict", "c.yml"]);
+    let lax = workdir.ours(&["check-config", "c.yml"]);
+    let strict = workdir.ours(&["check-config", "--strict", "c.yml"]);
     assert_eq!((lax.code, strict.code), (0, 1), "{lax:?} {strict:?}");
     for text in [
         "c.yml:9:12: receivers[0].slack_configs[0].title: receiver \"a\": ",
@@ -171,31 +172,31 @@ receivers:
     assert!(strict.out.contains("  FAILED: "), "{strict:?}");
 
     write("c.yml", "route: {receiver: a}\nreceivers: [{name: a}, {name: b}]\n");
-    let strict = desk.ours(&["check-config", "--strict", "c.yml"]);
+    let strict = workdir.ours(&["check-config", "--strict", "c.yml"]);
     assert!(strict.code == 1 && strict.out.contains("receivers[1]: "), "{strict:?}");
 }
 
 #[test]
 fn defaults_come_from_files() {
-    let desk = Desk::new();
-    let home = desk.folder.path();
+    let workdir = Workdir::new();
+    let home = workdir.directory.path();
     let write = |path: &str, text: &str| {
         let path = home.join(path);
-        fs::create_dir_all(path.parent().expect("it has one")).expect("the folder is ours");
-        fs::write(path, text).expect("the folder is ours");
+        fs::create_dir_all(path.parent().expect("it has one")).expect("the directory is writable");
+        fs::write(path, text).expect("the directory is writable");
     };
     write(".config/prometheus/amtool.yml", "alertmanager.url: http://127.0.0.1:2\noutput: json\n");
-    assert!(desk.ours(&["alert"]).err.contains("127.0.0.1:2"));
+    assert!(workdir.ours(&["alert"]).err.contains("127.0.0.1:2"));
     write(
         ".config/amtool/config.yml",
         "alertmanager.url: http://127.0.0.1:1\ncomment_required: false\n",
     );
-    let did = desk.ours(&["silence", "add", "a=b"]);
-    assert!(did.err.contains("127.0.0.1:1"), "{did:?}");
-    assert!(desk.ours(&["--alertmanager.url=http://127.0.0.1:3", "alert"]).err.contains(":3/"));
+    let result = workdir.ours(&["silence", "add", "a=b"]);
+    assert!(result.err.contains("127.0.0.1:1"), "{result:?}");
+    assert!(workdir.ours(&["--alertmanager.url=http://127.0.0.1:3", "alert"]).err.contains(":3/"));
     write(".config/amtool/config.yml", "output: [1]\n");
-    let did = desk.ours(&["alert"]);
-    assert!(did.code == 1 && did.err.contains("could not load config file"), "{did:?}");
+    let result = workdir.ours(&["alert"]);
+    assert!(result.code == 1 && result.err.contains("could not load config file"), "{result:?}");
     write(".config/amtool/config.yml", "output: yaml\n");
-    assert!(desk.ours(&["alert"]).err.contains("enum value must be one of"));
+    assert!(workdir.ours(&["alert"]).err.contains("enum value must be one of"));
 }

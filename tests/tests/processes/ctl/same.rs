@@ -1,21 +1,20 @@
-//! Every command next to the real amtool, on the same files and the same server.
+//! Every command compared with the real amtool, on the same files and the same server.
 
 use std::path::{Path, PathBuf};
 
 use campana_tests::drivers::{PEERS, Program, built_program, peer};
 
 use super::{
-    Desk,
     Expect::{self, Differs, Same},
-    TREE,
+    TREE, Workdir,
 };
 
 #[track_caller]
-fn all_right(problems: Vec<String>) {
+fn assert_no_problems(problems: Vec<String>) {
     assert!(problems.is_empty(), "{} differ:\n{}", problems.len(), problems.join("\n"));
 }
 
-/// Alertmanager, or a word that it is missing.
+/// Returns the path of amtool, or prints a skip notice.
 fn amtool() -> Option<PathBuf> {
     let found = peer("amtool");
     if found.is_none() {
@@ -29,9 +28,9 @@ const WARNS: &str = "Alertmanager warns of its own default URL; here only of one
 const STDERR: &str = "old syntax is warned of on standard error";
 
 #[test]
-fn offline_commands_are_amtools() {
+fn offline_commands_match_amtool() {
     let Some(amtool) = amtool() else { return };
-    let desk = Desk::new();
+    let workdir = Workdir::new();
     let texts = "errors name line and column";
     let render = |text: &'static str| {
         vec!["template", "render", "--template.glob=a.tmpl", "--template.text", text]
@@ -92,9 +91,11 @@ fn offline_commands_are_amtools() {
         (vec!["--alertmanager.url=http://127.0.0.1:1", "alert"], Same),
         (vec!["--alertmanager.url=http://127.0.0.1:1", "silence", "import"], Same),
     ];
-    let mut problems: Vec<String> =
-        cases.iter().filter_map(|(args, expect)| desk.compare(&amtool, args, "", expect)).collect();
-    problems.extend(desk.compare(&amtool, &["check-config"], TREE, &Same));
+    let mut problems: Vec<String> = cases
+        .iter()
+        .filter_map(|(args, expect)| workdir.compare(&amtool, args, "", expect))
+        .collect();
+    problems.extend(workdir.compare(&amtool, &["check-config"], TREE, &Same));
     for labels in [
         &[][..],
         &["team=db", "severity=page"],
@@ -105,7 +106,7 @@ fn offline_commands_are_amtools() {
         for tree in [&["--tree"][..], &[]] {
             let args = ["--alertmanager.url=http://x", "config", "routes", "test"];
             let args = [&args[..], &["--config.file=tree.yml"], tree, labels].concat();
-            problems.extend(desk.compare(&amtool, &args, "", &Same));
+            problems.extend(workdir.compare(&amtool, &args, "", &Same));
         }
     }
     for (more, expect) in [
@@ -121,23 +122,23 @@ fn offline_commands_are_amtools() {
     ] {
         let args = ["--alertmanager.url=http://x", "config", "routes", "test"];
         let args = [&args[..], &["--config.file=tree.yml"], more].concat();
-        problems.extend(desk.compare(&amtool, &args, "", &expect));
+        problems.extend(workdir.compare(&amtool, &args, "", &expect));
     }
-    all_right(problems);
+    assert_no_problems(problems);
 }
 
-/// Plays all commands that need a server on one.
+/// Runs all commands that need a server against this binary.
 fn online(server: &Path) {
     let Some(amtool) = amtool() else { return };
-    let desk = Desk::new();
-    let config = desk.folder.path().join("tree.yml");
-    let server = Program::start(server, &config, &desk.folder.path().join("data"), &[]);
+    let workdir = Workdir::new();
+    let config = workdir.directory.path().join("tree.yml");
+    let server = Program::start(server, &config, &workdir.directory.path().join("data"), &[]);
     let server = server.unwrap_or_else(|e| panic!("{e}"));
     let url = format!("--alertmanager.url={}", server.url());
     let mut problems = Vec::new();
     let mut both = |args: &[&str], input: &str, expect: &Expect| {
         let args = [&[url.as_str(), "--no-version-check"], args].concat();
-        problems.extend(desk.compare(&amtool, &args, input, expect));
+        problems.extend(workdir.compare(&amtool, &args, input, expect));
     };
     for (args, expect) in writes() {
         both(&args, "", &expect);
@@ -146,9 +147,9 @@ fn online(server: &Path) {
         both(&args, "", &expect);
     }
     let run = |args: &[&str]| {
-        let did = desk.ours(&[&[url.as_str(), "--no-version-check"], args].concat());
-        assert_eq!(did.code, 0, "{args:?}: {did:?}");
-        did.out
+        let result = workdir.ours(&[&[url.as_str(), "--no-version-check"], args].concat());
+        assert_eq!(result.code, 0, "{args:?}: {result:?}");
+        result.out
     };
     let ids = run(&["silence", "query", "-q", "--created-by=me"]);
     let ids: Vec<&str> = ids.lines().collect();
@@ -185,7 +186,7 @@ fn online(server: &Path) {
         both(&["silence", "import", "--worker=1"], input, &expect);
         both(&["silence", "import", "--worker=1", "--force"], input, &expect);
     }
-    all_right(problems);
+    assert_no_problems(problems);
 }
 
 fn writes() -> Vec<(Vec<&'static str>, Expect)> {
@@ -308,17 +309,17 @@ fn reads() -> Vec<(Vec<&'static str>, Expect)> {
 }
 
 #[test]
-fn commands_on_campana_are_amtools() {
+fn commands_on_campana_match_amtool() {
     online(&built_program("campana"));
 }
 
 #[test]
-fn commands_on_campana_std_are_amtools() {
+fn commands_on_campana_std_match_amtool() {
     online(&built_program("campana-std"));
 }
 
 #[test]
-fn commands_on_alertmanager_are_amtools() {
+fn commands_on_alertmanager_match_amtool() {
     if let Some(alertmanager) = peer("alertmanager") {
         online(&alertmanager);
     }

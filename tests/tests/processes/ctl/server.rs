@@ -1,4 +1,4 @@
-//! What is sent to servers, and servers that misbehave.
+//! The requests that campanactl sends, and its handling of misbehaving servers.
 
 use std::{
     fs,
@@ -7,10 +7,10 @@ use std::{
     thread,
 };
 
-use super::Desk;
+use super::Workdir;
 
-/// A server that gives one answer to all requests, and tells what it was asked.
-fn answering(answer: String) -> (String, thread::JoinHandle<String>) {
+/// Starts a server that serves one fixed response. Its thread returns the request head.
+fn serve_once(response: String) -> (String, thread::JoinHandle<String>) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("http://{}", listener.local_addr().expect("bound"));
     let asked = thread::spawn(move || {
@@ -20,13 +20,13 @@ fn answering(answer: String) -> (String, thread::JoinHandle<String>) {
         while !head.ends_with(b"\r\n\r\n") && stream.read(&mut byte).is_ok_and(|n| n == 1) {
             head.push(byte[0]);
         }
-        stream.write_all(answer.as_bytes()).ok();
+        stream.write_all(response.as_bytes()).ok();
         String::from_utf8_lossy(&head).into_owned()
     });
     (url, asked)
 }
 
-fn http_answer(status: &str, headers: &str, body: &str) -> String {
+fn http_response(status: &str, headers: &str, body: &str) -> String {
     let length = body.len();
     format!(
         "HTTP/1.1 {status}\r\nContent-Length: {length}\r\nConnection: close\r\n{headers}\r\n{body}"
@@ -35,37 +35,39 @@ fn http_answer(status: &str, headers: &str, body: &str) -> String {
 
 #[test]
 fn credentials_and_headers_are_sent() {
-    let desk = Desk::new();
+    let workdir = Workdir::new();
     let ask = |url: &str, more: &[&str]| {
-        let (server, asked) = answering(http_answer("200 OK", "", "[]"));
+        let (server, asked) = serve_once(http_response("200 OK", "", "[]"));
         let url = url.replace("SERVER", server.trim_start_matches("http://"));
         let url = format!("--alertmanager.url={url}");
-        let did = desk.ours(&[&[url.as_str(), "--no-version-check"], more, &["alert"]].concat());
-        (did, asked.join().expect("it answers"))
+        let result =
+            workdir.ours(&[&[url.as_str(), "--no-version-check"], more, &["alert"]].concat());
+        (result, asked.join().expect("a response"))
     };
-    let (did, head) = ask("http://me:p%40ss@SERVER/pre/fix/", &[]);
-    assert_eq!((did.code, did.err.as_str()), (0, ""));
+    let (result, head) = ask("http://me:p%40ss@SERVER/pre/fix/", &[]);
+    assert_eq!((result.code, result.err.as_str()), (0, ""));
     assert!(head.starts_with("GET /pre/fix/api/v2/alerts?active=true&"), "{head}");
     assert!(head.to_lowercase().contains("authorization: basic bwu6cebzcw=="), "{head}");
-    let path = desk.folder.path().join("http.yml");
-    fs::write(desk.folder.path().join("token"), "t0ken\n").expect("the folder is ours");
+    let path = workdir.directory.path().join("http.yml");
+    fs::write(workdir.directory.path().join("token"), "t0ken\n")
+        .expect("the directory is writable");
     fs::write(
         &path,
         "authorization: {credentials_file: token}\nhttp_headers: {X-Scope: {values: [a, b]}}\n",
     )
-    .expect("the folder is ours");
+    .expect("the directory is writable");
     let flag = format!("--http.config.file={}", path.display());
-    let (did, head) = ask("http://SERVER", &[&flag]);
-    assert_eq!((did.code, did.err.as_str()), (0, ""));
+    let (result, head) = ask("http://SERVER", &[&flag]);
+    assert_eq!((result.code, result.err.as_str()), (0, ""));
     let head = head.to_lowercase();
     assert!(head.contains("authorization: bearer t0ken\r\n"), "{head}");
     assert!(head.contains("x-scope: a\r\n") && head.contains("x-scope: b\r\n"), "{head}");
     let refused = |text: &str, url: &str| {
-        fs::write(&path, text).expect("the folder is ours");
+        fs::write(&path, text).expect("the directory is writable");
         let url = format!("--alertmanager.url={url}");
-        let did = desk.ours(&[&url, &flag, "alert"]);
-        assert_eq!(did.code, 1, "{did:?}");
-        did.err
+        let result = workdir.ours(&[&url, &flag, "alert"]);
+        assert_eq!(result.code, 1, "{result:?}");
+        result.err
     };
     assert!(refused("", "http://a:b@127.0.0.1:1").contains("remove one"));
     assert!(refused("nonsense: 1", "http://127.0.0.1:1").contains("http.yml:1:1: field nonsense"));
@@ -74,49 +76,52 @@ fn credentials_and_headers_are_sent() {
 }
 
 #[test]
-fn servers_that_misbehave_are_told_of() {
-    let desk = Desk::new();
-    let ask = |answer: String, args: &[&str]| {
-        let (url, asked) = answering(answer);
+fn misbehaving_servers_are_reported() {
+    let workdir = Workdir::new();
+    let ask = |response: String, args: &[&str]| {
+        let (url, asked) = serve_once(response);
         let url = format!("--alertmanager.url={url}");
-        let did = desk.ours(&[&[url.as_str(), "--no-version-check"], args].concat());
-        asked.join().expect("it answers");
-        did
+        let result = workdir.ours(&[&[url.as_str(), "--no-version-check"], args].concat());
+        asked.join().expect("a response");
+        result
     };
     let page = "<!DOCTYPE html><title>Log in</title>";
-    for (answer, text) in [
-        (http_answer("200 OK", "", page), "a proxy requires a login"),
+    for (response, text) in [
+        (http_response("200 OK", "", page), "a proxy requires a login"),
         (
-            http_answer("502 Bad Gateway", "", page),
+            http_response("502 Bad Gateway", "", page),
             "[GET /alerts][502] the response is an HTML page",
         ),
-        (http_answer("500 Oh", "", "{\"code\":500,\"message\":\"no\"}"), "[GET /alerts][500] no"),
-        (http_answer("401 Who", "", ""), "[401] the server requires authentication"),
-        (http_answer("404 No", "", ""), "[404] not found"),
-        (http_answer("200 OK", "", "{}"), "is not a valid Alertmanager API response"),
-        (http_answer("200 OK", "", ""), "is not a valid Alertmanager API response"),
+        (http_response("500 Oh", "", "{\"code\":500,\"message\":\"no\"}"), "[GET /alerts][500] no"),
+        (http_response("401 Who", "", ""), "[401] the server requires authentication"),
+        (http_response("404 No", "", ""), "[404] not found"),
+        (http_response("200 OK", "", "{}"), "is not a valid Alertmanager API response"),
+        (http_response("200 OK", "", ""), "is not a valid Alertmanager API response"),
         ("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n[".to_owned(), "Get \"http://127.0.0.1:"),
         ("SSH-2.0-x\r\n\r\n".to_owned(), "Get \"http://127.0.0.1:"),
         (String::new(), "Get \"http://127.0.0.1:"),
     ] {
-        let did = ask(answer.clone(), &["alert"]);
-        assert!(did.code == 1 && did.out.is_empty(), "{answer}: {did:?}");
-        assert!(did.err.contains(text) && did.err.lines().count() == 1, "{answer}: {did:?}");
+        let result = ask(response.clone(), &["alert"]);
+        assert!(result.code == 1 && result.out.is_empty(), "{response}: {result:?}");
+        assert!(
+            result.err.contains(text) && result.err.lines().count() == 1,
+            "{response}: {result:?}"
+        );
     }
     let date = "Date: Sun, 06 Nov 1994 08:49:37 GMT\r\n";
-    let posted = http_answer("200 OK", date, "{\"silenceID\":\"an-id\"}");
-    let did = ask(posted, &["silence", "add", "a=b", "-c", "x"]);
-    assert_eq!((did.code, did.out.as_str()), (0, "an-id\n"));
-    assert!(did.err.contains("ahead of the server's"), "{did:?}");
-    let did = desk.ours(&["--alertmanager.url=ftp://x", "alert"]);
-    assert!(did.err.contains("only http and https"), "{did:?}");
+    let posted = http_response("200 OK", date, "{\"silenceID\":\"an-id\"}");
+    let result = ask(posted, &["silence", "add", "a=b", "-c", "x"]);
+    assert_eq!((result.code, result.out.as_str()), (0, "an-id\n"));
+    assert!(result.err.contains("ahead of the server's"), "{result:?}");
+    let result = workdir.ours(&["--alertmanager.url=ftp://x", "alert"]);
+    assert!(result.err.contains("only http and https"), "{result:?}");
 }
 
 #[test]
-fn a_silent_server_is_given_up() {
-    let desk = Desk::new();
+fn an_unresponsive_server_times_out() {
+    let workdir = Workdir::new();
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let url = format!("--alertmanager.url=http://{}", listener.local_addr().expect("bound"));
-    let did = desk.ours(&[&url, "--timeout=300ms", "alert"]);
-    assert!(did.code == 1 && did.err.contains("context deadline exceeded"), "{did:?}");
+    let result = workdir.ours(&[&url, "--timeout=300ms", "alert"]);
+    assert!(result.code == 1 && result.err.contains("context deadline exceeded"), "{result:?}");
 }

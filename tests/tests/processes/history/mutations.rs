@@ -47,7 +47,8 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
 
         let (_, out, err) = run(&[&["what-if", &config, "-ojson", period[0]], &period[2..]]);
         assert_eq!(err, "", "seed {seed}");
-        // The files are those of a running server, which says nothing about the time since.
+        // The files come from a running server, so they do not cover the time after the last
+        // record.
         let covered = out.split_once("history covers ").and_then(|it| it.1.split(' ').next());
         assert!(covered.is_some_and(|it| !it.contains(['d', 'w', 'y'])), "{out}");
         let is_moved = |it: &serde_json::Value| it["before"] != it["after"];

@@ -36,7 +36,7 @@ pub(super) struct Recording {
 }
 
 impl Recording {
-    /// Starts a node so many seconds before the present.
+    /// Starts a node `age` seconds in the past.
     pub(super) fn begin(config: &str, age: u64) -> Self {
         let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
         let config = Arc::new(printing(config));
@@ -45,7 +45,7 @@ impl Recording {
         Self { run: start(&config, Now { instant: FIRST, wall }, Files::default()), config }
     }
 
-    /// Runs until so many seconds after the first start.
+    /// Runs until `seconds` after the first start.
     pub(super) fn at(&mut self, seconds: u64) -> &mut Self {
         self.run.play_until(FIRST + Duration::from_secs(seconds));
         self
@@ -55,7 +55,7 @@ impl Recording {
         self.fire_for(labels, 30 * 86_400)
     }
 
-    /// Posts an alert that expires after so many seconds.
+    /// Posts an alert that expires after `seconds`.
     pub(super) fn fire_for(&mut self, labels: &[(&str, &str)], seconds: u64) -> &mut Self {
         self.post(labels, Duration::from_secs(seconds), "more")
     }
@@ -99,7 +99,7 @@ impl Recording {
         self
     }
 
-    /// Stops the node, and starts one without its alerts after so many seconds.
+    /// Stops the node, and starts one without its alerts after `downtime` seconds.
     pub(super) fn restart(&mut self, downtime: u64) -> &mut Self {
         self.run.input(Input::Shutdown);
         self.crash(downtime)

@@ -21,7 +21,7 @@ receivers:
 const HOUR: u64 = 3600;
 
 #[test]
-fn the_report_counts_what_is_noisy_and_what_is_unused() {
+fn the_report_lists_noisy_alerts_and_unused_routes_and_silences() {
     let flap = [("alertname", "Flap"), ("severity", "page")];
     let mut recording = Recording::begin(CONFIG, 6 * HOUR);
     recording.at(HOUR).fire(&flap).at(HOUR + 600).resolve(&flap);
@@ -66,7 +66,7 @@ fn the_report_counts_what_is_noisy_and_what_is_unused() {
     assert_eq!(json["unusedSilences"].as_array().map(Vec::len), Some(1));
     assert_eq!(json["unusedSilences"][0]["matchers"], json!(["alertname=\"Typo\""]));
 
-    // An alert that fires since before the period is not counted.
+    // An alert that started firing before the period is not counted.
     assert_eq!(json_of(report(&["--since=30m", "-ojson"]).as_bytes())["alerts"], json!([]));
 
     let csv = report(&["--since=170m", &day, "--csv"]);

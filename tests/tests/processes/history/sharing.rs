@@ -149,7 +149,7 @@ receivers: [{name: a, log_configs: [{}]}]
 ";
 
 #[test]
-fn nothing_that_was_over_before_since_is_shared() {
+fn nothing_that_ended_before_since_is_shared() {
     let mut recording = Recording::begin(CONFIG, 3 * 3600);
     let (early, lasting) = ([("alertname", "early")], [("alertname", "Lasting")]);
     recording.silence("alertname=early-silence", "early-author", "early-comment");

@@ -56,7 +56,7 @@ fn an_alert_that_is_renewed_without_a_start_fires_once() {
 }
 
 #[test]
-fn every_answer_has_the_gaps() {
+fn every_command_reports_the_gaps() {
     let mut recording = Recording::begin(CONFIG, 3600);
     recording.fire(&[("alertname", "A")]).at(100).restart(200).fire(&[("alertname", "A")]);
     recording.at(400).crash(200).fire(&[("alertname", "A")]).at(700);

@@ -10,8 +10,8 @@ use std::{
 use campana_tests::drivers::{Program, built_program};
 
 use super::{
-    PATIENCE, post,
-    servers::{Heard, Server, Tls},
+    TIMEOUT, post,
+    servers::{Received, Server, Tls},
 };
 
 campana_tests::on_both! {
@@ -21,8 +21,8 @@ campana_tests::on_both! {
 
 /// A path `/NAME/STEP/STEP/...` scripts the response: its first step is carried out, and a redirect
 /// leads to the path without that step.
-fn respond(heard: &Heard) -> String {
-    let path = heard.line.split_once(" /").map_or("", |(_, path)| path);
+fn respond(received: &Received) -> String {
+    let path = received.line.split_once(" /").map_or("", |(_, path)| path);
     let mut parts = path.splitn(3, '/');
     let [name, step, rest] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let page = |status: &str, body: &str| {
@@ -32,7 +32,7 @@ fn respond(heard: &Heard) -> String {
         let location = format!("Location: {origin}/{name}/{rest}");
         format!("HTTP/1.1 {status} x\r\n{location}\r\nContent-Length: 0\r\n\r\n")
     };
-    let host = heard.header("host").unwrap_or_default();
+    let host = received.header("host").unwrap_or_default();
     match step {
         "301" | "302" | "303" | "307" | "308" => redirect(step, ""),
         "away" => redirect("303", &format!("http://{}", host.replace("127.0.0.1", "localhost"))),
@@ -73,19 +73,19 @@ fn play(executable: &Path, cases: &[(&str, &str)], is_delivered: bool) {
         routes += &format!("  - {{receiver: {name}, matchers: ['case={name}']}}\n");
         receivers += &format!("- name: {name}\n  {settings}\n");
     }
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = folder.path().join("c.yml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = directory.path().join("c.yml");
     let text = format!(
         "route:\n  receiver: case0x\n  group_by: ['...']\n  group_wait: 0s\n  routes:\n{routes}\
          receivers:\n{receivers}"
     );
     fs::write(&config, text).expect("written");
     let flags = ["--log.level=debug".into()];
-    let program =
-        Program::start(executable, &config, &folder.path().join("data"), &flags).expect("it runs");
+    let program = Program::start(executable, &config, &directory.path().join("data"), &flags)
+        .expect("it runs");
     post(&program, &names.iter().map(String::as_str).collect::<Vec<_>>());
 
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     for (name, case) in names.iter().zip(cases) {
         let verdict = || {
             let log = program.log().into_iter().filter(|line| line.contains(name));
@@ -97,11 +97,12 @@ fn play(executable: &Path, cases: &[(&str, &str)], is_delivered: bool) {
         let verdict = verdict().unwrap_or_else(|| panic!("{case:?}: {:#?}", program.log()));
         assert_eq!(verdict.contains("Notify success"), is_delivered, "{case:?}: {verdict}");
         if is_delivered {
-            let mut heard = server.heard();
-            heard.retain(|heard| heard.line.contains(name));
-            let posts = heard.iter().filter(|heard| heard.line.starts_with("POST ")).count();
-            assert_eq!(posts, 1 + case.1.matches("307").count(), "{case:?}: {heard:#?}");
-            let last = heard.last().expect("a request");
+            let mut received = server.received();
+            received.retain(|received| received.line.contains(name));
+            let posts =
+                received.iter().filter(|received| received.line.starts_with("POST ")).count();
+            assert_eq!(posts, 1 + case.1.matches("307").count(), "{case:?}: {received:#?}");
+            let last = received.last().expect("a request");
             assert!(last.line.starts_with("GET ") && last.body.is_empty(), "{case:?}: {last:?}");
         }
     }
@@ -140,7 +141,7 @@ fn a_redirect_to_a_login_is_a_failure(executable: &Path) {
         ("webhook", "303/401"),
         ("webhook", "303/302/403"),
         ("slack", "303/form"),
-        // A 303 does not stand in for a token.
+        // A 303 is not a successful token response.
         ("token", "303/404"),
         ("token", "302/form"),
     ];

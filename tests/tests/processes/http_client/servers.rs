@@ -1,4 +1,4 @@
-//! Servers that write down what they hear: receivers, token servers and proxies.
+//! Mock receivers, token servers and proxies that record their requests.
 
 use std::{
     fs,
@@ -17,19 +17,19 @@ use rustls::{
     server::WebPkiClientVerifier,
 };
 
-/// A request that was heard.
+/// A recorded request.
 #[derive(Clone, Debug)]
-pub(crate) struct Heard {
-    /// Which connection it came over.
+pub(crate) struct Received {
+    /// The index of the connection that carried it.
     pub(crate) connection: usize,
     /// Method and target.
     pub(crate) line: String,
-    /// The header lines, as they came.
+    /// The raw header lines.
     pub(crate) headers: Vec<String>,
     pub(crate) body: String,
 }
 
-impl Heard {
+impl Received {
     /// Returns the value of a header.
     pub(crate) fn header(&self, name: &str) -> Option<&str> {
         self.all(name).first().copied()
@@ -42,21 +42,21 @@ impl Heard {
     }
 }
 
-/// What a server does with a request: the bytes of its answer.
-type Answer = fn(&Heard) -> String;
+/// A request handler, which returns the raw response.
+type Handler = fn(&Received) -> String;
 
 /// A server on a port of its own. It lives as long as the test.
 pub(crate) struct Server {
     pub(crate) port: u16,
-    heard: Arc<Mutex<Vec<Heard>>>,
+    received: Arc<Mutex<Vec<Received>>>,
 }
 
-/// How a server speaks TLS.
+/// The TLS mode of a server.
 #[derive(Clone, Copy, PartialEq)]
 pub(crate) enum Tls {
     None,
     Server,
-    /// Clients must prove who they are.
+    /// Clients must present a certificate.
     Mutual,
 }
 
@@ -69,40 +69,40 @@ trait Both: Read + Write + Send {}
 impl<T: Read + Write + Send> Both for T {}
 
 impl Server {
-    pub(crate) fn start(tls: Tls, answer: Answer) -> Self {
+    pub(crate) fn start(tls: Tls, handler: Handler) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
         let port = listener.local_addr().expect("bound").port();
-        let heard: Arc<Mutex<Vec<Heard>>> = Arc::default();
+        let received: Arc<Mutex<Vec<Received>>> = Arc::default();
         let settings = settings(tls);
-        let shared = heard.clone();
+        let shared = received.clone();
         thread::spawn(move || {
             for (connection, stream) in listener.incoming().map_while(Result::ok).enumerate() {
                 let shared = shared.clone();
                 let settings = settings.clone();
                 stream.set_read_timeout(Some(Duration::from_secs(20))).expect("a timeout");
-                // A client that goes away ends the connection, and nothing else.
+                // A client that disconnects only ends its own connection.
                 thread::spawn(move || match settings {
-                    None => serve(stream, None, connection, &shared, answer).ok(),
+                    None => serve(stream, None, connection, &shared, handler).ok(),
                     Some(settings) => {
                         let plain = stream.try_clone().ok()?;
                         let session = ServerConnection::new(settings).ok()?;
                         let both = StreamOwned::new(session, stream);
-                        serve(both, Some(plain), connection, &shared, answer).ok()
+                        serve(both, Some(plain), connection, &shared, handler).ok()
                     }
                 });
             }
         });
-        Self { port, heard }
+        Self { port, received }
     }
 
-    /// Returns what was heard so far.
-    pub(crate) fn heard(&self) -> Vec<Heard> {
-        self.heard.lock().expect("no panic with the lock held").clone()
+    /// Returns the requests received so far.
+    pub(crate) fn received(&self) -> Vec<Received> {
+        self.received.lock().expect("no panic with the lock held").clone()
     }
 
-    /// Returns what was heard for a target that ends so.
-    pub(crate) fn at(&self, end: &str) -> Vec<Heard> {
-        self.heard().into_iter().filter(|heard| heard.line.ends_with(end)).collect()
+    /// Returns the requests whose target ends with `end`.
+    pub(crate) fn at(&self, end: &str) -> Vec<Received> {
+        self.received().into_iter().filter(|received| received.line.ends_with(end)).collect()
     }
 }
 
@@ -132,8 +132,8 @@ fn serve(
     stream: impl Both,
     plain: Option<TcpStream>,
     connection: usize,
-    shared: &Mutex<Vec<Heard>>,
-    answer: Answer,
+    shared: &Mutex<Vec<Received>>,
+    handler: Handler,
 ) -> io::Result<()> {
     let mut reader = BufReader::new(stream);
     loop {
@@ -151,13 +151,13 @@ fn serve(
             headers.push(line.trim_end().to_owned());
         }
         let line = first.trim_end().trim_end_matches(" HTTP/1.1").to_owned();
-        let mut heard = Heard { connection, line, headers, body: String::new() };
-        let length = heard.header("content-length").and_then(|it| it.parse().ok()).unwrap_or(0);
+        let mut received = Received { connection, line, headers, body: String::new() };
+        let length = received.header("content-length").and_then(|it| it.parse().ok()).unwrap_or(0);
         let mut body = vec![0; length];
         reader.read_exact(&mut body)?;
-        heard.body = String::from_utf8_lossy(&body).into_owned();
-        let text = answer(&heard);
-        shared.lock().expect("no panic with the lock held").push(heard);
+        received.body = String::from_utf8_lossy(&body).into_owned();
+        let text = handler(&received);
+        shared.lock().expect("no panic with the lock held").push(received);
         reader.get_mut().write_all(text.as_bytes())?;
         reader.get_mut().flush()?;
         if text.contains("Connection: close") {
@@ -169,22 +169,26 @@ fn serve(
     }
 }
 
-/// A proxy that opens tunnels, with `CONNECT` or SOCKS 5, and answers other requests itself.
+/// Starts a proxy that opens `CONNECT` and SOCKS5 tunnels, and rejects other methods.
 pub(crate) fn tunnels() -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
     let port = listener.local_addr().expect("bound").port();
-    let heard: Arc<Mutex<Vec<Heard>>> = Arc::default();
-    let shared = heard.clone();
+    let received: Arc<Mutex<Vec<Received>>> = Arc::default();
+    let shared = received.clone();
     thread::spawn(move || {
         for (connection, stream) in listener.incoming().map_while(Result::ok).enumerate() {
             let shared = shared.clone();
             thread::spawn(move || tunnel(stream, connection, &shared).ok());
         }
     });
-    Server { port, heard }
+    Server { port, received }
 }
 
-fn tunnel(mut client: TcpStream, connection: usize, shared: &Mutex<Vec<Heard>>) -> io::Result<()> {
+fn tunnel(
+    mut client: TcpStream,
+    connection: usize,
+    shared: &Mutex<Vec<Received>>,
+) -> io::Result<()> {
     let mut first = [0; 1];
     client.peek(&mut first)?;
     let mut headers = Vec::new();
@@ -212,14 +216,14 @@ fn tunnel(mut client: TcpStream, connection: usize, shared: &Mutex<Vec<Heard>>) 
         let mut lines = head.trim_end().lines();
         let line = lines.next().unwrap_or_default().trim_end_matches(" HTTP/1.1").to_owned();
         headers.extend(lines.map(str::to_owned));
-        let answer = if line.starts_with("CONNECT ") { "200 OK" } else { "405 No" };
-        client.write_all(format!("HTTP/1.1 {answer}\r\n\r\n").as_bytes())?;
+        let status = if line.starts_with("CONNECT ") { "200 OK" } else { "405 No" };
+        client.write_all(format!("HTTP/1.1 {status}\r\n\r\n").as_bytes())?;
         line
     };
     let target = line.split(' ').nth(1).unwrap_or_default().to_owned();
     let body = String::new();
-    let heard = Heard { connection, line, headers, body };
-    shared.lock().expect("no panic with the lock held").push(heard);
+    let received = Received { connection, line, headers, body };
+    shared.lock().expect("no panic with the lock held").push(received);
     let mut server = TcpStream::connect(target)?;
     let mut from = client.try_clone()?;
     let mut to = server.try_clone()?;

@@ -15,7 +15,7 @@ use campana_tests::drivers::{Program, built_program};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{PASSWORD, SOON, Server, wait};
+use super::{PASSWORD, Server, WAIT_MAX, wait};
 
 campana_tests::on_both! {
     a_wrong_password_is_tried_once_for_all_receivers,
@@ -92,13 +92,13 @@ impl TokenServer {
 /// A mail server, and the files of a program whose receivers all get every alert.
 struct Site {
     server: Server,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 impl Site {
     fn new(mechanism: &str, credentials: Value) -> Option<Self> {
         let server = Server::start(json!({"auth": mechanism}))?;
-        let site = Self { server, folder: tempfile::tempdir().expect("a directory") };
+        let site = Self { server, directory: tempfile::tempdir().expect("a directory") };
         site.configure(credentials);
         Some(site)
     }
@@ -121,7 +121,7 @@ impl Site {
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     fn start(&self, executable: &Path) -> Program {
@@ -157,7 +157,7 @@ fn a_wrong_password_is_tried_once_for_all_receivers(executable: &Path) {
     let Some(site) = Site::new("PLAIN", json!({"smtp_auth_password": "wrong"})) else { return };
     let program = site.start(executable);
     fire(&program, "First");
-    assert!(program.wait_log("refused the login of user", SOON), "{:#?}", program.log());
+    assert!(program.wait_log("refused the login of user", WAIT_MAX), "{:#?}", program.log());
     thread::sleep(Duration::from_secs(2));
     let logins = site.server.program.log().iter().filter(|it| *it == "login attempt").count();
     assert_eq!(logins, 1);
@@ -199,7 +199,7 @@ fn an_echoed_refresh_token_is_not_logged(executable: &Path) {
     let Some(site) = Site::new("XOAUTH2", settings) else { return };
     let program = site.start(executable);
     fire(&program, "First");
-    assert!(program.wait_log("bad token", SOON));
+    assert!(program.wait_log("bad token", WAIT_MAX));
     let log = program.log().join("\n");
     assert!(log.contains("bad token <redacted>") && !log.contains("r3fresh"), "{log}");
 }
@@ -220,7 +220,7 @@ fn a_damaged_token_file_does_not_stop_mail(executable: &Path) {
     fs::create_dir(site.path("data")).expect("the directory is ours");
     fs::write(site.path("data/campana.tokens"), r#"["r3fresh-9"#).expect("the directory is ours");
     let program = site.start(executable);
-    assert!(program.wait_log("Reading rotated OAuth2 refresh tokens failed", SOON));
+    assert!(program.wait_log("Reading rotated OAuth2 refresh tokens failed", WAIT_MAX));
     fire(&program, "First");
     site.expect_mails(&program, "First");
 }
@@ -233,10 +233,10 @@ fn a_token_file_of_another_format_is_logged_and_kept(executable: &Path) {
     fs::create_dir(site.path("data")).expect("the directory is ours");
     fs::write(&file, newer).expect("the directory is ours");
     let mut program = site.start(executable);
-    assert!(program.wait_log("the file has format 2", SOON), "{:#?}", program.log());
+    assert!(program.wait_log("the file has format 2", WAIT_MAX), "{:#?}", program.log());
     fire(&program, "First");
     site.expect_mails(&program, "First");
-    assert!(program.wait_log("Saving a rotated OAuth2 refresh token failed", SOON));
+    assert!(program.wait_log("Saving a rotated OAuth2 refresh token failed", WAIT_MAX));
     assert_eq!(program.stop(), Ok(0));
     assert_eq!(fs::read_to_string(&file).expect("it exists"), newer);
     assert!(!program.log().concat().contains("r3fresh"));

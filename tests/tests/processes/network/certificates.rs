@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path, process::Command};
 
-use campana_tests::{cluster::original, drivers::built_program};
+use campana_tests::{cluster::alertmanager, drivers::built_program};
 use serde_json::{Value, json};
 
 use super::{CA, LEAF, SELF_SIGNED, Site, Spec, post, wait, wait_log};
@@ -46,7 +46,7 @@ fn every_form_is_accepted_and_still_verified(executable: &Path) {
 
 #[test]
 fn alertmanager_accepts_and_refuses_the_same() {
-    if let Some(alertmanager) = original("certificates") {
+    if let Some(alertmanager) = alertmanager("certificates") {
         check_forms(&alertmanager, false);
     }
 }

@@ -18,13 +18,13 @@ use socket2::{Domain, Socket, Type};
 
 use super::{Site, post, wait, wait_log};
 use crate::{
-    http_client::servers::{Heard, Server, Tls},
+    http_client::servers::{Received, Server, Tls},
     mail,
 };
 
 campana_tests::on_both! {
-    a_silent_address_delays_no_protocol,
-    a_silent_address_does_not_delay_gossip,
+    a_black_holed_address_delays_no_protocol,
+    a_black_holed_address_does_not_delay_gossip,
     dropped_connections_cost_one_attempt,
     errors_name_host_and_port_only,
 }
@@ -51,11 +51,11 @@ fn black_hole(port: u16) -> Option<(Socket, Vec<TcpStream>)> {
     Some((socket, (0..8).map_while(connect).collect()))
 }
 
-fn a_silent_address_delays_no_protocol(executable: &Path) {
+fn a_black_holed_address_delays_no_protocol(executable: &Path) {
     let site = Site::new();
     site.write("hosts", HOSTS);
-    let server = Server::start(Tls::None, |heard| {
-        if !heard.line.ends_with("/token") {
+    let server = Server::start(Tls::None, |received| {
+        if !received.line.ends_with("/token") {
             return OK.into();
         }
         let body = r#"{"access_token":"t","token_type":"bearer"}"#;
@@ -90,7 +90,7 @@ fn a_silent_address_delays_no_protocol(executable: &Path) {
     assert!(began.elapsed() < PROMPTLY, "{:?}", began.elapsed());
 }
 
-fn a_silent_address_does_not_delay_gossip(executable: &Path) {
+fn a_black_holed_address_does_not_delay_gossip(executable: &Path) {
     let site = Site::new();
     site.write("hosts", HOSTS);
     site.write("config.yml", "{route: {receiver: a}, receivers: [{name: a}]}");
@@ -109,12 +109,12 @@ fn a_silent_address_does_not_delay_gossip(executable: &Path) {
 }
 
 /// Responds to a storm slowly, and to nothing else on the connections that carried it.
-fn firewall(heard: &Heard) -> String {
+fn firewall(received: &Received) -> String {
     thread_local! {
         /// Each connection has a thread of its own.
         static IS_DROPPED: Cell<bool> = const { Cell::new(false) };
     }
-    if heard.body.contains("Storm") {
+    if received.body.contains("Storm") {
         IS_DROPPED.set(true);
         thread::sleep(Duration::from_millis(700));
     } else if IS_DROPPED.get() {
@@ -129,15 +129,15 @@ fn dropped_connections_cost_one_attempt(executable: &Path) {
     let hook = json!({"url": format!("http://127.0.0.1:{}/", server.port), "timeout": "3s"});
     let program = site.start(executable, json!({"webhook_configs": [hook]}));
     post(&program, &["Storm1", "Storm2", "Storm3", "Storm4", "Storm5"]);
-    wait("the storm is delivered", &program, || server.heard().len() == 5);
-    let last_pooled = server.heard().iter().map(|heard| heard.connection).max();
+    wait("the storm is delivered", &program, || server.received().len() == 5);
+    let last_pooled = server.received().iter().map(|received| received.connection).max();
     assert!(last_pooled >= Some(2), "the storm used {last_pooled:?} + 1 connections");
     // The responses are on their way.
     thread::sleep(Duration::from_secs(1));
     post(&program, &["Later"]);
-    wait("two attempts", &program, || server.heard().len() >= 7);
-    let is_pooled = |heard: &Heard| Some(heard.connection) <= last_pooled;
-    assert_eq!(server.heard()[5..].iter().map(is_pooled).collect::<Vec<_>>(), [true, false]);
+    wait("two attempts", &program, || server.received().len() >= 7);
+    let is_pooled = |received: &Received| Some(received.connection) <= last_pooled;
+    assert_eq!(server.received()[5..].iter().map(is_pooled).collect::<Vec<_>>(), [true, false]);
     wait_log(&program, &format!("127.0.0.1:{}: context deadline exceeded", server.port));
 }
 

@@ -10,7 +10,7 @@ use crate::http_client::servers::pem;
 
 campana_tests::on_both! {
     every_form_of_client_certificate_is_accepted_and_still_verified,
-    lists_are_never_widened,
+    cipher_and_curve_lists_are_never_widened,
     a_broken_file_does_not_keep_a_withdrawn_ca_in_use,
 }
 
@@ -109,7 +109,7 @@ fn a_broken_file_does_not_keep_a_withdrawn_ca_in_use(executable: &Path) {
     }
 }
 
-fn lists_are_never_widened(executable: &Path) {
+fn cipher_and_curve_lists_are_never_widened(executable: &Path) {
     let site = Site::new();
     site.issue("server", LEAF);
     let admitted = |tls: Value, clients: [&str; 2]| {

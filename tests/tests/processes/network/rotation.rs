@@ -8,12 +8,12 @@ use campana_tests::{
 };
 use serde_json::json;
 
-use super::{CA, LEAF, PATIENCE, Site, Spec, post, wait, wait_log};
+use super::{CA, LEAF, Site, Spec, TIMEOUT, post, wait, wait_log};
 
 campana_tests::on_both! {
-    a_receiver_follows_its_files_and_survives_broken_ones,
-    the_trust_store_is_followed,
-    gossip_follows_its_files_and_survives_broken_ones,
+    a_receiver_reloads_its_tls_files_and_survives_broken_ones,
+    the_trust_store_is_reloaded,
+    gossip_reloads_its_tls_files_and_survives_broken_ones,
 }
 
 /// Time for two checks of files that are checked once a second.
@@ -25,7 +25,7 @@ fn complaints(program: &Program, mistake: &str) -> usize {
     program.log().iter().filter(is_it).count()
 }
 
-fn a_receiver_follows_its_files_and_survives_broken_ones(executable: &Path) {
+fn a_receiver_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) {
     let site = Site::new();
     site.issue("server", LEAF);
     site.issue("other", CA);
@@ -65,7 +65,7 @@ fn a_receiver_follows_its_files_and_survives_broken_ones(executable: &Path) {
     assert_eq!(servers.received(0), ["A from first", "B from first", "C from second"]);
 }
 
-fn the_trust_store_is_followed(executable: &Path) {
+fn the_trust_store_is_reloaded(executable: &Path) {
     let site = Site::new();
     site.issue("server", LEAF);
     site.issue("other", CA);
@@ -96,7 +96,7 @@ fn the_trust_store_is_followed(executable: &Path) {
     assert_eq!(servers.received(0), ["A", "B", "C"]);
 }
 
-fn gossip_follows_its_files_and_survives_broken_ones(executable: &Path) {
+fn gossip_reloads_its_tls_files_and_survives_broken_ones(executable: &Path) {
     let site = Site::new();
     let flag = |name: &str| {
         let (cert, key) = (format!("{name}.pem"), format!("{name}.key"));
@@ -122,7 +122,7 @@ fn gossip_follows_its_files_and_survives_broken_ones(executable: &Path) {
     cluster::wait_ready(&[&a, &b]);
     for (from, to) in [(&a, &b), (&b, &a)] {
         let id = from.silence("A");
-        cluster::wait("the silence spreads", &[&a, &b], PATIENCE, || to.state_of(&id) == "active");
+        cluster::wait("the silence spreads", &[&a, &b], TIMEOUT, || to.state_of(&id) == "active");
     }
     assert_eq!(complaints(&a.program, "a.pem is not PEM"), 1);
 }

@@ -5,13 +5,14 @@ use std::fs;
 use super::{example, test};
 
 #[test]
-fn what_no_test_reaches_is_listed() {
-    let folder = example();
-    let (code, out) = test(folder.path(), &["alerts.test.yml", "--coverage", "--coverage-min=100"]);
+fn uncovered_items_are_listed() {
+    let directory = example();
+    let (code, out) =
+        test(directory.path(), &["alerts.test.yml", "--coverage", "--coverage-min=100"]);
     assert_eq!((code, out.lines().last()), (Some(0), Some("coverage: 100% (8 of 8)")), "{out}");
 
     // The alert is muted by `nights`, but a test of routes does not check that.
-    let (code, out) = test(folder.path(), &["alerts.test.yml", "--coverage", "--run=team=db"]);
+    let (code, out) = test(directory.path(), &["alerts.test.yml", "--coverage", "--run=team=db"]);
     let (_, coverage) = out.split_once("0 failed\n").expect("the test passes");
     assert_eq!(code, Some(0));
     assert_eq!(
@@ -27,14 +28,14 @@ not reached in alertmanager.yml:
     );
     for (minimum, expected) in [("37.5", 0), ("38%", 1), ("101", 1), ("", 1)] {
         let flag = format!("--coverage-min={minimum}");
-        let (code, out) = test(folder.path(), &["alerts.test.yml", "--run=team=db", &flag]);
+        let (code, out) = test(directory.path(), &["alerts.test.yml", "--run=team=db", &flag]);
         assert_eq!(code, Some(expected), "{flag}\n{out}");
     }
 }
 
 #[test]
 fn a_fallback_receiver_is_reached_when_it_is_notified() {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let file = "
 config:
   route: {receiver: a}
@@ -44,9 +45,9 @@ config:
 routes: {x=y: a}
 tests: [{name: down, events: [{fails: a}, {post: A}], expect: [{receiver: b, firing: A}], until: 5m}]
 ";
-    fs::write(folder.path().join("t.yml"), file).expect("the folder is ours");
-    let (_, out) = test(folder.path(), &["t.yml", "--coverage", "--run=x=y"]);
+    fs::write(directory.path().join("t.yml"), file).expect("the directory is writable");
+    let (_, out) = test(directory.path(), &["t.yml", "--coverage", "--run=x=y"]);
     assert!(out.ends_with("not reached in t.yml:2:\n  receiver b\n"), "{out}");
-    let (code, out) = test(folder.path(), &["t.yml", "--coverage-min=100"]);
+    let (code, out) = test(directory.path(), &["t.yml", "--coverage-min=100"]);
     assert_eq!(code, Some(0), "{out}");
 }

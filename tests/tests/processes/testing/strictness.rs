@@ -22,7 +22,7 @@ receivers:
   - {name: backed, log_configs: [{}], on_failure: {receiver: pager, after: 20m}}
 ";
 
-/// Runs a test file beside `c.yml` and other files.
+/// Runs a test file in a directory with `c.yml` and other files.
 fn run(config: &str, file: &str, others: &[(&str, &str)], args: &[&str]) -> (Option<i32>, String) {
     let directory = tempfile::tempdir().expect("a directory");
     let file = format!("config: c.yml\n{file}\n");
@@ -142,7 +142,7 @@ fn a_receiver_that_cannot_render_or_address_its_message_is_not_notified() {
 }
 
 #[test]
-fn template_files_are_read_and_a_missing_one_is_no_verdict() {
+fn template_files_are_read_and_a_missing_one_fails_the_test() {
     let config = |pattern: &str| {
         let webhook = "webhook_configs: [{url: 'http://h/{{ template \"path\" . }}'}]";
         format!("{}templates: ['{pattern}']\n", with_integration(webhook))

@@ -1,4 +1,4 @@
-//! Where notifications may not go.
+//! Egress restrictions for notifications.
 
 use std::{
     io::{BufRead as _, BufReader, Write as _},
@@ -12,7 +12,7 @@ use std::{
 
 use super::{Program, Test, wait};
 
-/// A server that answers everything with a redirect, or with 200, and counts connections.
+/// A server that counts connections, and responds to every request with a redirect or with 200.
 struct Server {
     at: SocketAddr,
     count: Arc<AtomicUsize>,
@@ -30,14 +30,14 @@ impl Server {
                 let location = location.clone();
                 thread::spawn(move || {
                     let mut lines = BufReader::new(&stream).lines().map_while(Result::ok);
-                    // A client that leaves is none of our business.
+                    // Errors from a client that disconnects are ignored.
                     while lines.next().is_some_and(|line| !line.is_empty()) {}
-                    let answer = match location {
+                    let response = match location {
                         Some(to) => format!("HTTP/1.1 307 x\r\nLocation: {to}\r\n"),
                         None => "HTTP/1.1 200 OK\r\n".to_owned(),
                     };
                     let end = "Content-Length: 0\r\nConnection: close\r\n\r\n";
-                    (&stream).write_all((answer + end).as_bytes()).ok();
+                    (&stream).write_all((response + end).as_bytes()).ok();
                 });
             }
         });
@@ -49,8 +49,8 @@ impl Server {
     }
 }
 
-/// Starts the program with a receiver for each name, and posts an alert for each.
-fn tell(test: &Test, receivers: &[(&str, String)], flags: &[&str]) -> Program {
+/// Starts the server with the given receivers, and posts an alert for each.
+fn start_and_post(test: &Test, receivers: &[(&str, String)], flags: &[&str]) -> Program {
     let route = |(name, _): &(&str, String)| {
         format!("  - {{receiver: {name}, matchers: [alertname={name}]}}\n")
     };
@@ -68,8 +68,8 @@ fn tell(test: &Test, receivers: &[(&str, String)], flags: &[&str]) -> Program {
         .map(|(name, _)| format!(r#"{{"labels": {{"alertname": "{name}"}}}}"#))
         .collect();
     let body = format!("[{}]", alerts.join(","));
-    let answer = program.request("POST", "/api/v2/alerts", body.as_bytes()).expect("it answers");
-    assert_eq!(answer.status, 200, "{answer:?}");
+    let response = program.request("POST", "/api/v2/alerts", body.as_bytes()).expect("a response");
+    assert_eq!(response.status, 200, "{response:?}");
     program
 }
 
@@ -77,24 +77,25 @@ fn webhook(url: &str) -> String {
     format!("webhook_configs: [{{url: '{url}'}}]")
 }
 
-/// Waits until the log says that a receiver's notification failed for good, at its first attempt.
+/// Waits until the log shows that a receiver's notification failed permanently at its first
+/// attempt.
 #[track_caller]
 fn wait_denied(program: &Program, receiver: &str, address: &str) {
-    let told = || {
+    let logged = || {
         let log = program.log();
         let found = log.iter().find(|line| {
             line.contains("Notify for alerts failed") && line.contains(&format!("{receiver}/"))
         });
         found.cloned()
     };
-    wait(&format!("{receiver} fails: {:#?}", program.log()), || told().is_some());
-    let line = told().unwrap_or_default();
+    wait(&format!("{receiver} fails: {:#?}", program.log()), || logged().is_some());
+    let line = logged().unwrap_or_default();
     let reason = format!("connections to {address} are denied by --notify.deny-egress");
     assert!(line.contains(&reason), "{line}");
     assert!(line.contains("unrecoverable"), "{line}");
 }
 
-pub(super) fn denied_addresses_are_not_told(name: &'static str) {
+pub(super) fn denied_addresses_are_not_contacted(name: &'static str) {
     let test = Test::new(name);
     let server = Server::start("127.0.0.1", None);
     let port = server.at.port();
@@ -105,7 +106,7 @@ pub(super) fn denied_addresses_are_not_told(name: &'static str) {
         ("zero", webhook(&format!("http://0.0.0.0:{port}/x"))),
         ("metadata", webhook("http://169.254.169.254/latest/meta-data/")),
     ];
-    let program = tell(&test, &receivers, &["--notify.deny-egress=loopback,::1"]);
+    let program = start_and_post(&test, &receivers, &["--notify.deny-egress=loopback,::1"]);
     wait_denied(&program, "digits", "127.0.0.1");
     wait_denied(&program, "mapped", "::ffff:127.0.0.1");
     wait_denied(&program, "zero", "0.0.0.0");
@@ -118,8 +119,8 @@ pub(super) fn denied_addresses_are_not_told(name: &'static str) {
     drop(program);
 
     let allowed = ["--notify.deny-egress=loopback", "--notify.allow-egress=127.0.0.1"];
-    let _program = tell(&test, &receivers[..2], &allowed);
-    wait("those allowed are told", || server.count() >= 2);
+    let _program = start_and_post(&test, &receivers[..2], &allowed);
+    wait("the allowed receivers are notified", || server.count() >= 2);
     let error = test.run(&["--notify.deny-egress=everything"]).expect_err("no range");
     assert!(error.contains("or one of metadata, loopback, private"), "{error}");
 }
@@ -146,7 +147,7 @@ pub(super) fn redirects_proxies_and_mail_are_guarded(name: &'static str) {
         ),
         ("good", through(proxy.at, "http://example.invalid/")),
     ];
-    let program = tell(&test, &receivers, &["--notify.deny-egress=127.0.0.2/32"]);
+    let program = start_and_post(&test, &receivers, &["--notify.deny-egress=127.0.0.2/32"]);
     for receiver in ["redirected", "proxied", "byproxy", "mailed"] {
         wait_denied(&program, receiver, "127.0.0.2");
     }

@@ -1,4 +1,4 @@
-//! Connections of HTTP/2, as clients make them.
+//! An HTTP/2 client for the tests.
 #![allow(clippy::disallowed_methods, reason = "the client uses the global executor")]
 
 use std::{future::Future, net::SocketAddr};
@@ -14,7 +14,7 @@ use smol_hyper::rt::FuturesIo;
 
 use super::Test;
 
-/// Runs what a connection needs.
+/// The executor for the connection's background tasks.
 #[derive(Clone)]
 pub(super) struct Tasks;
 
@@ -24,7 +24,7 @@ impl<F: Future<Output: Send + 'static> + Send + 'static> Executor<F> for Tasks {
     }
 }
 
-/// Connects under TLS. The connection is there as long as what is returned.
+/// Connects over TLS. The connection stays open until the returned sender is dropped.
 pub(super) async fn connect<B>(
     test: &Test,
     to: SocketAddr,
@@ -37,8 +37,8 @@ where
     let tls = test.pki().client_of(None, &[&rustls::version::TLS13], &["h2"]).settings();
     let stream = TcpStream::connect(to).await.expect("it listens");
     let stream = TlsConnector::from(tls).connect(to.ip().into(), stream).await;
-    let io = FuturesIo::new(stream.expect("they agree"));
-    let (sender, connection) = settings.handshake(io).await.expect("they agree");
+    let io = FuturesIo::new(stream.expect("the handshake succeeds"));
+    let (sender, connection) = settings.handshake(io).await.expect("the handshake succeeds");
     smol::spawn(connection).detach();
     sender
 }

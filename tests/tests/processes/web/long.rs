@@ -1,4 +1,4 @@
-//! Answers of many pieces: whole over every kind of connection, and in nobody's way.
+//! Long streamed responses: they arrive complete over every protocol, and block no other client.
 
 use std::{
     io::{Read as _, Write as _},
@@ -14,16 +14,16 @@ use hyper::{
 };
 
 use super::{
-    PATIENCE, Program, TLS, Test,
+    Program, TIMEOUT, TLS, Test,
     http2::{Tasks, connect},
 };
 
-/// More than the system keeps for a client that does not read: 10 MB.
+/// Enough alerts for 10 MB, more than the kernel buffers for a client that does not read.
 const ALERTS: usize = 4000;
 
 const LIST: &str = "/api/v2/alerts";
 
-/// Bodies of posts that make them.
+/// Returns the POST bodies that create the alerts.
 fn posts() -> Vec<Vec<u8>> {
     let alert = |n: usize| {
         let text = format!("{n:04}").repeat(560);
@@ -37,7 +37,7 @@ fn posts() -> Vec<Vec<u8>> {
     numbers.chunks(1000).map(|part| format!("[{}]", body(part)).into_bytes()).collect()
 }
 
-/// Returns a list without the times at which its alerts arrived.
+/// Returns an alert list without the `updatedAt` values.
 fn timeless(body: &[u8]) -> String {
     let text = std::str::from_utf8(body).expect("JSON is text");
     let mut parts = text.split("\"updatedAt\":\"");
@@ -52,55 +52,57 @@ fn assert_whole(body: &[u8], whole: &str) {
     assert!(body == whole, "{} bytes instead of {}", body.len(), whole.len());
 }
 
-/// Fills a program that speaks plain HTTP and one that speaks TLS with the same alerts. Returns
-/// both, and what the first answers.
+/// Fills an HTTP server and an HTTPS server with the same alerts. Returns both, and the first one's
+/// alert list.
 fn fill(test: &Test) -> (Program, Program, String) {
     let plain = test.run(&[]).expect("it runs");
     let secure = test.start(TLS);
     for body in posts() {
-        let answer = plain.request("POST", LIST, &body).expect("it answers");
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        let response = plain.request("POST", LIST, &body).expect("a response");
+        assert_eq!(response.status, 200, "{}", response.text());
         let head = format!(
             "POST {LIST} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\
              Content-Type: application/json\r\nContent-Length: {}\r\n\r\n",
             body.len()
         );
-        let mut line = test.pki().client(None).connect(secure.address()).expect("they agree");
-        let answer = http::talk(&mut line, &[head.as_bytes(), &body].concat()).expect("it answers");
-        assert_eq!(answer.status, 200, "{}", answer.text());
+        let mut line =
+            test.pki().client(None).connect(secure.address()).expect("the handshake succeeds");
+        let response =
+            http::round_trip(&mut line, &[head.as_bytes(), &body].concat()).expect("a response");
+        assert_eq!(response.status, 200, "{}", response.text());
     }
-    let answer = plain.request("GET", LIST, b"").expect("it answers");
-    let whole = timeless(&answer.body);
+    let response = plain.request("GET", LIST, b"").expect("a response");
+    let whole = timeless(&response.body);
     assert_eq!(whole.matches("\"alertname\"").count(), ALERTS);
     assert!(whole.len() > 9_000_000 && whole.ends_with("}]\n"), "{}", whole.len());
     (plain, secure, whole)
 }
 
-pub(super) fn long_answers_arrive_whole(name: &'static str) {
+pub(super) fn long_responses_arrive_complete(name: &'static str) {
     let test = Test::new(name);
     let (plain, secure, whole) = fill(&test);
     let client = test.pki().client(None);
-    let answer = client.ask(secure.address(), &format!("GET {LIST}"), "").expect("it answers");
-    assert_whole(&answer.body, &whole);
-    // A client of old knows no chunks.
+    let response = client.ask(secure.address(), &format!("GET {LIST}"), "").expect("a response");
+    assert_whole(&response.body, &whole);
+    // An HTTP/1.0 client does not support chunked encoding.
     let old = format!("GET {LIST} HTTP/1.0\r\nHost: x\r\n\r\n");
-    let answer = http::raw(plain.address(), old.as_bytes()).expect("it answers");
-    assert_eq!(answer.header("transfer-encoding"), None);
-    assert_whole(&answer.body, &whole);
+    let response = http::raw(plain.address(), old.as_bytes()).expect("a response");
+    assert_eq!(response.header("transfer-encoding"), None);
+    assert_whole(&response.body, &whole);
     if name == "campana" {
         smol::block_on(over_http2(&test, secure.address(), &whole));
     }
 }
 
-pub(super) fn who_stops_reading_holds_up_nobody(name: &'static str) {
+pub(super) fn a_stalled_reader_blocks_no_other_client(name: &'static str) {
     let test = Test::new(name);
     let (plain, secure, whole) = fill(&test);
     let get = format!("GET {LIST} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-    // More of each than there are threads that could wait for them.
+    // Open more stalled connections of each kind than the server has threads to block on them.
     let mut slow: Vec<_> = (0..8)
         .map(|_| {
             let mut line = std::net::TcpStream::connect(plain.address()).expect("it listens");
-            line.set_read_timeout(Some(PATIENCE)).expect("a socket");
+            line.set_read_timeout(Some(TIMEOUT)).expect("a socket");
             line.write_all(get.as_bytes()).expect("it is open");
             line.read_exact(&mut [0; 12]).expect("it begins");
             line
@@ -109,7 +111,7 @@ pub(super) fn who_stops_reading_holds_up_nobody(name: &'static str) {
     let client = test.pki().client(None);
     let mut secret: Vec<_> = (0..8)
         .map(|_| {
-            let mut line = client.connect(secure.address()).expect("they agree");
+            let mut line = client.connect(secure.address()).expect("the handshake succeeds");
             line.write_all(get.as_bytes()).expect("it is open");
             line.read_exact(&mut [0; 12]).expect("it begins");
             line
@@ -118,15 +120,15 @@ pub(super) fn who_stops_reading_holds_up_nobody(name: &'static str) {
     for program in [&plain, &secure] {
         let ask = |path: &str| {
             if std::ptr::eq(program, &plain) {
-                return program.request("GET", path, b"").expect("it answers");
+                return program.request("GET", path, b"").expect("a response");
             }
             let line = format!("GET {path}");
-            client.ask(program.address(), &line, "").expect("it answers")
+            client.ask(program.address(), &line, "").expect("a response")
         };
         assert_eq!(ask("/-/healthy").status, 200);
         assert_whole(&ask(LIST).body, &whole);
     }
-    // Whoever goes on reading gets the rest.
+    // A client that resumes reading gets the rest.
     let mut rest = Vec::new();
     slow[7].read_to_end(&mut rest).expect("it goes on");
     assert!(rest.len() > whole.len() && rest.ends_with(b"\r\n0\r\n\r\n"), "{}", rest.len());
@@ -139,11 +141,11 @@ type Sender = SendRequest<Empty<Bytes>>;
 
 async fn get(sender: &mut Sender, path: &str) -> Response<Incoming> {
     let request = Request::get(format!("https://x{path}")).body(Empty::new());
-    sender.send_request(request.expect("a request")).await.expect("it answers")
+    sender.send_request(request.expect("a request")).await.expect("a response")
 }
 
-/// One that stops reading in the middle, others beside it on the same connection, and then the
-/// rest of the first.
+/// Stalls one stream partway, completes others on the same connection, and then reads the rest of
+/// the first.
 async fn over_http2(test: &Test, to: SocketAddr, whole: &str) {
     let mut settings = Builder::new(Tasks);
     settings.initial_stream_window_size(100_000).initial_connection_window_size(1 << 20);
@@ -160,7 +162,7 @@ async fn over_http2(test: &Test, to: SocketAddr, whole: &str) {
     assert!(!slow.is_end_stream());
     body.extend_from_slice(&slow.collect().await.expect("whole").to_bytes());
     assert_whole(&body, whole);
-    // One that is given up does not hold up what follows.
+    // An abandoned stream does not block later ones.
     drop(get(&mut sender, LIST).await);
     assert_eq!(get(&mut sender, "/-/healthy").await.status(), 200);
 }

@@ -1,8 +1,8 @@
-//! What browsers let the pages of other origins do.
+//! Cross-origin requests from browsers.
 
 use std::time::Duration;
 
-use campana_tests::http::{self, Answer};
+use campana_tests::http::{self, Response};
 
 use super::{Program, Test, wait};
 
@@ -13,18 +13,18 @@ const SILENCE: &str = r#"{"matchers": [{"name": "a", "value": "b", "isRegex": fa
     "createdBy": "x", "comment": "c"}"#;
 const ALERTS: &str = r#"[{"labels": {"alertname": "Foreign"}}]"#;
 
-fn ask(program: &Program, line: &str, headers: &str, body: &str) -> Answer {
+fn ask(program: &Program, line: &str, headers: &str, body: &str) -> Response {
     let length = body.len();
     let text = format!(
         "{line} HTTP/1.1\r\nHost: {}\r\nConnection: close\r\n{headers}Content-Length: {length}\r\n\
          \r\n{body}",
         program.address()
     );
-    http::raw(program.address(), text.as_bytes()).expect("it answers")
+    http::raw(program.address(), text.as_bytes()).expect("a response")
 }
 
-/// Asks what a browser asks before it sends what a page could not send without a script.
-fn preflight(program: &Program, path: &str, origin: &str, method: &str) -> Answer {
+/// Sends a CORS preflight request.
+fn preflight(program: &Program, path: &str, origin: &str, method: &str) -> Response {
     let headers = format!(
         "Origin: {origin}\r\nAccess-Control-Request-Method: {method}\r\n\
          Access-Control-Request-Headers: content-type\r\n"
@@ -32,20 +32,20 @@ fn preflight(program: &Program, path: &str, origin: &str, method: &str) -> Answe
     ask(program, &format!("OPTIONS {path}"), &headers, "")
 }
 
-fn permits(answer: &Answer) -> bool {
-    answer.head.to_ascii_lowercase().contains("access-control-allow-")
+fn permits(response: &Response) -> bool {
+    response.head.to_ascii_lowercase().contains("access-control-allow-")
 }
 
-pub(super) fn foreign_pages_change_nothing(name: &'static str) {
+pub(super) fn cross_origin_requests_change_nothing(name: &'static str) {
     let test = Test::new(name);
     let program = test.run(&[]).expect("it runs");
     for path in ["/api/v2/silences", "/api/v2/alerts", "/-/reload"] {
         for method in ["POST", "DELETE"] {
-            let answer = preflight(&program, path, "https://evil.example", method);
-            assert!(!permits(&answer), "{path}: {}", answer.head);
+            let response = preflight(&program, path, "https://evil.example", method);
+            assert!(!permits(&response), "{path}: {}", response.head);
         }
     }
-    // These a browser sends without asking: forms, and scripts that do not want the answer.
+    // Browsers send these without a preflight: forms, and scripts that do not read the response.
     for (path, body) in [("/api/v2/silences", SILENCE), ("/api/v2/alerts", ALERTS)] {
         for kind in [
             "Content-Type: text/plain\r\n",
@@ -54,20 +54,21 @@ pub(super) fn foreign_pages_change_nothing(name: &'static str) {
             "Content-Type: multipart/form-data; boundary=application/json\r\n",
             "",
         ] {
-            let answer = ask(&program, &format!("POST {path}"), &format!("{FOREIGN}{kind}"), body);
-            assert_eq!((answer.status, permits(&answer)), (415, false), "{path} {kind}");
+            let response =
+                ask(&program, &format!("POST {path}"), &format!("{FOREIGN}{kind}"), body);
+            assert_eq!((response.status, permits(&response)), (415, false), "{path} {kind}");
         }
     }
-    let answer = ask(&program, "POST /-/reload", FOREIGN, "");
-    assert_eq!((answer.status, permits(&answer)), (403, false), "{}", answer.text());
+    let response = ask(&program, "POST /-/reload", FOREIGN, "");
+    assert_eq!((response.status, permits(&response)), (403, false), "{}", response.text());
     for path in ["/api/v2/silences", "/api/v2/alerts"] {
-        let answer = ask(&program, &format!("GET {path}"), FOREIGN, "");
-        assert_eq!((answer.text().trim(), permits(&answer)), ("[]", false));
+        let response = ask(&program, &format!("GET {path}"), FOREIGN, "");
+        assert_eq!((response.text().trim(), permits(&response)), ("[]", false));
     }
     let loaded = "Completed loading of configuration file";
     let count = || program.log().iter().filter(|line| line.contains(loaded)).count();
     let before = count();
-    // Those who are no browsers go on as ever, and so do the program's own pages.
+    // Clients other than browsers are unaffected, and so is the server's own web UI.
     let own = format!("Origin: {}\r\n", program.url());
     for (n, headers) in ["", &own].into_iter().enumerate() {
         assert_eq!(ask(&program, "POST /-/reload", headers, "").status, 200);
@@ -83,22 +84,29 @@ pub(super) fn an_allowed_origin_uses_the_api(name: &'static str) {
         .run(&[r"--web.cors.origin=https://ui\.example(:\d+)?", "--web.route-prefix=/am"])
         .expect("it runs");
     let (friend, path) = ("https://ui.example:8443", "/am/api/v2/silences");
-    let answer = preflight(&program, path, friend, "POST");
-    assert_eq!(answer.status, 204);
-    assert_eq!(answer.header("access-control-allow-origin"), Some(friend));
-    assert_eq!(answer.header("access-control-allow-methods"), Some("POST"));
-    assert_eq!(answer.header("access-control-allow-headers"), Some("content-type"));
+    let response = preflight(&program, path, friend, "POST");
+    assert_eq!(response.status, 204);
+    assert_eq!(response.header("access-control-allow-origin"), Some(friend));
+    assert_eq!(response.header("access-control-allow-methods"), Some("POST"));
+    assert_eq!(response.header("access-control-allow-headers"), Some("content-type"));
     let headers = format!("Origin: {friend}\r\nContent-Type: application/json\r\n");
-    let answer = ask(&program, &format!("POST {path}"), &headers, SILENCE);
-    assert_eq!((answer.status, answer.header("access-control-allow-origin")), (200, Some(friend)));
+    let response = ask(&program, &format!("POST {path}"), &headers, SILENCE);
+    assert_eq!(
+        (response.status, response.header("access-control-allow-origin")),
+        (200, Some(friend))
+    );
     for other in ["https://ui.example.org", "http://ui.example", "https://x.ui.example", "null"] {
         assert!(!permits(&preflight(&program, path, other, "POST")), "{other}");
-        let answer = ask(&program, &format!("GET {path}"), &format!("Origin: {other}\r\n"), "");
-        assert_eq!((permits(&answer), answer.header("vary")), (false, Some("Origin")), "{other}");
+        let response = ask(&program, &format!("GET {path}"), &format!("Origin: {other}\r\n"), "");
+        assert_eq!(
+            (permits(&response), response.header("vary")),
+            (false, Some("Origin")),
+            "{other}"
+        );
     }
     for path in ["/am/metrics", "/am/-/healthy", "/am/"] {
-        let answer = ask(&program, &format!("GET {path}"), &format!("Origin: {friend}\r\n"), "");
-        assert_eq!((answer.status, permits(&answer)), (200, false), "{path}");
+        let response = ask(&program, &format!("GET {path}"), &format!("Origin: {friend}\r\n"), "");
+        assert_eq!((response.status, permits(&response)), (200, false), "{path}");
     }
     let error = test.run(&["--web.cors.origin=https://(a"]).expect_err("it is no expression");
     assert!(error.contains("--web.cors.origin") && error.contains("missing closing )"), "{error}");

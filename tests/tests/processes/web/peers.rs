@@ -1,4 +1,4 @@
-//! The tools that people have, over HTTPS, with a password and a certificate.
+//! campanactl, amtool and Prometheus over HTTPS, with a password and a client certificate.
 
 use std::{
     path::Path,
@@ -9,7 +9,7 @@ use std::{
 
 use campana_tests::{
     drivers::{PEERS, Program, built_program, peer},
-    http::{self, Answer},
+    http::{self, Response},
 };
 
 use super::{
@@ -18,7 +18,8 @@ use super::{
     wait,
 };
 
-/// Starts the program so that only who has both comes in, and writes what clients need.
+/// Starts a server that requires both a password and a certificate, and writes the client
+/// configurations.
 fn start(test: &Test) -> Program {
     test.pki().issue("ca", "good", "DNS:good.example");
     let verify = ", client_ca_file: ca.pem, client_auth_type: RequireAndVerifyClientCert}";
@@ -57,7 +58,7 @@ impl Tool<'_> {
         text
     }
 
-    fn comes_in(&self) {
+    fn assert_authenticates(&self) {
         self.run(&["alert", "add", "Extra", "service=db", "--annotation=summary=by hand"]);
         assert!(self.run(&["alert", "query"]).contains("by hand"));
         let add = ["silence", "add", "-a", "me", "-c", "quiet", "-d", "1h", "alertname=Extra"];
@@ -75,14 +76,14 @@ impl Tool<'_> {
     }
 }
 
-pub(super) fn the_tool_comes_in(name: &'static str) {
+pub(super) fn campanactl_authenticates(name: &'static str) {
     let test = Test::new(name);
     let program = start(&test);
     let url = format!("https://{}", program.address());
-    Tool { executable: &built_program("campanactl"), test: &test, url }.comes_in();
+    Tool { executable: &built_program("campanactl"), test: &test, url }.assert_authenticates();
 }
 
-pub(super) fn amtool_and_prometheus_come_in(name: &'static str) {
+pub(super) fn amtool_and_prometheus_authenticate(name: &'static str) {
     let (Some(prometheus), Some(amtool)) = (peer("prometheus"), peer("amtool")) else {
         eprintln!("skipped: {PEERS} does not name the folder of the real programs");
         return;
@@ -91,7 +92,7 @@ pub(super) fn amtool_and_prometheus_come_in(name: &'static str) {
     let program = start(&test);
     let url = format!("https://{}", program.address());
     let tool = Tool { executable: &amtool, test: &test, url };
-    tool.comes_in();
+    tool.assert_authenticates();
 
     test.write(
         "rules.yml",
@@ -114,14 +115,15 @@ pub(super) fn amtool_and_prometheus_come_in(name: &'static str) {
         .arg(format!("--storage.tsdb.path={}", test.pki().path("tsdb").display()))
         .args(["--web.listen-address=127.0.0.1:0", "--rules.alert.resend-delay=1s"]);
     let prometheus = Program::spawn(command, "msg=\"Listening on\"").expect("Prometheus runs");
-    wait(&format!("Prometheus comes in: {:#?}", prometheus.log()), || {
+    wait(&format!("Prometheus authenticates: {:#?}", prometheus.log()), || {
         thread::sleep(Duration::from_millis(400));
         tool.run(&["alert", "query"]).contains("Always")
     });
 }
 
-/// What an answer says, as far as it is the guard's: status, headers, and the body of a refusal.
-fn said(answer: &Answer) -> (u16, Vec<Option<String>>, String) {
+/// Returns the parts of a response that the guard controls: status, headers, and the body of a
+/// rejection.
+fn guard_parts(response: &Response) -> (u16, Vec<Option<String>>, String) {
     let names = [
         "www-authenticate",
         "strict-transport-security",
@@ -129,17 +131,17 @@ fn said(answer: &Answer) -> (u16, Vec<Option<String>>, String) {
         "x-content-type-options",
         "content-type",
     ];
-    // Pages are not compared, and what goes well is not the guard's.
-    let is_refused = answer.status >= 400;
+    // The guard does not produce successful responses, so their content is not compared.
+    let is_refused = response.status >= 400;
     let wanted = if is_refused { &names[..] } else { &names[..3] };
-    let headers = wanted.iter().map(|name| answer.header(name).map(str::to_owned)).collect();
-    (answer.status, headers, if is_refused { answer.text() } else { String::new() })
+    let headers = wanted.iter().map(|name| response.header(name).map(str::to_owned)).collect();
+    (response.status, headers, if is_refused { response.text() } else { String::new() })
 }
 
-/// Status, headers of the guard, body.
-type Told = (u16, Vec<Option<String>>, String);
+/// The status, the guard's headers, and the body.
+type GuardResponse = (u16, Vec<Option<String>>, String);
 
-fn answers(name: &'static str) -> Vec<(String, Told)> {
+fn responses(name: &'static str) -> Vec<(String, GuardResponse)> {
     let test = Test::new(name);
     let headers = "http_server_config: {headers: {Strict-Transport-Security: max-age=1, \
                    X-Frame-Options: deny}}\n";
@@ -150,30 +152,30 @@ fn answers(name: &'static str) -> Vec<(String, Told)> {
     for line in ["GET /-/healthy", "GET /api/v2/silences", "HEAD /-/ready", "POST /-/reload"] {
         for user in ["", "ann:secret", "ann:wrong", "nobody:secret", "ann", "ann:", "x:geheim"] {
             let header = if user.is_empty() { String::new() } else { basic(user) };
-            let answer = client.ask(to, line, &format!("{header}Content-Length: 0\r\n"));
-            all.push((format!("{line} {user}"), said(&answer.expect("it answers"))));
+            let response = client.ask(to, line, &format!("{header}Content-Length: 0\r\n"));
+            all.push((format!("{line} {user}"), guard_parts(&response.expect("a response"))));
         }
     }
-    let plain = http::request(to, "GET", "/", b"").expect("it answers");
+    let plain = http::request(to, "GET", "/", b"").expect("a response");
     all.push(("plain HTTP".into(), (plain.status, Vec::new(), plain.text())));
     drop(program);
     let program = test.start("rate_limit: {interval: 1h, burst: 2}\n");
     for n in 0..4 {
-        let answer = program.request("GET", "/-/healthy", b"").expect("it answers");
-        all.push((format!("request {n}"), said(&answer)));
+        let response = program.request("GET", "/-/healthy", b"").expect("a response");
+        all.push((format!("request {n}"), guard_parts(&response)));
     }
     all
 }
 
 #[test]
-fn the_original_refuses_in_the_same_words() {
+fn rejections_match_those_of_alertmanager() {
     if peer("alertmanager").is_none() {
         eprintln!("skipped: {PEERS} does not name the folder of the real programs");
         return;
     }
-    let expected = answers("alertmanager");
+    let expected = responses("alertmanager");
     for name in ["campana", "campana-std"] {
-        for (ours, theirs) in answers(name).iter().zip(&expected) {
+        for (ours, theirs) in responses(name).iter().zip(&expected) {
             assert_eq!(ours, theirs, "{name}");
         }
     }

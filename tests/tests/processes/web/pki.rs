@@ -1,4 +1,4 @@
-//! Authorities and certificates, made for one test, and a client that shows and checks them.
+//! CAs and certificates generated per test, and a TLS client that presents and verifies them.
 
 use std::{
     fs, io,
@@ -9,17 +9,17 @@ use std::{
     time::Duration,
 };
 
-use campana_tests::http::{self, Answer};
+use campana_tests::http::{self, Response};
 use rustls::{
     ClientConfig, ClientConnection, RootCertStore, StreamOwned, SupportedProtocolVersion,
     crypto::aws_lc_rs,
     pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
 };
 
-/// How long a server may take.
-const PATIENCE: Duration = Duration::from_secs(20);
+/// The timeout for connecting, writing and reading.
+const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// A folder with certificates.
+/// A directory with certificates.
 pub(crate) struct Pki<'a>(pub(crate) &'a Path);
 
 impl Pki<'_> {
@@ -27,13 +27,13 @@ impl Pki<'_> {
         self.0.join(name)
     }
 
-    /// Makes an authority: `NAME.pem` and `NAME.key`.
+    /// Creates a CA: `NAME.pem` and `NAME.key`.
     pub(crate) fn authority(&self, name: &str) {
         let subject = format!("/CN={name}");
         self.openssl(&["req", "-x509", "-days", "3650", "-subj", &subject], name, &[]);
     }
 
-    /// Makes a certificate that an authority signed: `NAME.pem` and `NAME.key`.
+    /// Creates a certificate signed by a CA: `NAME.pem` and `NAME.key`.
     pub(crate) fn issue(&self, authority: &str, name: &str, names: &str) {
         let pem = format!("{authority}.pem");
         let key = format!("{authority}.key");
@@ -57,7 +57,7 @@ impl Pki<'_> {
             .output()
             .expect("openssl is there");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-        // As those do who renew certificates: the old ones are there until the new ones are.
+        // Replace the files atomically, as certificate renewal tools do.
         fs::rename(self.path(&pem), self.path(&format!("{name}.pem"))).expect("it was made");
         fs::rename(self.path(&key), self.path(&format!("{name}.key"))).expect("it was made");
     }
@@ -67,7 +67,7 @@ impl Pki<'_> {
         CertificateDer::from_pem_slice(&pem).expect("a certificate")
     }
 
-    /// Makes a client that trusts the authority `ca` and shows a certificate, if any.
+    /// Creates a client that trusts the CA `ca` and optionally presents a certificate.
     pub(crate) fn client(&self, shown: Option<&str>) -> Client {
         let versions = [&rustls::version::TLS13, &rustls::version::TLS12];
         self.client_of(shown, &versions, &[])
@@ -99,22 +99,22 @@ impl Pki<'_> {
     }
 }
 
-/// A client of HTTPS.
+/// An HTTPS client.
 pub(crate) struct Client(Arc<ClientConfig>);
 
 pub(crate) type Connection = StreamOwned<ClientConnection, TcpStream>;
 
 impl Client {
-    /// Returns what it goes by.
+    /// Returns the TLS configuration.
     pub(crate) fn settings(&self) -> Arc<ClientConfig> {
         self.0.clone()
     }
 
-    /// Connects, and agrees on TLS as far as it is for the client to say.
+    /// Connects, and completes the client's side of the TLS handshake.
     pub(crate) fn connect(&self, to: SocketAddr) -> io::Result<Connection> {
-        let stream = TcpStream::connect_timeout(&to, PATIENCE)?;
-        stream.set_read_timeout(Some(PATIENCE))?;
-        stream.set_write_timeout(Some(PATIENCE))?;
+        let stream = TcpStream::connect_timeout(&to, TIMEOUT)?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream.set_write_timeout(Some(TIMEOUT))?;
         let name = to.ip().into();
         let session = ClientConnection::new(self.0.clone(), name).map_err(io::Error::other)?;
         let mut connection = StreamOwned::new(session, stream);
@@ -124,15 +124,15 @@ impl Client {
         Ok(connection)
     }
 
-    /// Makes a request with header lines, each with its end.
-    pub(crate) fn ask(&self, to: SocketAddr, line: &str, headers: &str) -> io::Result<Answer> {
+    /// Makes a request. Each line of `headers` must end with CRLF.
+    pub(crate) fn ask(&self, to: SocketAddr, line: &str, headers: &str) -> io::Result<Response> {
         let text = format!("{line} HTTP/1.1\r\nHost: {to}\r\nConnection: close\r\n{headers}\r\n");
-        http::talk(&mut self.connect(to)?, text.as_bytes())
+        http::round_trip(&mut self.connect(to)?, text.as_bytes())
     }
 
-    /// Returns the status of a simple request, or why there is none.
+    /// Returns the status of a health check, or the connection error.
     pub(crate) fn status(&self, to: SocketAddr) -> Result<u16, String> {
-        let answer = self.ask(to, "GET /-/healthy", "");
-        answer.map(|answer| answer.status).map_err(|e| e.to_string())
+        let response = self.ask(to, "GET /-/healthy", "");
+        response.map(|response| response.status).map_err(|e| e.to_string())
     }
 }

@@ -1,4 +1,4 @@
-//! Targets of requests as people and programs write them, with quotes and letters as they are.
+//! Request targets with unescaped quotes and non-ASCII letters, as real clients send them.
 
 use campana_tests::http;
 use serde_json::Value;
@@ -16,7 +16,7 @@ pub(super) fn targets_need_no_escapes(name: &'static str) {
          Content-Type: application/json\r\nContent-Length: {}\r\n\r\n{ALERTS}",
         ALERTS.len()
     );
-    assert_eq!(http::raw(to, post.as_bytes()).expect("it answers").status, 200);
+    assert_eq!(http::raw(to, post.as_bytes()).expect("a response").status, 200);
     for (filter, names) in [
         ("alertname=\"Öl\"", &["Öl"][..]),
         ("alertname=%22%C3%96l%22", &["Öl"]),
@@ -25,14 +25,14 @@ pub(super) fn targets_need_no_escapes(name: &'static str) {
     ] {
         let target = format!("/api/v2/alerts?filter={filter}");
         let get = format!("GET {target} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
-        let answer = http::raw(to, get.as_bytes()).expect("it answers");
-        let body = String::from_utf8_lossy(&answer.body).into_owned();
-        assert_eq!(answer.status, 200, "{name} {target}: {body}");
+        let response = http::raw(to, get.as_bytes()).expect("a response");
+        let body = String::from_utf8_lossy(&response.body).into_owned();
+        assert_eq!(response.status, 200, "{name} {target}: {body}");
         let alerts: Value = serde_json::from_str(&body).expect("JSON");
-        let told = alerts.as_array().expect("a list").iter();
-        let mut told: Vec<&str> =
-            told.map(|alert| alert["labels"]["alertname"].as_str().expect("a name")).collect();
-        told.sort_unstable();
-        assert_eq!(told, names, "{name} {target}");
+        let listed = alerts.as_array().expect("a list").iter();
+        let mut listed: Vec<&str> =
+            listed.map(|alert| alert["labels"]["alertname"].as_str().expect("a name")).collect();
+        listed.sort_unstable();
+        assert_eq!(listed, names, "{name} {target}");
     }
 }

@@ -1,4 +1,4 @@
-//! Small posts beside something large, and how long they take.
+//! The latency of small posts that run concurrently with a large operation.
 
 use std::{
     net::SocketAddr,
@@ -7,36 +7,36 @@ use std::{
     time::Duration,
 };
 
-use crate::{client::Client, floor::Bare};
+use crate::{client::Client, floor::BaselineServer};
 
-/// The time between two posts of a known alert, and between two new ones.
+/// The intervals between posts of an existing alert, and between posts of new alerts.
 const PACE: Duration = Duration::from_millis(1);
 const NEW_PACE: Duration = Duration::from_millis(20);
 
-/// How long posts go on before something large begins and after it has ended.
+/// How long posting continues before and after a large operation.
 const MARGIN: Duration = Duration::from_millis(250);
 
-/// How long posts took.
+/// The latencies of posts.
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    /// Those of an alert that the server knows.
+    /// Posts of an existing alert.
     pub(super) known: Vec<Duration>,
-    /// Those of a new alert, which campana writes to its journal before it answers.
+    /// Posts of a new alert, which campana writes to its journal before it responds.
     pub(super) new: Vec<Duration>,
-    /// Those to a server that does nothing else: what the machine keeps everybody waiting for.
+    /// Posts to the baseline server, which show the delay that the machine itself causes.
     pub(super) bare: Vec<Duration>,
 }
 
 impl Waits {
-    /// Posts before, during and after some work, and adds how long the posts took. Returns the
-    /// longest of those of the known alert, and of those to the bare server.
+    /// Posts before, during and after `work`, and records the latencies. Returns the maximum for
+    /// the existing alert and for the baseline server.
     pub(super) fn measure(
         &mut self,
         server: SocketAddr,
         known: &[u8],
         work: impl FnOnce() -> Result<(), String>,
     ) -> Result<[Duration; 2], String> {
-        let bare = Bare::open(1)?;
+        let bare = BaselineServer::open(1)?;
         let is_over = AtomicBool::new(false);
         let first = self.new.len();
         let again = |_| known.to_vec();
@@ -74,7 +74,7 @@ fn post_until(
     let mut client = Client::connect(to).map_err(|e| e.to_string())?;
     let mut took = Vec::new();
     while !is_over.load(Ordering::Relaxed) {
-        took.push(client.demand("POST", "/api/v2/alerts", &body(took.len()))?.took);
+        took.push(client.request_ok("POST", "/api/v2/alerts", &body(took.len()))?.took);
         thread::sleep(pace);
     }
     Ok(took)

@@ -1,6 +1,6 @@
-//! Clusters whose network is cut in two, of real processes on loopback: both sides tell what comes,
-//! and when the cut heals they are one cluster again and know the same.
-#![allow(clippy::print_stderr, reason = "figures are told; a skipped test says so")]
+//! Network partitions of real processes on loopback. Both sides notify, and after the partition
+//! heals they form one cluster with the same state.
+#![allow(clippy::print_stderr, reason = "results are printed; a skipped test says so")]
 
 use std::{
     path::Path,
@@ -9,47 +9,49 @@ use std::{
 };
 
 use campana_tests::{
-    cluster::{Member, PEER_TIMEOUT, SETTLING, Setup, free_address, original, wait, wait_ready},
+    cluster::{
+        Member, PEER_TIMEOUT, SETTLE_TIMEOUT, Setup, alertmanager, free_address, wait, wait_ready,
+    },
     drivers::built_program,
     relay::Relay,
 };
 use serde_json::Value;
 
-/// Each group is told once and then rests.
+/// A configuration in which each group is notified only once.
 const CONFIG: &str = "
 route: {receiver: team, group_by: [alertname], group_wait: 1s, group_interval: 5m}
 receivers:
 - {name: team, webhook_configs: [{url: '{{sink}}'}]}
 ";
-/// How much later than it should a member may be.
+/// The extra delay that a member is allowed.
 const MARGIN: Duration = Duration::from_secs(2);
 const NAMES: [&str; 3] = ["a", "b", "c"];
 
 /// Members, each behind a relay of its own.
 struct Net {
     members: Vec<Member>,
-    ways: Vec<Relay>,
+    relays: Vec<Relay>,
 }
 
 impl Net {
     fn start(executables: &[&Path]) -> Self {
         let mut members = Vec::new();
-        let mut ways = Vec::<Relay>::new();
+        let mut relays = Vec::<Relay>::new();
         for (executable, name) in executables.iter().zip(NAMES) {
             let gossip = free_address();
-            let way = Relay::open(gossip).expect("a free port");
+            let relay = Relay::open(gossip).expect("a free port");
             let mut flags = vec![
-                format!("--cluster.advertise-address={}", way.address),
+                format!("--cluster.advertise-address={}", relay.address),
                 "--cluster.reconnect-interval=1s".into(),
                 "--cluster.settle-timeout=4s".into(),
             ];
-            flags.extend(ways.iter().map(|other| format!("--cluster.peer={}", other.address)));
+            flags.extend(relays.iter().map(|other| format!("--cluster.peer={}", other.address)));
             let flags: Vec<&str> = flags.iter().map(|flag| &**flag).collect();
             let setup = Setup { executable, name, gossip, config: CONFIG, log: "debug" };
             members.push(Member::start_as(setup, &[], &flags));
-            ways.push(way);
+            relays.push(relay);
         }
-        let net = Self { members, ways };
+        let net = Self { members, relays };
         wait_ready(&net.all());
         net
     }
@@ -58,13 +60,13 @@ impl Net {
         self.members.iter().collect()
     }
 
-    /// Cuts the way between the first `left` members and the others, and waits until they know.
-    fn cut(&self, left: usize) {
+    /// Partitions the first `left` members from the others, and waits until both sides notice.
+    fn partition(&self, left: usize) {
         let (one, other) = self.members.split_at(left);
         let (one, other): (Vec<&Member>, Vec<&Member>) =
             (one.iter().collect(), other.iter().collect());
-        for (n, way) in self.ways.iter().enumerate() {
-            way.cut_for(if n < left { &other } else { &one });
+        for (n, relay) in self.relays.iter().enumerate() {
+            relay.block(if n < left { &other } else { &one });
         }
         for side in [&one, &other] {
             wait_ready(side);
@@ -72,30 +74,30 @@ impl Net {
     }
 
     fn heal(&self) {
-        self.ways.iter().for_each(|way| way.cut_for(&[]));
+        self.relays.iter().for_each(|relay| relay.block(&[]));
     }
 
-    /// Lets members have alerts, and demands who told each of them then, since it was made.
-    fn tell(&self, alerts: &[(&str, &[&Member], &[&str])]) {
+    /// Posts each alert to some members, and asserts which members have notified it so far.
+    fn assert_senders(&self, alerts: &[(&str, &[&Member], &[&str])]) {
         for (alert, to, _) in alerts {
             to.iter().for_each(|member| member.post(alert, None));
         }
         thread::sleep(PEER_TIMEOUT * (self.members.len() as u32 - 1) + MARGIN);
         for (alert, _, expected) in alerts {
             let firing = format!("firing {alert}");
-            wait(&format!("{alert} told by {expected:?}"), &self.all(), SETTLING, || {
-                expected.iter().all(|name| told_by(&self.members, &firing).contains(name))
+            wait(&format!("{alert} sent by {expected:?}"), &self.all(), SETTLE_TIMEOUT, || {
+                expected.iter().all(|name| senders_of(&self.members, &firing).contains(name))
             });
-            assert_eq!(told_by(&self.members, &firing), *expected, "{alert}");
+            assert_eq!(senders_of(&self.members, &firing), *expected, "{alert}");
         }
     }
 }
 
-/// Returns whose receivers were told something, one name for each time.
-fn told_by<'a>(members: &'a [Member], text: &str) -> Vec<&'a str> {
+/// Returns the name of the sender of each notification that equals `text`.
+fn senders_of<'a>(members: &'a [Member], text: &str) -> Vec<&'a str> {
     let by = members.iter().flat_map(|member| {
-        let told = member.told().into_iter().filter(|told| told == text);
-        told.map(|_| &*member.name)
+        let notified = member.notifications().into_iter().filter(|notified| notified == text);
+        notified.map(|_| &*member.name)
     });
     by.collect()
 }
@@ -106,17 +108,17 @@ fn silences(member: &Member) -> Vec<Value> {
     known
 }
 
-/// Cuts the first `left` members off the others. Both sides tell what comes and take silences; once
-/// healed all know the same of both, and nothing is told again.
-fn cut_and_heal(executables: &[&Path], left: usize) {
+/// Partitions the first `left` members from the others. Both sides notify and accept silences.
+/// After healing, all members have the same state and send no duplicates.
+fn partition_and_heal(executables: &[&Path], left: usize) {
     let net = Net::start(executables);
     let all = net.all();
     let (one, other) = all.split_at(left);
-    net.tell(&[("Whole", &all, &["a"])]);
-    net.cut(left);
+    net.assert_senders(&[("Whole", &all, &["a"])]);
+    net.partition(left);
     let ids = [one[0].silence("OfOne"), other[0].silence("OfOther")];
     let firsts = [&*one[0].name, &*other[0].name];
-    net.tell(&[
+    net.assert_senders(&[
         ("Both", &all, &firsts),
         ("One", one, &firsts[..1]),
         ("Other", other, &firsts[1..]),
@@ -127,15 +129,15 @@ fn cut_and_heal(executables: &[&Path], left: usize) {
     net.heal();
     let healed = Instant::now();
     wait_ready(&all);
-    wait("all know both silences", &all, SETTLING, || {
+    wait("all know both silences", &all, SETTLE_TIMEOUT, || {
         all.iter().all(|member| {
             let known = silences(member);
             known.len() == ids.len() && known == silences(all[0])
         })
     });
     eprintln!("{executables:?}: equal {:?} after the cut", healed.elapsed());
-    // Everybody's turn comes at what one side only was told of, and whose log lacks it tells it.
-    net.tell(&[
+    // Post the one-sided alerts to all members. Any member that lacks the log entry would notify.
+    net.assert_senders(&[
         ("Healed", &all, &["a"]),
         ("One", &all, &firsts[..1]),
         ("Other", &all, &firsts[1..]),
@@ -143,22 +145,22 @@ fn cut_and_heal(executables: &[&Path], left: usize) {
 }
 
 #[test]
-fn two_campanas_and_one_heal() {
-    cut_and_heal(&[built_program("campana").as_path(); 3], 2);
+fn a_partition_of_three_campanas_heals() {
+    partition_and_heal(&[built_program("campana").as_path(); 3], 2);
 }
 
 #[test]
-fn two_small_campanas_and_one_heal() {
-    cut_and_heal(&[built_program("campana-std").as_path(); 3], 2);
+fn a_partition_of_three_campana_stds_heals() {
+    partition_and_heal(&[built_program("campana-std").as_path(); 3], 2);
 }
 
 #[test]
-fn campanas_that_are_cut_off_heal() {
-    cut_and_heal(&[&built_program("campana"), &built_program("campana-std")], 1);
+fn a_partition_between_campana_and_campana_std_heals() {
+    partition_and_heal(&[&built_program("campana"), &built_program("campana-std")], 1);
 }
 
 #[test]
-fn campana_and_alertmanager_that_are_cut_off_heal() {
-    let Some(original) = original("campana-std") else { return };
-    cut_and_heal(&[&original, &built_program("campana-std")], 1);
+fn a_partition_between_campana_and_alertmanager_heals() {
+    let Some(alertmanager) = alertmanager("campana-std") else { return };
+    partition_and_heal(&[&alertmanager, &built_program("campana-std")], 1);
 }

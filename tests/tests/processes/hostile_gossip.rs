@@ -1,5 +1,4 @@
-//! What strangers may send to the port of gossip: it is counted, told once, and survived, by
-//! processes on loopback.
+//! Hostile traffic on the gossip port of real processes: it is counted, logged once and survived.
 
 use std::{
     fs,
@@ -18,16 +17,18 @@ use campana_core::{
     },
 };
 use campana_tests::{
-    cluster::{CONFIG, Member, SETTLING, SPREADING, Setup, free_address, wait, wait_ready},
+    cluster::{
+        CONFIG, GOSSIP_TIMEOUT, Member, SETTLE_TIMEOUT, Setup, free_address, wait, wait_ready,
+    },
     drivers::built_program,
 };
 
-/// Members that come and go.
-const STRANGERS: u16 = 3_000;
-/// What the process may grow by meanwhile: the largest stream that it unpacks, some of them at a
-/// time, and what the allocator keeps.
+/// The number of fake members that join and leave.
+const FAKE_MEMBERS: u16 = 3_000;
+/// The maximum memory growth: the largest decompressed stream, several at a time, plus what the
+/// allocator retains.
 const GROWTH_MAX_KIB: usize = 256 << 10;
-/// Packets that are sent without a pause; a socket holds more.
+/// The number of packets per burst, which fits in a socket buffer.
 const BURST: usize = 50;
 
 fn encoded(message: &Message) -> Vec<u8> {
@@ -41,13 +42,13 @@ fn alive(node: &str, addr: SocketAddr, vsn: [u8; 6]) -> Vec<u8> {
     encoded(&Message::Alive(Alive { incarnation: 1, node, addr, meta: Vec::new(), vsn }))
 }
 
-/// An address of this host where nobody listens.
+/// Returns a loopback address on which nothing listens.
 fn nobody(n: u16) -> SocketAddr {
     let [high, low] = n.to_be_bytes();
     (Ipv4Addr::new(127, 9, high, low), 9).into()
 }
 
-/// The fields of a member but for its name, with versions as they come.
+/// Encodes a member's fields, with a pre-encoded name and unvalidated protocol versions.
 fn fields(out: &mut Vec<u8>, name: &[u8], count: u8, state: &[u8], versions: &[u8]) {
     out.push(0x80 | count);
     out.extend(b"\xa4Addr\xa4\x7f\x09\x09\x09\xabIncarnation\x01\xa4Meta\xa0");
@@ -59,10 +60,10 @@ fn fields(out: &mut Vec<u8>, name: &[u8], count: u8, state: &[u8], versions: &[u
     out.extend(versions);
 }
 
-/// Packets that are none, or that nobody should believe.
+/// Returns malformed and forged packets.
 fn bad_packets(own_name: &str) -> Vec<Vec<u8>> {
     let mut all = Vec::new();
-    // Chance, and a good packet with a byte changed.
+    // Random bytes, and a valid packet with one bit flipped.
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut draw = |below: usize| {
         state ^= state << 13;
@@ -91,17 +92,17 @@ fn bad_packets(own_name: &str) -> Vec<Vec<u8>> {
         fields(&mut packet, b"\xa4Node\xa1w", 6, b"", &VSN[..count]);
         all.push(packet);
     }
-    // The own name from elsewhere.
+    // The member's own name at another address.
     for _ in 0..20 {
         all.extend(packets(b"", &[alive(own_name, nobody(4), VSN)], true));
     }
-    // A megabyte of zeros takes a packet of some kilobytes.
+    // A megabyte of zeros compresses into a packet of a few kilobytes.
     all.extend(packets(b"", &[vec![0; 1 << 20]], true));
     assert!(all.iter().all(|packet| packet.len() < 65_000), "they fit");
     all
 }
 
-/// Streams that are none, or that nobody should believe.
+/// Returns malformed and forged streams.
 fn bad_streams() -> Vec<Vec<u8>> {
     let node = PushNode {
         name: "n".into(),
@@ -115,7 +116,7 @@ fn bad_streams() -> Vec<Vec<u8>> {
         |nodes, user_state| StreamMessage::PushPull(PushPull { join: true, nodes, user_state });
     let whole = encode_stream(b"", &exchange(vec![node.clone()], (0..=255).collect()));
     let mut all: Vec<Vec<u8>> = (0..whole.len()).step_by(7).map(|n| whole[..n].to_vec()).collect();
-    // Too few versions, which end released versions of Alertmanager.
+    // Too few protocol versions, which crash released versions of Alertmanager.
     for count in 1..=4 {
         let mut stream = b"\x06\x83\xa4Join\xc3\xa5Nodes\x01\xacUserStateLen\0".to_vec();
         fields(&mut stream, b"\xa4Name\xa1w", 7, b"\xa5State\0", &VSN[..count]);
@@ -124,7 +125,8 @@ fn bad_streams() -> Vec<Vec<u8>> {
     let vsn = [7, 9, 8, 0, 0, 0];
     all.push(encode_stream(b"", &exchange(vec![PushNode { vsn, ..node.clone() }], Vec::new())));
     all.push(encode_stream(b"other", &exchange(vec![node], Vec::new())));
-    // What unpacks to more than a stream may hold, and what announces more than it has.
+    // A stream that decompresses beyond the limit, and streams that declare more data than they
+    // have.
     all.push(encode_stream(b"", &StreamMessage::User(vec![0; 30 << 20])));
     all.push(b"\x06\x83\xa4Join\xc3\xa5Nodes\xce\x7f\xff\xff\xff\xacUserStateLen\0".to_vec());
     all.push(b"\x09\x82\xa4Algo\0\xa3Buf\xdb\xff\xff\xff\xff".to_vec());
@@ -143,20 +145,20 @@ fn send(packets: &[Vec<u8>], to: SocketAddr) {
     }
 }
 
-/// Sends a stream and ends it; reads what is answered until the other side ends it too.
+/// Sends bytes on a stream and half-closes it, then reads until the other side closes it.
 fn call(to: SocketAddr, bytes: &[u8]) {
     let mut stream = TcpStream::connect(to).expect("it listens");
-    stream.set_read_timeout(Some(SETTLING)).expect("it is not zero");
-    // It may be refused before it was read to its end.
+    stream.set_read_timeout(Some(SETTLE_TIMEOUT)).expect("it is not zero");
+    // The server may reject the stream before reading all of it.
     let _ = stream.write_all(bytes).and_then(|()| stream.shutdown(Shutdown::Write));
     let _ = stream.read_to_end(&mut Vec::new());
 }
 
-/// Sends a message on a stream that stays open on this side. Who has read it closes the stream, and
-/// a peer sends nothing more before; returns how long that took.
-fn receipt(from: SocketAddr) -> Duration {
+/// Sends a message and returns how long the server takes to close the stream. This side keeps it
+/// open, like a peer, which sends nothing more until the close acknowledges the message.
+fn time_to_close(from: SocketAddr) -> Duration {
     let mut stream = TcpStream::connect(from).expect("it listens");
-    stream.set_read_timeout(Some(SETTLING)).expect("it is not zero");
+    stream.set_read_timeout(Some(SETTLE_TIMEOUT)).expect("it is not zero");
     let began = Instant::now();
     stream.write_all(&encode_stream(b"", &StreamMessage::User(Vec::new()))).expect("it reads");
     let _ = stream.read_to_end(&mut Vec::new());
@@ -170,29 +172,29 @@ fn resident_kib(process: u32) -> usize {
 }
 
 fn metric(member: &Member, name: &str) -> f64 {
-    let page = member.program.request("GET", "/metrics", b"").expect("it answers").text();
+    let page = member.program.request("GET", "/metrics", b"").expect("a response").text();
     let value = page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
     value.unwrap_or_else(|| panic!("{name} is missing"))
 }
 
-fn strangers_are_survived(executable: &Path) {
+fn survives_hostile_gossip(executable: &Path) {
     let name = "a";
     let gossip = free_address();
     let setup = Setup { executable, name, gossip, config: CONFIG, log: "info" };
     let a = Member::start_as(setup, &[], &["--cluster.tcp-timeout=2s"]);
     wait_ready(&[&a]);
-    let receipt = (0..10).map(|_| receipt(a.gossip)).min().expect("some");
-    assert!(receipt < GOSSIP_LINGER / 2, "{receipt:?}");
+    let time_to_close = (0..10).map(|_| time_to_close(a.gossip)).min().expect("some");
+    assert!(time_to_close < GOSSIP_LINGER / 2, "{time_to_close:?}");
     // A member that never responds.
-    let far: Vec<_> = packets(b"", &[alive("far", nobody(STRANGERS), VSN)], true).collect();
+    let far: Vec<_> = packets(b"", &[alive("far", nobody(FAKE_MEMBERS), VSN)], true).collect();
     send(&far, a.gossip);
-    wait("far is seen", &[&a], SPREADING, || a.peers() == ["a", "far"]);
-    wait("far is found out", &[&a], SETTLING, || a.peers() == ["a"]);
+    wait("far is seen", &[&a], GOSSIP_TIMEOUT, || a.peers() == ["a", "far"]);
+    wait("far is found out", &[&a], SETTLE_TIMEOUT, || a.peers() == ["a"]);
     let before = resident_kib(a.program.id());
     send(&bad_packets("a"), a.gossip);
     bad_streams().iter().for_each(|stream| call(a.gossip, stream));
-    // Strangers join and leave in one breath, for ever.
-    let coming_and_going: Vec<Vec<u8>> = (0..STRANGERS)
+    // Many members join and immediately leave.
+    let coming_and_going: Vec<Vec<u8>> = (0..FAKE_MEMBERS)
         .flat_map(|n| {
             let name = format!("stranger-{n}");
             let come = alive(&name, nobody(n), VSN);
@@ -207,23 +209,23 @@ fn strangers_are_survived(executable: &Path) {
     assert!(metric(&a, "campana_cluster_messages_refused_total") > 100.0);
     assert!(metric(&a, "alertmanager_cluster_peer_name_conflicts_total") > 0.0);
     let log = a.program.log();
-    let told = |text: &str| log.iter().filter(|line| line.contains(text)).count();
-    assert_eq!(told("Rejected a gossip message"), 1);
+    let count_logged = |text: &str| log.iter().filter(|line| line.contains(text)).count();
+    assert_eq!(count_logged("Rejected a gossip message"), 1);
     // Nothing responds at the address that was announced under this member's name.
-    assert_eq!(told("Two peers use the same name"), 0);
-    // Who is really there finds its way in.
+    assert_eq!(count_logged("Two peers use the same name"), 0);
+    // A real member can still join.
     let b = Member::start(executable, "b", &[&a], &[]);
     wait_ready(&[&a, &b]);
     let id = a.silence("Quiet");
-    wait("the silence of a on b", &[&a, &b], SPREADING, || b.state_of(&id) == "active");
+    wait("the silence of a on b", &[&a, &b], GOSSIP_TIMEOUT, || b.state_of(&id) == "active");
 }
 
 #[test]
-fn campana_survives_strangers() {
-    strangers_are_survived(&built_program("campana"));
+fn campana_survives_hostile_gossip() {
+    survives_hostile_gossip(&built_program("campana"));
 }
 
 #[test]
-fn small_campana_survives_strangers() {
-    strangers_are_survived(&built_program("campana-std"));
+fn campana_std_survives_hostile_gossip() {
+    survives_hostile_gossip(&built_program("campana-std"));
 }

@@ -1,4 +1,4 @@
-//! Test notifications on both programs, as `campanactl receiver test` asks for them.
+//! Receiver tests on both servers, as requested by `campanactl receiver test`.
 
 use std::{fs, path::Path, process::Command};
 
@@ -14,7 +14,7 @@ campana_tests::on_both! {
     every_receiver_is_reported_however_many_are_down,
 }
 
-/// `campanactl receiver`, and what it says.
+/// Runs `campanactl receiver`, and returns its exit code, standard output and standard error.
 fn receiver(home: &Path, words: &[&str]) -> (Option<i32>, String, String) {
     let mut command = Command::new(built_program("campanactl"));
     let output = command.env("HOME", home).arg("receiver").args(words).output().expect("it runs");
@@ -24,8 +24,8 @@ fn receiver(home: &Path, words: &[&str]) -> (Option<i32>, String, String) {
 
 #[test]
 fn receivers_of_a_file_are_tested_without_a_server() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = folder.path().join("c.yml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = directory.path().join("c.yml");
     let (hook, pager) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     pager.behave(Behaviour::Answers(403));
     let (to_hook, to_pager) = (hook.url(), pager.url());
@@ -33,9 +33,9 @@ fn receivers_of_a_file_are_tested_without_a_server() {
         "route: {{receiver: team}}\nreceivers:\n- name: team\n  webhook_configs: [{{url: \
          '{to_hook}'}}]\n- name: pager\n  webhook_configs: [{{url: '{to_pager}'}}]\n"
     );
-    fs::write(&config, text).expect("the folder is ours");
+    fs::write(&config, text).expect("the directory is writable");
     let file = format!("--config.file={}", config.display());
-    let (code, out, err) = receiver(folder.path(), &["test", "--all", &file]);
+    let (code, out, err) = receiver(directory.path(), &["test", "--all", &file]);
     let lines: Vec<&str> = out.lines().collect();
     assert_eq!((code, lines.len()), (Some(1), 3), "{out}{err}");
     assert!(
@@ -44,13 +44,13 @@ fn receivers_of_a_file_are_tested_without_a_server() {
     );
     assert!(lines[1].starts_with("team   webhook[0]  firing    delivered in "), "{out}");
     assert_eq!(hook.count(), 2);
-    let (code, _, err) = receiver(folder.path(), &["test", &file, "nobody"]);
+    let (code, _, err) = receiver(directory.path(), &["test", &file, "nobody"]);
     assert!(code == Some(1) && err.contains("defined receivers: team, pager"), "{err}");
 }
 
 fn receivers_are_tested(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
-    let config = folder.path().join("c.yml");
+    let directory = tempfile::tempdir().expect("a directory");
+    let config = directory.path().join("c.yml");
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     bad.behave(Behaviour::Answers(404));
     let (to_good, to_bad) = (good.url(), bad.url());
@@ -58,12 +58,12 @@ fn receivers_are_tested(executable: &Path) {
         "route: {{receiver: team}}\nreceivers:\n- name: team\n  webhook_configs: [{{url: \
          '{to_good}'}}, {{url: '{to_bad}'}}]\n- {{name: nobody}}\n"
     );
-    fs::write(&config, text).expect("the folder is ours");
-    let program = Program::start(executable, &config, &folder.path().join("data"), &[]);
+    fs::write(&config, text).expect("the directory is writable");
+    let program = Program::start(executable, &config, &directory.path().join("data"), &[]);
     let program = program.unwrap_or_else(|why| panic!("{why}"));
     let test = |words: &[&str]| {
         let output = Command::new(built_program("campanactl"))
-            .env("HOME", folder.path())
+            .env("HOME", directory.path())
             .args([&format!("--alertmanager.url={}", program.url()), "--no-version-check"])
             .args(["receiver", "test"])
             .args(words)
@@ -85,12 +85,12 @@ fn receivers_are_tested(executable: &Path) {
         .iter()
         .map(|request| serde_json::from_slice(&request.body).expect("JSON"))
         .collect();
-    let told: Vec<_> =
+    let notified: Vec<_> =
         bodies.iter().map(|it| (&it["status"], &it["alerts"][0]["labels"])).collect();
     let labels = json!({"alertname": "CampanaTest", "severity": "page", "test": "true"});
-    assert_eq!(told, [(&json!("firing"), &labels), (&json!("resolved"), &labels)]);
+    assert_eq!(notified, [(&json!("firing"), &labels), (&json!("resolved"), &labels)]);
     let server = format!("--alertmanager.url={}", program.url());
-    let (code, shown, err) = receiver(folder.path(), &["show", "--no-version-check", &server]);
+    let (code, shown, err) = receiver(directory.path(), &["show", "--no-version-check", &server]);
     let lines: Vec<&str> = shown.lines().collect();
     assert_eq!((code, lines.len()), (Some(0), 2), "{shown}{err}");
     assert!(
@@ -106,25 +106,25 @@ fn receivers_are_tested(executable: &Path) {
 }
 
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
-    let folder = tempfile::tempdir().expect("a folder");
+    let directory = tempfile::tempdir().expect("a directory");
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
     bad.behave(Behaviour::Answers(503));
     let webhook = |name: &str, url| json!({"name": name, "webhook_configs": [{"url": url}]});
-    // More than are tested at a time, and each takes ten seconds.
+    // More receivers than are tested concurrently, and each takes ten seconds.
     let mut receivers: Vec<Value> =
         (0..3).map(|n| webhook(&format!("down{n}"), bad.url())).collect();
     receivers.push(webhook("pager", good.url()));
-    let config = folder.path().join("c.yml");
+    let config = directory.path().join("c.yml");
     let text = json!({"route": {"receiver": "pager"}, "receivers": receivers}).to_string();
-    fs::write(&config, text).expect("the folder is ours");
-    let program = Program::start(executable, &config, &folder.path().join("data"), &[]);
+    fs::write(&config, text).expect("the directory is writable");
+    let program = Program::start(executable, &config, &directory.path().join("data"), &[]);
     let program = program.unwrap_or_else(|why| panic!("{why}"));
     let server = format!("--alertmanager.url={}", program.url());
     for (timeout, cause, error) in [
         ("--timeout=18s", "503", "3 integrations failed to deliver"),
         ("--timeout=5s", "no result", "3 receivers could not be tested"),
     ] {
-        let (code, out, err) = receiver(folder.path(), &["test", "--all", &server, timeout]);
+        let (code, out, err) = receiver(directory.path(), &["test", "--all", &server, timeout]);
         let failed = out.lines().filter(|line| line.starts_with("down") && line.contains(cause));
         assert_eq!((code, failed.count()), (Some(1), 3), "{out}{err}");
         assert_eq!(out.matches("delivered in").count(), 2, "{out}");

@@ -1,4 +1,4 @@
-//! More clients than there are places: whoever is idle gives way, and no request is broken off.
+//! More clients than connection slots: idle connections are evicted, and no request is aborted.
 
 use std::{
     io::{Read, Write},
@@ -17,26 +17,26 @@ use hyper::{
 use smol::{channel, stream::Stream as _};
 
 use super::{
-    PATIENCE, Program, TLS, Test,
+    Program, TIMEOUT, TLS, Test,
     http2::{Tasks, connect},
     pki::Client,
 };
 
-/// Files that the program may have open, so that few connections fill it.
+/// The server's open file limit, low enough for a few connections to fill it.
 const FILES: &str = "120";
 
-/// Twice as many connections as it has places, and more.
+/// More than twice as many connections as the server has slots.
 const CROWD: usize = 200;
 
-/// How long a new client waits at most, on a loaded machine.
-const SOON: Duration = Duration::from_secs(5);
+/// The maximum wait of a new client on a loaded machine.
+const WAIT_MAX: Duration = Duration::from_secs(5);
 
 const GET: &[u8] = b"GET /-/healthy HTTP/1.1\r\nHost: x\r\n\r\n";
 const ALERT: &[u8] = br#"[{"labels": {"alertname": "Slow"}}]"#;
 
 impl Test {
-    /// Starts the program with few files.
-    fn cramped(&self, flags: &[&str]) -> Program {
+    /// Starts the server with a low open file limit.
+    fn start_with_few_files(&self, flags: &[&str]) -> Program {
         let mut command = std::process::Command::new("sh");
         command.args(["-c", "ulimit -n \"$0\"; exec \"$@\"", FILES]);
         command.arg(campana_tests::drivers::built_program(self.name));
@@ -51,29 +51,29 @@ impl Test {
 trait Line: Read + Write {}
 impl<T: Read + Write> Line for T {}
 
-/// Opens a connection, under TLS with a client of that.
+/// Opens a connection, over TLS if a client is given.
 fn open(program: &Program, client: Option<&Client>) -> Box<dyn Line> {
     if let Some(client) = client {
-        return Box::new(client.connect(program.address()).expect("they agree"));
+        return Box::new(client.connect(program.address()).expect("the handshake succeeds"));
     }
     let stream = TcpStream::connect(program.address()).expect("it listens");
-    stream.set_read_timeout(Some(PATIENCE)).expect("a socket");
+    stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
     Box::new(stream)
 }
 
-/// Writes what is left of a request, and reads an answer that ends with a text.
+/// Writes the rest of a request, and reads a response that ends with `end`.
 #[track_caller]
 fn finish(line: &mut dyn Line, rest: &[u8], status: &str, end: &str) {
     line.write_all(rest).expect("it is open");
-    let mut answer = Vec::new();
-    while !answer.ends_with(end.as_bytes()) {
+    let mut response = Vec::new();
+    while !response.ends_with(end.as_bytes()) {
         let mut byte = [0];
         let read = line.read(&mut byte);
-        let text = String::from_utf8_lossy(&answer);
+        let text = String::from_utf8_lossy(&response);
         assert_eq!(read.ok(), Some(1), "the connection ended: {text}");
-        answer.push(byte[0]);
+        response.push(byte[0]);
     }
-    let text = String::from_utf8_lossy(&answer);
+    let text = String::from_utf8_lossy(&response);
     assert!(text.starts_with(status), "{text}");
 }
 
@@ -81,44 +81,45 @@ fn ask(line: &mut dyn Line) {
     finish(line, GET, "HTTP/1.1 200", "\r\n\r\nOK");
 }
 
-pub(super) fn the_longest_idle_gives_way(name: &'static str) {
+pub(super) fn the_longest_idle_connection_is_evicted(name: &'static str) {
     let test = Test::new(name);
     test.write("web.yml", TLS);
     let client = test.pki().client(None);
     for (flags, client) in [(&[][..], None), (&[&*test.web_flag()], Some(&client))] {
-        let program = test.cramped(flags);
+        let program = test.start_with_few_files(flags);
         let post = format!(
             "POST /api/v2/alerts HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\n\
              Content-Length: {}\r\n\r\n",
             ALERT.len()
         );
         let (half, rest) = ALERT.split_at(10);
-        let mut under_way = None;
+        let mut in_flight = None;
         let mut first = open(&program, client);
         ask(&mut *first);
         let mut crowd = Vec::new();
         for n in 0..CROWD {
-            // Older than all who are idle in the end, and young enough for the limits of requests.
+            // These are older than all connections that are idle at the end, but recent enough not
+            // to hit the request timeouts.
             if n == CROWD / 2 {
                 let mut busy = open(&program, client);
                 busy.write_all(&[post.as_bytes(), half].concat()).expect("it is open");
                 let mut slow = open(&program, client);
                 slow.write_all(&GET[..10]).expect("it is open");
-                under_way = Some((busy, slow));
+                in_flight = Some((busy, slow));
             }
             let began = Instant::now();
             let mut line = open(&program, client);
-            // The others never say anything.
+            // The other connections never send anything.
             if n % 2 == 0 {
                 ask(&mut *line);
-                assert!(began.elapsed() < SOON, "{n} waited for {:?}", began.elapsed());
+                assert!(began.elapsed() < WAIT_MAX, "{n} waited for {:?}", began.elapsed());
             }
             crowd.push(line);
         }
-        let (mut busy, mut slow) = under_way.expect("half of the crowd came after them");
+        let (mut busy, mut slow) = in_flight.expect("half of the crowd came after them");
         finish(&mut *slow, &GET[10..], "HTTP/1.1 200", "\r\n\r\nOK");
         finish(&mut *busy, rest, "HTTP/1.1 200", "\r\n\r\n");
-        // Under TLS it may end without a farewell.
+        // A TLS connection may end without close_notify.
         assert!(!first.read(&mut [0]).is_ok_and(|n| n > 0), "the first is still there");
         ask(&mut **crowd.last_mut().expect("it has just come"));
         let log = program.log();
@@ -126,10 +127,10 @@ pub(super) fn the_longest_idle_gives_way(name: &'static str) {
     }
 }
 
-/// A body whose pieces come from elsewhere.
-struct Pieces(Pin<Box<channel::Receiver<&'static [u8]>>>);
+/// A request body whose chunks come from a channel.
+struct Chunks(Pin<Box<channel::Receiver<&'static [u8]>>>);
 
-impl Body for Pieces {
+impl Body for Chunks {
     type Data = Bytes;
     type Error = std::convert::Infallible;
 
@@ -142,23 +143,23 @@ impl Body for Pieces {
     }
 }
 
-fn request(method: &str, path: &str) -> (channel::Sender<&'static [u8]>, Request<Pieces>) {
+fn request(method: &str, path: &str) -> (channel::Sender<&'static [u8]>, Request<Chunks>) {
     let (sender, pieces) = channel::unbounded();
     let request = Request::builder()
         .method(method)
         .uri(format!("https://x{path}"))
         .header("Content-Type", "application/json")
-        .body(Pieces(Box::pin(pieces)));
+        .body(Chunks(Box::pin(pieces)));
     (sender, request.expect("a request"))
 }
 
-pub(super) fn it_does_over_http2(name: &'static str) {
+pub(super) fn idle_http2_connections_are_evicted(name: &'static str) {
     if name != "campana" {
         return;
     }
     let test = Test::new(name);
     test.write("web.yml", TLS);
-    let program = test.cramped(&[&test.web_flag()]);
+    let program = test.start_with_few_files(&[&test.web_flag()]);
     let settings = Builder::new(Tasks);
     let to = program.address();
     smol::block_on(async {
@@ -166,23 +167,23 @@ pub(super) fn it_does_over_http2(name: &'static str) {
         let (body, post) = request("POST", "/api/v2/alerts");
         let (half, rest) = ALERT.split_at(10);
         body.try_send(half).expect("there is room");
-        let answer = busy.send_request(post);
+        let response = busy.send_request(post);
         let mut crowd = Vec::new();
         for n in 0..CROWD {
             let began = Instant::now();
             let mut sender = connect(&test, to, &settings).await;
             let (body, get) = request("GET", "/-/healthy");
             drop(body);
-            let answer = sender.send_request(get).await;
-            let body = answer.expect("it answers").into_body().collect().await;
+            let response = sender.send_request(get).await;
+            let body = response.expect("a response").into_body().collect().await;
             assert_eq!(&body.expect("whole").to_bytes()[..], b"OK");
-            assert!(began.elapsed() < SOON, "{n} waited for {:?}", began.elapsed());
+            assert!(began.elapsed() < WAIT_MAX, "{n} waited for {:?}", began.elapsed());
             crowd.push(sender);
         }
         let gone = crowd.iter().filter(|sender| sender.is_closed()).count();
         assert!(crowd[0].is_closed() && gone > CROWD / 2 && gone < CROWD - 50, "{gone}");
         body.try_send(rest).expect("there is room");
         drop(body);
-        assert_eq!(answer.await.expect("it answers").status(), 200);
+        assert_eq!(response.await.expect("a response").status(), 200);
     });
 }

@@ -1,11 +1,12 @@
-//! The webhook is sent, its record is gossiped, the peers stay quiet: in every kind of cluster.
+//! In every kind of cluster, the webhook is sent, its notification log entry is gossiped, and the
+//! peers send nothing.
 
 use std::path::Path;
 
 use campana_tests::{
-    cluster::{Member, Setup, free_address, original, wait_ready},
+    cluster::{Member, Setup, alertmanager, free_address, wait_ready},
+    dedup_check::{CONFIG, Processes, Simulated, dedup_check},
     drivers::built_program,
-    walk::{CONFIG, Processes, Simulated, walk},
 };
 
 fn processes(executables: [&Path; 3]) {
@@ -21,12 +22,12 @@ fn processes(executables: [&Path; 3]) {
     });
     let [a, b, c] = &members;
     wait_ready(&[a, b, c]);
-    walk(&mut Processes(members));
+    dedup_check(&mut Processes(members));
 }
 
 #[test]
 fn simulated() {
-    (1..6).for_each(|seed| walk(&mut Simulated::new(seed)));
+    (1..6).for_each(|seed| dedup_check(&mut Simulated::new(seed)));
 }
 
 #[test]
@@ -35,24 +36,24 @@ fn campana() {
 }
 
 #[test]
-fn small_campana() {
+fn campana_std() {
     processes([&built_program("campana-std"); 3]);
 }
 
 #[test]
 fn mixed() {
-    let Some(original) = original("mixed") else { return };
-    processes([&built_program("campana"), &original, &built_program("campana-std")]);
+    let Some(alertmanager) = alertmanager("mixed") else { return };
+    processes([&built_program("campana"), &alertmanager, &built_program("campana-std")]);
 }
 
 #[test]
-fn mixed_behind_the_original() {
-    let Some(original) = original("mixed") else { return };
-    processes([&original, &built_program("campana-std"), &built_program("campana")]);
+fn mixed_behind_alertmanager() {
+    let Some(alertmanager) = alertmanager("mixed") else { return };
+    processes([&alertmanager, &built_program("campana-std"), &built_program("campana")]);
 }
 
 #[test]
-fn mixed_before_two_originals() {
-    let Some(original) = original("mixed") else { return };
-    processes([&built_program("campana"), &original, &original]);
+fn mixed_before_two_alertmanagers() {
+    let Some(alertmanager) = alertmanager("mixed") else { return };
+    processes([&built_program("campana"), &alertmanager, &alertmanager]);
 }
