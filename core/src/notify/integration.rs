@@ -45,7 +45,7 @@ impl Integration {
 
     /// Returns the alerts of a notification that this integration sends: all of them, or only the
     /// firing ones without `send_resolved`.
-    pub fn entry<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
+    pub fn told<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
         let with_resolved = self.send_resolved;
         notification.alerts.iter().filter(move |entry| with_resolved || !entry.resolved)
     }

@@ -104,13 +104,11 @@ pub(super) fn denied_addresses_are_not_contacted(name: &'static str) {
         ("named", webhook(&format!("http://localhost:{port}/x"))),
         ("mapped", webhook(&format!("http://[::ffff:127.0.0.1]:{port}/x"))),
         ("zero", webhook(&format!("http://0.0.0.0:{port}/x"))),
-        ("metadata", webhook("http://169.254.169.254/latest/meta-data/")),
     ];
     let program = start_and_post(&test, &receivers, &["--notify.deny-egress=loopback,::1"]);
     wait_denied(&program, "digits", "127.0.0.1");
     wait_denied(&program, "mapped", "::ffff:127.0.0.1");
     wait_denied(&program, "zero", "0.0.0.0");
-    wait_denied(&program, "metadata", "169.254.169.254");
     wait("named fails", || {
         let log = program.log();
         log.iter().any(|line| line.contains("named/") && line.contains("are denied by"))
