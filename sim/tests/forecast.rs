@@ -272,13 +272,13 @@ fn the_forecast_of_an_alert_is_what_the_server_sends() {
         [compare(&what, &predicted, &sent, has_alert, (until, &retried)), retried.len()]
     }
     let both = |seed| sums(vec![check(seed, false), check(seed, true)]);
-    let [compared, retries] = sums(for_each_seed(20, both));
+    let [compared, retries] = sums(for_each_seed(20, &[572], both));
     assert!(compared > 50 && retries > 0, "{compared} notifications, {retries} retries");
 }
 
 #[test]
 fn the_forecast_of_a_silence_is_the_difference_that_it_makes() {
-    let [held_back, at_its_end] = sums(for_each_seed(20, |seed| {
+    let [held_back, at_its_end] = sums(for_each_seed(20, &[], |seed| {
         let (mut server, without) = (Server::new(seed), Server::new(seed).watch());
         let labels = server.rng.pick(&server.alerts).clone();
         let silence = server.silence(&labels);

@@ -138,7 +138,7 @@ fn check_replay(
 
 #[test]
 fn history_and_its_replay_have_what_the_receivers_got() {
-    let compared = for_each_seed(40, |seed| {
+    let compared = for_each_seed(40, &[77, 311, 376, 719, 1571], |seed| {
         let mut fleet = Workload::new(seed, Faults { outages: seed % 2 == 0, ..ALL })
             .play(None)
             .expect("it runs");
@@ -167,7 +167,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
 
 #[test]
 fn the_history_of_a_member_has_only_what_its_peers_sent() {
-    let of_peers = for_each_seed(6, |seed| {
+    let of_peers = for_each_seed(6, &[1072], |seed| {
         let mut fleet = Workload::new(seed, Faults { flags: false, ..ALL })
             .play_in_cluster(2)
             .expect("it runs");
@@ -207,7 +207,7 @@ fn the_history_of_a_member_has_only_what_its_peers_sent() {
 
 #[test]
 fn what_if_is_what_a_second_run_sends() {
-    let compared = for_each_seed(30, |seed| {
+    let compared = for_each_seed(30, &[1627, 1689], |seed| {
         let workload = Workload::new(seed, Faults { crashes: false, outages: false, ..ALL });
         let other = workload.setup.other(&mut Chance::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");

@@ -78,7 +78,9 @@ impl Node {
             cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats)
         };
         let integrations = config.receiver(&route.receiver).map_or(&[][..], |it| &it.integrations);
-        let due: Vec<_> = integrations.iter().filter(was_due).collect();
+        // Until the cluster has settled, every integration's delivery is open and undecided.
+        let awaits_cluster = !notifier.is_settled();
+        let due: Vec<_> = integrations.iter().filter(|it| awaits_cluster || was_due(it)).collect();
         if due.is_empty() || flush.alerts.is_empty() {
             return;
         }

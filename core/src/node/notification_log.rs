@@ -15,7 +15,7 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
+use core::{cell::Cell, time::Duration};
 
 pub(super) use self::{
     data::Resolutions,
@@ -46,6 +46,7 @@ pub(super) struct NotificationLog {
     pending: Sorted<Key, Pending>,
     retention: Duration,
     changes: VecDeque<(Key, Change)>,
+    swept_until: Timestamp,
 }
 
 /// The kind of change under a key, for the journal and for peers.
@@ -91,7 +92,13 @@ const fn next(at: Timestamp) -> Timestamp {
 
 impl NotificationLog {
     pub(super) fn new(entries: nflog::Log, retention: Duration) -> Self {
-        Self { entries, pending: Sorted::default(), retention, changes: VecDeque::new() }
+        Self {
+            entries,
+            pending: Sorted::default(),
+            retention,
+            changes: VecDeque::new(),
+            swept_until: Timestamp::ZERO,
+        }
     }
 
     /// Returns the pending notifications, shared until either side changes.
@@ -421,8 +428,21 @@ impl NotificationLog {
         count: usize,
         has_group: impl Fn(&str) -> bool,
     ) -> Option<Key> {
-        let stays = |key: &Key, entry: &Entry| has_open_alerts(entry) && has_group(&key.group_key);
-        self.entries.sweep_some(now, after, count, stays)
+        let newest = Cell::new(self.swept_until);
+        let next = self.entries.sweep_some(now, after, count, |key, entry| {
+            let stays = has_open_alerts(entry) && has_group(&key.group_key);
+            if !stays {
+                newest.set(newest.get().max(entry.timestamp));
+            }
+            stays
+        });
+        self.swept_until = newest.get();
+        next
+    }
+
+    /// Returns the timestamp of the newest entry that was removed because it had expired.
+    pub(super) const fn swept_until(&self) -> Timestamp {
+        self.swept_until
     }
 }
 

@@ -257,8 +257,9 @@ impl Node {
         replaced_at: Option<Timestamp>,
     ) {
         let Some(history) = &mut self.observers.history else { return };
-        // An older entry may be this member's own, from a disk that it has lost.
-        let known_until = replaced_at.unwrap_or_default().max(self.started_at);
+        // An older entry may be this member's own, from a disk that it has lost, or one that has
+        // expired here and that a peer has renewed.
+        let known_until = replaced_at.unwrap_or(self.nflog.swept_until()).max(self.started_at);
         if let Some(entry) = PeerEntry::new(&self.config, key, entry, known_until) {
             history.note(now, NoteKind::Peer(entry.into()));
         }
