@@ -16,7 +16,6 @@
 //! holds the version that campana is compatible with. `branch` is `campana`, and `revision` holds
 //! campana's own version.
 
-mod call;
 mod decode;
 mod eviction;
 mod forecast;
@@ -35,6 +34,7 @@ mod refusals;
 mod respond;
 mod response;
 mod route;
+mod served;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -52,18 +52,6 @@ use alloc::{
 };
 use core::time::Duration;
 
-pub use self::{
-    call::{Call, Reply},
-    eviction::{Place, Places},
-    guard::{Checked, Guard, Proof},
-    head::Head,
-    query::Query,
-    receiver_test::{Drill, Drilled, NoDrill, Tried},
-    refusals::RefusalLog,
-    response::{PLAIN_ON_TLS, Response},
-    stream::Rest,
-    what_if::WhatIfAsk,
-};
 use self::{
     decode::Refusal,
     history::HistoryQuery,
@@ -72,6 +60,16 @@ use self::{
     query::{Params, QueryKind},
     route::{Endpoint, Operation, Target, route},
 };
+pub use self::{
+    eviction::{Place, Places},
+    guard::{Checked, Guard, Proof},
+    head::Head,
+    query::Query,
+    refusals::RefusalLog,
+    response::{PLAIN_ON_TLS, Response},
+    stream::Rest,
+};
+pub use crate::call::{Call, Drill, Drilled, NoDrill, Reply, Tried, WhatIfAsk};
 use crate::{
     cli::{ExternalUrl, Options},
     event::Event,

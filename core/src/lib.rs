@@ -83,6 +83,7 @@ pub mod drive;
 pub mod node;
 // Rank 8
 pub mod api;
+mod call;
 pub mod cli;
 pub mod ui;
 // Rank 7

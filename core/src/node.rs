@@ -2,19 +2,19 @@
 //! outputs and its next deadline.
 //!
 //! Components never hold references to each other. The node owns them all and lends each one its
-//! dependencies for the duration of a call. There is one file per family of inputs.
+//! dependencies for the duration of a call; a component calls upwards by returning a value. This
+//! file dispatches inputs and timers, `flow` has the path of an alert, and `lifecycle` the start,
+//! reloads, forks and replays.
 
-mod alerts;
 mod boot;
 mod dispatcher;
 mod downtime;
+mod effects;
 mod exchange;
-mod flush;
-mod fork;
-mod gossip;
+mod flow;
 mod history;
 mod io;
-mod maintain;
+mod lifecycle;
 mod notification_log;
 mod notifier;
 mod observation;
@@ -24,20 +24,54 @@ mod receiver_tests;
 mod recorder;
 mod regroup;
 mod reload;
-mod replay;
+mod replication;
 mod resume;
 mod shutdown;
-mod silences;
 mod state;
 mod storage;
 mod tasks;
 #[cfg(test)]
 mod tests;
-mod tokens;
 mod tracing;
 mod what_if;
 
-use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use self::{
+    dispatcher::Dispatcher,
+    downtime::Downtime,
+    effects::Effects,
+    flow::Parts,
+    history::History,
+    notification_log::NotificationLog,
+    notifier::Notifier,
+    observation::{Observation, ObserverContext},
+    observers::Observers,
+    receiver_tests::ReceiverTests,
+    regroup::Regrouper,
+    reload::Reloads,
+    replication::Replication,
+    shutdown::{Shutdown, Step},
+    state::State,
+    storage::{Ack, Storage},
+    tasks::{EXPENSIVE_ITEM_COST, Task, Tasks},
+    what_if::WhatIfs,
+};
+use crate::{
+    alert,
+    call::{Call, Drill, Reply},
+    cli::Options,
+    cluster::Cluster,
+    event::{self, Event},
+    history::detail::Detail,
+    id::{AppendId, Asker, CallId, GroupId, ReadId, SaveId, WorkId},
+    limits::{CHORE_HELPING, EVENT_DRAIN, GOSSIP_INLINE_BYTES_MAX, LEAVE_WAIT},
+    nflog::{self, Log},
+    persist::{Image, Round},
+    time::{Deadline, Now, Reason, Timestamp, earliest_of},
+    view::{self, ClusterView, View},
+};
 
 pub(crate) use self::resume::state as group_state;
 pub use self::{
@@ -50,60 +84,27 @@ pub use self::{
     resume::Checkpoint,
     tracing::Served,
 };
-use self::{
-    dispatcher::Dispatcher, downtime::Downtime, flush::Parts, notification_log::NotificationLog,
-    notifier::Notifier, observation::Observation, observers::Observers, tasks::Task,
-};
-use crate::{
-    alert::{RouteLists, Store},
-    api::{Call, Reply},
-    cli::Options,
-    cluster::Cluster,
-    config::Config,
-    delivery::Ids,
-    event::Event,
-    group::Groups,
-    id::{AlertId, Asker, CallId, ReadId, RouteId, WorkId},
-    inhibit::Inhibitor,
-    metrics::Metrics,
-    nflog::Log,
-    rng::Rng,
-    silence::Silences,
-    time::{Deadline, Now, Reason, Timestamp, earliest_of},
-    view::{self, ClusterView, View},
-};
 
 /// The alert manager of one host, as a deterministic state machine. See the crate's documentation
 /// for the contract.
 #[derive(Debug)]
 pub struct Node {
-    options: Arc<Options>,
-    config: Arc<Config>,
-    external_url: Arc<str>,
-    alerts: Store,
-    route_lists: RouteLists,
-    groups: Groups,
-    silences: Silences,
-    inhibitor: Inhibitor,
+    state: State,
     nflog: NotificationLog,
-    cluster: Option<Cluster>,
     dispatcher: Dispatcher,
     notifier: Notifier,
     downtime: Downtime,
+    replication: Replication,
+    storage: Storage,
     observers: Observers,
-    receiver_tests: receiver_tests::ReceiverTests,
-    what_ifs: what_if::WhatIfs,
-    storage: storage::Storage,
-    tokens: tokens::TokenFile,
-    reloads: reload::Reloads,
-    /// Boxed, because a regrouping is rarely in progress.
-    regrouping: Option<Box<regroup::Regrouping>>,
-    tasks: tasks::Tasks,
-    shutdown: shutdown::Shutdown,
-    ids: Ids,
-    silence_ids: Rng,
-    outputs: VecDeque<Output>,
-    scratch: Scratch,
+    receiver_tests: ReceiverTests,
+    what_ifs: WhatIfs,
+    reloads: Reloads,
+    regrouper: Regrouper,
+    tasks: Tasks,
+    shutdown: Shutdown,
+    effects: Effects,
+    options: Arc<Options>,
     started_at: Timestamp,
     /// The latest `now`, to detect a monotonic clock that goes backwards.
     now: Now,
@@ -111,14 +112,7 @@ pub struct Node {
     has_backlog: bool,
 }
 
-/// Buffers that are reused from call to call.
-#[derive(Debug, Default)]
-struct Scratch {
-    routes: Vec<RouteId>,
-    known: Vec<Option<AlertId>>,
-    muting: pipeline::Scratch,
-}
-
+// The public interface.
 impl Node {
     /// Handles one input.
     ///
@@ -129,70 +123,31 @@ impl Node {
     /// If the monotonic clock goes backwards, which violates the runtime's part of the contract.
     pub fn handle(&mut self, now: Now, input: Input) {
         assert!(now.instant >= self.now.instant, "the monotonic clock went back");
-        self.record_pause(now);
+        if self.observers.history().is_some()
+            && let Some(pause) = History::pause_since(now, self.now.instant, || self.deadline())
+        {
+            self.record_detail(now, pause);
+        }
         let before = core::mem::replace(&mut self.now, now).wall;
         match self.downtime.wake_up(now.wall).filter(|_| !self.shutdown.has_begun()) {
             Some(true) => {
                 let has_changed = self.resume_alerts(now, before, before);
-                self.record_extension(now, has_changed);
+                self.record(now, |history, cx| history.record_extension(cx, has_changed));
             }
             Some(false) => self.note_running(now),
             None => {}
         }
-        if let Some(input) = self.postpone(input) {
+        if let Some(input) = self.regrouper.postpone(input) {
             self.take(now, input);
         }
         if !self.shutdown.has_begun() {
             self.unmute(now);
         }
-        self.dispatch_events(now);
-        self.write_history(now, self.shutdown.is_draining());
-        if self.observers.tracer.has_spans() {
+        self.write_observations(now, self.shutdown.is_draining());
+        if self.observers.tracer_mut().has_spans() {
             self.export_spans(now);
         }
         self.try_stop();
-    }
-
-    fn take(&mut self, now: Now, input: Input) {
-        match input {
-            Input::Appended(id, result) => self.on_appended(now, id, result),
-            Input::Call(id, call) => self.on_call(now, id, call),
-            Input::Datagram { from, bytes } => {
-                self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
-            }
-            Input::Hangup => self.on_hangup(),
-            Input::Globbed(id, files) => self.on_templates(id, files),
-            Input::Recorded(id, result) if history::History::owns(id) => {
-                self.on_history_written(now, result);
-            }
-            Input::Recorded(id, result) => self.on_recorded(id, result),
-            Input::Read(id, content) => self.on_read(now, id, content),
-            Input::Resolved(id, result) => {
-                self.with_cluster(now, |cluster, at| cluster.on_resolved(at, id, result));
-            }
-            Input::Saved(id, result) => self.on_saved(now, id, result),
-            Input::Sent(id, result) => {
-                let is_awaited = match id.asker() {
-                    Asker::Tracer => self.on_exported(now, id, &result),
-                    Asker::Recorder => self.event_sent(now, id, &result),
-                    Asker::Deliveries | Asker::Reload | Asker::WhatIf => {
-                        self.observers.tracer.end_request(now, id, Some(&result));
-                        self.notifier.deliveries_mut().on_sent(&mut self.ids, id, result)
-                    }
-                };
-                if !is_awaited {
-                    self.ignore("exchange", id.0);
-                }
-                self.pump(now);
-            }
-            Input::Served(served) => self.on_served(now, &served),
-            Input::Shutdown => self.on_shutdown(now),
-            Input::Stream(id, event) => {
-                self.with_cluster(now, |cluster, at| cluster.on_stream(at, id, event));
-            }
-            Input::Timeout => self.on_timeout(now),
-            Input::Worked(id, done) => self.on_worked(now, id, done),
-        }
     }
 
     /// Takes the next output; call until it returns `None`.
@@ -204,19 +159,19 @@ impl Node {
         {
             return Some(output);
         }
-        self.outputs.pop_front().or_else(|| self.poll_journal())
+        self.effects.pop().or_else(|| self.poll_journal())
     }
 
     /// Returns when the node next needs an [`Input::Timeout`], and why.
     pub fn deadline(&self) -> Option<Deadline> {
-        if let Some(regrouping) = &self.regrouping {
-            return self.deadline_while_regrouping(regrouping);
+        if self.regrouper.is_active() {
+            return self.deadline_while_regrouping();
         }
         if self.has_backlog || !self.tasks.is_empty() && !self.shutdown.has_begun() {
             return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
         }
         let always = earliest_of([
-            self.cluster.as_ref().and_then(Cluster::deadline),
+            self.replication.deadline(),
             self.notifier.deadline(),
             self.storage.deadline(),
             self.observers.deadline(),
@@ -227,7 +182,7 @@ impl Node {
         if self.shutdown.has_begun() {
             return earliest_of([self.shutdown.deadline(self.now.instant), always]);
         }
-        let group = self.groups.next_at();
+        let group = self.state.groups().next_at();
         let group = group.map(|at| Deadline { at, reason: Reason::Group });
         earliest_of([
             group,
@@ -238,61 +193,34 @@ impl Node {
         ])
     }
 
-    /// Returns the deadline while a regrouping pauses flushes and notifications.
-    fn deadline_while_regrouping(&self, regrouping: &regroup::Regrouping) -> Option<Deadline> {
-        if !regrouping.is_awaited() {
-            return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
-        }
-        earliest_of([
-            self.cluster.as_ref().and_then(Cluster::deadline),
-            self.notifier.lease_deadline(),
-            self.storage.deadline(),
-            self.storage.next_round(),
-            self.observers.deadline(),
-            self.dispatcher.deadline(self.now),
-            self.downtime.deadline(self.now),
-        ])
-    }
-
     /// Returns a snapshot of the state for readers. It is cheap, and cheapest if no earlier view is
     /// alive.
     pub fn view(&self) -> Arc<View> {
-        let mut trail = self.observers.decisions.clone();
+        let mut trail = self.observers.decisions().clone();
         trail.outlook.pending = self.nflog.share_pending();
         trail.outlook.flushes_on_unmute = self.options.dispatch_flush_on_unmute;
-        trail.outlook.is_recording =
-            self.observers.history.as_ref().is_some_and(|it| it.is_recording());
+        trail.outlook.is_recording = self.observers.history().is_some_and(History::is_recording);
         Arc::new(View {
-            config: self.config.clone(),
-            alerts: self.alerts.snapshot(),
-            routed: self.regrouping.as_ref().map_or(u32::MAX, |it| it.routed()),
-            groups: self.groups.snapshot(),
-            silences: self.silences.table(),
-            inhibitor: self.inhibitor.index(),
-            metrics: self.metrics_for_readers(),
-            cluster: self.cluster.as_ref().map(ClusterView::new).map(Arc::new),
+            config: self.state.config().clone(),
+            alerts: self.state.alerts().snapshot(),
+            routed: self.regrouper.routed(),
+            groups: self.state.groups().snapshot(),
+            silences: self.state.silences().table(),
+            inhibitor: self.state.inhibitor().index(),
+            metrics: self.observers.metrics_for_readers(),
+            cluster: self.replication.cluster().map(ClusterView::new).map(Arc::new),
             nflog: self.nflog().clone(),
             trail,
-            health: self.observers.health.table(),
+            health: self.observers.health().table(),
             what_if: self.what_ifs.last(),
-            disk: self.disk_for_readers(),
+            disk: view::disk::Disk {
+                error: self.storage.error().cloned(),
+                saved_at: self.storage.saved_at(),
+                history: self.observers.history().map(History::size),
+            },
             at: self.now,
             started_at: self.started_at,
         })
-    }
-
-    fn disk_for_readers(&self) -> view::disk::Disk {
-        view::disk::Disk {
-            error: self.storage.error().cloned(),
-            saved_at: self.storage.saved_at(),
-            history: self.observers.history.as_ref().map(|history| history.size()),
-        }
-    }
-
-    fn metrics_for_readers(&self) -> Metrics {
-        let mut metrics = self.observers.metrics.clone();
-        metrics.recorder = self.observers.recorder.as_ref().map(|recorder| recorder.counts());
-        metrics
     }
 
     /// Returns the notification log, for example to compare nodes.
@@ -304,8 +232,8 @@ impl Node {
     pub fn pending(&self) -> String {
         format!(
             "{} groups ({} flushing), {} deliveries, saving: {}, reload: {:?}, stopping: {}",
-            self.groups.len(),
-            self.groups.in_flight(),
+            self.state.groups().len(),
+            self.state.groups().in_flight(),
             self.notifier.deliveries().len(),
             self.storage.is_saving(),
             self.reloads,
@@ -313,9 +241,125 @@ impl Node {
         )
     }
 
+    /// Lets a second [`Output::Append`] start while one that syncs is in flight, so that posts of
+    /// new alerts do not wait for an fsync. The runtime must write appends in the order of the
+    /// requests; it may report their results in any order.
+    ///
+    /// Because writes are then fast, a notification waits until its intent is written, for at most
+    /// [`INTENT_PATIENCE`](crate::limits::INTENT_PATIENCE). Without this call it is sent at once.
+    pub fn let_writes_overtake_syncs(&mut self) {
+        self.storage.allow_overtaking();
+    }
+
+    /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
+    /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of reading it.
+    ///
+    /// From then on the node writes that file with [`Output::Save`], and the runtime must make it
+    /// readable only by its owner. Without this call the tokens are kept in memory only.
+    pub fn persist_refresh_tokens(&mut self, stored: Result<Option<&[u8]>, String>) {
+        self.storage.restore_tokens(stored, self.notifier.deliveries_mut(), &mut self.effects);
+    }
+
+    /// Sets the maximum number of items that an incremental task visits per call, and scales the
+    /// size limit for decoding peer messages inline to match. Simulations use it so that a few
+    /// alerts exercise the same code as many.
+    pub fn set_helping(&mut self, batch_size: usize) {
+        self.tasks.set_batch_size(batch_size);
+        if let Some(cluster) = self.replication.cluster_mut() {
+            cluster
+                .set_inline_max(batch_size.saturating_mul(GOSSIP_INLINE_BYTES_MAX / CHORE_HELPING));
+        }
+    }
+}
+
+// Inputs and timers.
+impl Node {
+    fn take(&mut self, now: Now, input: Input) {
+        match input {
+            Input::Appended(id, result) => self.on_appended(now, id, result),
+            Input::Call(id, call) => self.on_call(now, id, call),
+            Input::Datagram { from, bytes } => {
+                self.with_cluster(now, |cluster, at| cluster.on_datagram(at, from, &bytes));
+            }
+            Input::Hangup => {
+                if !self.shutdown.has_begun() {
+                    self.reloads.request(None, false, &self.options, &mut self.effects);
+                }
+            }
+            Input::Globbed(id, files) => {
+                let loading = self.reloads.on_templates(id, files, &mut self.effects);
+                self.on_loading(now, loading, ("templates", id.0));
+            }
+            Input::Recorded(id, result) if History::owns(id) => {
+                if let Some(history) = self.observers.history_mut() {
+                    history.on_written(now, result, &mut self.effects);
+                }
+            }
+            Input::Recorded(id, result) => match self.observers.recorder_mut() {
+                Some(recorder) => recorder.on_recorded(id, result, &mut self.effects),
+                None => self.ignore("record", id.0),
+            },
+            Input::Read(id, content) => self.on_read(now, id, content),
+            Input::Resolved(id, result) => {
+                self.with_cluster(now, |cluster, at| cluster.on_resolved(at, id, result));
+            }
+            Input::Saved(id, result) => self.on_saved(now, id, result),
+            Input::Sent(id, result) => {
+                let is_awaited = match id.asker() {
+                    Asker::Tracer => {
+                        let is_shutting_down = self.shutdown.has_begun();
+                        self.observers.tracer_mut().on_exported(
+                            now,
+                            id,
+                            &result,
+                            is_shutting_down,
+                            &mut self.effects,
+                        )
+                    }
+                    Asker::Recorder => self
+                        .observers
+                        .recorder_mut()
+                        .is_some_and(|it| it.on_sent(now, id, &result, &mut self.effects)),
+                    Asker::Deliveries | Asker::Reload | Asker::WhatIf => {
+                        self.observers.tracer_mut().end_request(now, id, Some(&result));
+                        self.notifier.deliveries_mut().on_sent(self.effects.ids(), id, result)
+                    }
+                };
+                if !is_awaited {
+                    self.ignore("exchange", id.0);
+                }
+                self.pump(now);
+            }
+            Input::Served(_) if self.shutdown.has_begun() => {}
+            Input::Served(served) => self.observers.tracer_mut().serve(now, &served),
+            Input::Shutdown => self.on_shutdown(now),
+            Input::Stream(id, event) => {
+                self.with_cluster(now, |cluster, at| cluster.on_stream(at, id, event));
+            }
+            Input::Timeout => self.on_timeout(now),
+            Input::Worked(id, done) => self.on_worked(now, id, done),
+        }
+    }
+
+    /// Returns the deadline while a regrouping pauses flushes and notifications.
+    fn deadline_while_regrouping(&self) -> Option<Deadline> {
+        if !self.regrouper.is_awaited() {
+            return Some(Deadline { at: self.now.instant, reason: Reason::Backlog });
+        }
+        earliest_of([
+            self.replication.deadline(),
+            self.notifier.lease_deadline(),
+            self.storage.deadline(),
+            self.storage.next_round(),
+            self.observers.deadline(),
+            self.dispatcher.deadline(self.now),
+            self.downtime.deadline(self.now),
+        ])
+    }
+
     fn on_call(&mut self, now: Now, id: CallId, call: Call) {
         if self.shutdown.has_begun() {
-            self.outputs.push_back(Output::Reply(id, Reply::Stopping));
+            self.effects.push(Output::Reply(id, Reply::Stopping));
             return;
         }
         match call {
@@ -324,8 +368,24 @@ impl Node {
             Call::PostAlerts(batch) => self.post_alerts(now, id, &batch),
             Call::PutSilence(draft) => self.put_silence(now, id, *draft),
             Call::PutSilences(drafts) => self.put_silences(now, id, drafts),
-            Call::Reload { dry_run } => self.on_reload_call(id, dry_run),
-            Call::WhatIf(ask) => self.on_what_if(now, id, ask),
+            Call::Reload { dry_run } => {
+                self.reloads.request(Some(id), dry_run, &self.options, &mut self.effects);
+            }
+            Call::WhatIf(ask) => {
+                let (history, options) = (self.observers.history(), &self.options);
+                self.what_ifs.on_request(now, id, ask, history, options, &mut self.effects);
+            }
+        }
+    }
+
+    fn begin_receiver_test(&mut self, now: Now, call: CallId, request: &Drill) {
+        let deliveries = self.notifier.deliveries_mut();
+        match self.receiver_tests.begin(now, call, request, self.state.config(), deliveries) {
+            Ok(()) => {
+                self.pump(now);
+                self.receiver_tests.reply_if_done(call, &mut self.effects);
+            }
+            Err(reason) => self.effects.push(Output::Reply(call, Reply::Drilled(Err(reason)))),
         }
     }
 
@@ -333,7 +393,7 @@ impl Node {
         self.has_backlog = false;
         self.with_cluster(now, Cluster::on_timeout);
         let mut are_deliveries_due = false;
-        if self.regrouping.is_none() {
+        if !self.regrouper.is_active() {
             are_deliveries_due = self.notifier.on_timeout(now.instant, self.tasks.timers());
             self.pump(now);
         }
@@ -347,7 +407,7 @@ impl Node {
             return;
         }
         self.unmute(now);
-        if self.regrouping.is_some() {
+        if self.regrouper.is_active() {
             self.maintain(now);
             self.regroup_some(now);
             return;
@@ -369,11 +429,22 @@ impl Node {
 
     fn on_read(&mut self, now: Now, id: ReadId, content: Result<Vec<u8>, String>) {
         let is_awaited = match id.asker() {
-            Asker::Reload => self.on_config_read(id, content),
-            Asker::Recorder => self.event_read(now, id, &content),
-            Asker::WhatIf => self.on_history_read(id, content),
+            Asker::Reload => {
+                let loading =
+                    self.reloads.on_config_read(id, content, &self.options, &mut self.effects);
+                self.on_loading(now, loading, ("file", id.0));
+                true
+            }
+            Asker::Recorder => self
+                .observers
+                .recorder_mut()
+                .is_some_and(|it| it.on_read(now, id, &content, &mut self.effects)),
+            Asker::WhatIf => {
+                self.what_ifs.on_read(id, content, self.observers.history(), &mut self.effects);
+                true
+            }
             Asker::Deliveries | Asker::Tracer => {
-                self.notifier.deliveries_mut().on_read(&mut self.ids, id, content)
+                self.notifier.deliveries_mut().on_read(self.effects.ids(), id, content)
             }
         };
         if !is_awaited {
@@ -396,23 +467,36 @@ impl Node {
                 {
                     self.receiver_tests.record_response(delivery, step.attempt.last_answer());
                 }
-                if !self.notifier.deliveries_mut().on_worked(now.instant, &mut self.ids, id, *step)
-                {
+                if !self.notifier.deliveries_mut().on_worked(
+                    now.instant,
+                    self.effects.ids(),
+                    id,
+                    *step,
+                ) {
                     self.ignore("step", id.0);
                 }
-                self.save_tokens();
+                self.storage.save_tokens(self.notifier.deliveries_mut(), &mut self.effects);
                 self.pump(now);
             }
             Done::Checkpoint(bytes) => self.on_checkpoint(id, bytes),
-            Done::Config(result) => self.on_config(now, id, *result),
+            Done::Config(result) => {
+                let loading = self.reloads.on_parsed(id, *result, &mut self.effects);
+                self.on_loading(now, loading, ("configuration", id.0));
+            }
             Done::Rehearsed(report) => {
-                if !self.reloads.reply_to_dry_run(id, &Ok(report), &mut self.outputs) {
+                if !self.reloads.reply_to_dry_run(id, &Ok(report), &mut self.effects) {
                     self.ignore("rehearsal", id.0);
                 }
             }
-            Done::Regrouped(next) => self.on_regrouped(id, next),
+            Done::Regrouped(next) => {
+                if !self.regrouper.on_regrouped(id, next) {
+                    self.ignore("groups", id.0);
+                }
+            }
             Done::Freed => {}
-            Done::HistoryPacked(packed) => self.on_history_packed(now, *packed),
+            Done::HistoryPacked(packed) => {
+                self.record(now, |history, _| history.on_packed(now, *packed))
+            }
             Done::Records(records, source) => {
                 self.begin_task(now, Task::Merge { records, source, work: id });
             }
@@ -423,14 +507,15 @@ impl Node {
                 self.with_cluster(now, |cluster, at| cluster.on_read(at, *read))
             }
             Done::Panicked(text) => self.on_panicked(now, id, text),
-            Done::Part(parted) => self.on_part(now, id, parted),
+            Done::Part(parted) => self.what_ifs.on_part(now, id, parted, &mut self.effects),
         }
     }
 
     /// Treats a job that panicked as a failed job; the node keeps running.
     fn on_panicked(&mut self, now: Now, id: WorkId, err: String) {
-        self.log(Event::WorkPanicked { err: err.clone() });
-        let was_reading = self.cluster.as_mut().is_some_and(|cluster| cluster.on_read_lost(id));
+        self.effects.log(Event::WorkPanicked { err: err.clone() });
+        let was_reading =
+            self.replication.cluster_mut().is_some_and(|cluster| cluster.on_read_lost(id));
         // The job may have been decoding a peer's state.
         self.with_cluster(now, |cluster, at| cluster.end_merge(at, id));
         if was_reading {
@@ -440,15 +525,416 @@ impl Node {
             self.pump(now);
         } else if self.reloads.is_parsing(id) {
             self.end_reload(Err(err));
-        } else if self.regrouping.as_ref().is_some_and(|it| it.awaits(id)) {
+        } else if self.regrouper.awaits(id) {
             self.abort_regrouping(now);
             self.end_reload(Err(err));
-        } else if self.on_history_lost(now, id) || self.on_part_lost(now, id, &err) {
+        } else if self.observers.history_mut().is_some_and(|it| it.on_job_lost(now, id))
+            || self.what_ifs.on_part_lost(now, id, &err, &mut self.effects)
+        {
             // The handler has already dealt with the failure.
-        } else if self.reloads.reply_to_dry_run(id, &Err(err), &mut self.outputs) {
+        } else if self.reloads.reply_to_dry_run(id, &Err(err), &mut self.effects) {
             // Only the callers of the dry run were waiting for the job.
         } else if self.storage.is_saving() {
             self.on_encode_lost(now);
         }
+    }
+}
+
+// Observers.
+impl Node {
+    /// Lends the observers a read-only view of all other components.
+    #[inline(always)]
+    fn observing(&mut self, now: Now) -> (ObserverContext<'_>, &mut Observers, &mut Effects) {
+        let cx = ObserverContext {
+            now,
+            options: &self.options,
+            config: self.state.config(),
+            alerts: self.state.alerts(),
+            groups: self.state.groups(),
+            silences: self.state.silences(),
+            inhibitor: self.state.inhibitor(),
+            deliveries: self.notifier.deliveries(),
+            cluster: self.replication.cluster(),
+            log: &self.nflog,
+            notifier: &self.notifier,
+            downtime: &self.downtime,
+            storage: &self.storage,
+            started_at: self.started_at,
+        };
+        (cx, &mut self.observers, &mut self.effects)
+    }
+
+    /// Reports an observation to all observers.
+    #[inline(always)]
+    fn report(&mut self, now: Now, observation: &Observation<'_>) {
+        let (cx, observers, fx) = self.observing(now);
+        if let Some(event) = observers.observe(&cx, observation, fx) {
+            self.acknowledge_when_durable(Ack::Log(event));
+        }
+    }
+
+    /// Reports a result that nothing waited for.
+    fn ignore(&mut self, what: &str, id: u64) {
+        self.report(self.now, &Observation::Ignored { what, id });
+    }
+
+    /// Calls history, if it is enabled.
+    #[inline(always)]
+    fn record(&mut self, now: Now, call: impl FnOnce(&mut History, &ObserverContext<'_>)) {
+        let (cx, observers, _) = self.observing(now);
+        if let Some(history) = observers.history_mut() {
+            call(history, &cx);
+        }
+    }
+
+    fn record_detail(&mut self, now: Now, detail: Detail) {
+        self.record(now, |history, _| history.note_detail(now, detail));
+    }
+
+    #[inline]
+    fn write_observations(&mut self, now: Now, is_draining: bool) {
+        let (cx, observers, fx) = self.observing(now);
+        observers.write(&cx, is_draining, fx);
+    }
+
+    fn export_spans(&mut self, now: Now) {
+        let is_draining = self.shutdown.is_draining();
+        self.observers.tracer_mut().export_due(now, is_draining, &mut self.effects);
+    }
+}
+
+// The journal and checkpoints.
+impl Node {
+    fn acknowledge_when_durable(&mut self, ack: Ack) {
+        self.storage.acknowledge_when_durable(self.now.instant, ack, &mut self.effects);
+    }
+
+    /// Journals when a group flushes next.
+    fn note_group(&mut self, now: Now, id: GroupId) {
+        if let Some(group) = self.state.groups().get(id) {
+            self.storage.note_group(now, group, &self.state.config().tree);
+        }
+    }
+
+    /// Records in the journal that the process is running.
+    fn note_running(&mut self, now: Now) {
+        self.storage.note_timer(now.instant, self.downtime.mark(now.wall));
+    }
+
+    /// Returns the next output that waited for the journal, or the next append.
+    fn poll_journal(&mut self) -> Option<Output> {
+        if let Some((id, step)) = self.storage.next_step(self.now.instant) {
+            return Some(Output::Work(id, Work::Step(step)));
+        }
+        if self.storage.error().is_some() && !self.observers.metrics().journal.has_failed() {
+            self.on_journal_failed(self.now);
+            return self.effects.pop();
+        }
+        let Some(append) = self.storage.next_append(self.now.instant, self.state.alerts()) else {
+            self.storage.release_acks(self.now.instant, &mut self.effects);
+            return self.effects.pop();
+        };
+        self.report(self.now, &Observation::Appended(&append));
+        Some(Output::Append(append))
+    }
+
+    fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
+        match self.storage.on_appended(now.instant, id, result) {
+            None => self.ignore("append", id.0),
+            Some(true) => self.storage.release_acks(now.instant, &mut self.effects),
+            Some(false) => self.on_journal_failed(now),
+        }
+    }
+
+    /// Reports a disk failure to all waiters. Notifications continue.
+    fn on_journal_failed(&mut self, now: Now) {
+        let Some(err) = self.storage.error().cloned() else { return };
+        self.free_disk_space(now);
+        if self.observers.metrics_mut().journal.record_failure() {
+            self.report(now, &Observation::JournalFailed(&err));
+        }
+        self.storage.fail(now.instant, &err, &mut self.effects);
+    }
+
+    fn free_disk_space(&mut self, now: Now) {
+        if let Some(history) = self.observers.history_mut() {
+            history.free_disk_space(now, &mut self.effects);
+        }
+    }
+
+    /// Starts a checkpoint. Returns `false` if one is already in progress.
+    fn checkpoint(&mut self) -> bool {
+        let Some(journal) = self.storage.begin_checkpoint() else { return false };
+        self.storage.retry_tokens(self.notifier.deliveries_mut(), &mut self.effects);
+
+        let work = Work::EncodeCheckpoint(Box::new(self.state_to_save(self.now, journal)));
+        self.effects.work(work);
+        true
+    }
+
+    /// Returns the state for a checkpoint that is continued by the journal file number `journal`.
+    fn state_to_save(&self, now: Now, journal: u64) -> Checkpoint {
+        let image = Image {
+            journal,
+            groups: self.downtime.marks(now.wall, self.shutdown.has_begun()),
+            alerts: self.state.alerts().snapshot(),
+            silences: self.state.silences().table(),
+            nflog: self.nflog().clone(),
+            intents: Default::default(),
+            health: self.observers.health().table(),
+        };
+        Checkpoint {
+            image,
+            log: self.nflog.clone(),
+            groups: self.state.groups().snapshot(),
+            config: self.state.config().clone(),
+            now,
+        }
+    }
+
+    fn on_checkpoint(&mut self, work: WorkId, bytes: Vec<u8>) {
+        if !self.storage.is_saving() {
+            return self.ignore("checkpoint", work.0);
+        }
+        self.report(self.now, &Observation::CheckpointEncoded(bytes.len()));
+        self.storage.write_checkpoint(bytes, &mut self.effects);
+    }
+
+    fn on_saved(&mut self, now: Now, id: SaveId, result: Result<(), String>) {
+        if self.storage.on_tokens_saved(
+            id,
+            &result,
+            self.notifier.deliveries_mut(),
+            &mut self.effects,
+        ) {
+            return;
+        }
+        if !self.storage.on_saved(now.instant, id, result.is_ok()) {
+            return self.ignore("checkpoint", id.0);
+        }
+        self.on_checkpoint_ended(now, result.is_ok());
+        if result.is_err() {
+            self.free_disk_space(now);
+        }
+        self.report(now, &Observation::CheckpointSaved(&result));
+        self.shutdown.on_saved();
+    }
+
+    /// Treats a failure to encode a checkpoint as a failure to write it.
+    fn on_encode_lost(&mut self, now: Now) {
+        self.storage.on_encode_lost(now.instant);
+        self.on_checkpoint_ended(now, false);
+        self.shutdown.on_saved();
+    }
+
+    /// Removes the journal files that a checkpoint covers, and reports a recovery of the journal.
+    fn on_checkpoint_ended(&mut self, now: Now, ok: bool) {
+        let (old, has_recovered) = self.storage.end_checkpoint(now, ok);
+        self.effects.extend(old.into_iter().map(Output::Remove));
+        if has_recovered {
+            self.report(now, &Observation::JournalRecovered);
+        }
+    }
+}
+
+// Incremental tasks.
+impl Node {
+    /// Starts a task. Its first batch runs at once, unless other tasks are queued or a regrouping
+    /// has paused them all.
+    fn begin_task(&mut self, now: Now, task: Task) {
+        if !self.tasks.is_empty() || self.regrouper.is_active() {
+            self.tasks.push(task);
+        } else if let Some(rest) = self.run_batch(now, task) {
+            self.tasks.push(rest);
+        }
+    }
+
+    /// Runs one batch of the oldest task.
+    fn run_tasks(&mut self, now: Now) {
+        if let Some(task) = self.tasks.pop()
+            && let Some(rest) = self.run_batch(now, task)
+        {
+            self.tasks.put_back(rest);
+        }
+    }
+
+    /// Runs one batch of a task, and returns the task if it is not finished.
+    fn run_batch(&mut self, now: Now, task: Task) -> Option<Task> {
+        match task {
+            Task::Merge { records, source, work } => {
+                let batch_size = self.tasks.expensive_batch_size();
+                match self.merge_some(now, *records, source, batch_size) {
+                    Some(rest) => Some(Task::Merge { records: Box::new(rest), source, work }),
+                    None => {
+                        self.with_cluster(now, |cluster, at| cluster.end_merge(at, work));
+                        None
+                    }
+                }
+            }
+            Task::Reconfigure { changed, next, recalls } => {
+                let indexes = self.tasks.next(next, self.state.groups().end());
+                let next = indexes.end;
+                for id in indexes.map(GroupId) {
+                    if Dispatcher::reconfigure(&mut self.state.lend(now), id, &changed) {
+                        self.note_group(now, id);
+                    }
+                }
+                if next < self.state.groups().end() {
+                    return Some(Task::Reconfigure { changed, next, recalls });
+                }
+                self.run_batch(now, recalls.then_some(Task::Recall { next: 0, settles: false })?)
+            }
+            Task::Recall { next, settles } => {
+                let indexes = self.tasks.next(next, self.state.alerts().end());
+                let next = indexes.end;
+                self.recall(now, indexes);
+                if next < self.state.alerts().end() {
+                    return Some(Task::Recall { next, settles });
+                }
+                if settles {
+                    self.notifier.settle(now.instant);
+                    self.record_detail(now, Detail::Settled);
+                }
+                None
+            }
+            Task::SweepAlerts { next } => self.sweep_alerts(now, next),
+            Task::SweepSilences { next, removed } => self.sweep_silences(now, next, removed),
+            Task::SweepLog { after, removed } => self.sweep_log(now, after, removed),
+            Task::Unmute { ended, next } => {
+                let (indexes, budget) = (
+                    self.tasks.next(next, self.state.alerts().end()),
+                    self.tasks.batch_size() * EXPENSIVE_ITEM_COST,
+                );
+                let next =
+                    Dispatcher::flush_unmuted(&mut self.state.lend(now), &ended, indexes, budget);
+                (next < self.state.alerts().end()).then_some(Task::Unmute { ended, next })
+            }
+        }
+    }
+
+    /// Starts the maintenance rounds that are due.
+    fn maintain(&mut self, now: Now) {
+        while let Some(round) = self.storage.pop_due(now.instant) {
+            match round {
+                Round::SweepAlerts => self.begin_task(now, Task::SweepAlerts { next: 0 }),
+                Round::Maintain => {
+                    self.effects.log(Event::MaintenanceRunning { part: event::Part::Silences });
+                    self.begin_task(now, Task::SweepSilences { next: 0, removed: 0 });
+                }
+            }
+        }
+    }
+
+    /// Removes one batch of resolved alerts, and returns the remaining task.
+    fn sweep_alerts(&mut self, now: Now, next: u32) -> Option<Task> {
+        let indexes = self.tasks.next(next, self.state.alerts().end());
+        let next = indexes.end;
+
+        let is_used = |entry: &alert::Entry| self.notifier.is_in_digest(entry.nflog_hash);
+        self.state.sweep_alerts(now.wall, indexes, is_used);
+        (next < self.state.alerts().end()).then_some(Task::SweepAlerts { next })
+    }
+
+    /// Removes one batch of silences that are past their retention, and returns the remaining task.
+    /// The notification log is swept next.
+    fn sweep_silences(&mut self, now: Now, next: u32, removed: usize) -> Option<Task> {
+        let slots = self.tasks.next_expensive(next, self.state.silences().slots());
+        let next = slots.end;
+        let removed = removed + self.state.silences_mut().sweep_some(now.wall, slots);
+        if next < self.state.silences().slots() {
+            return Some(Task::SweepSilences { next, removed });
+        }
+        self.observers.metrics_mut().silences.store.record_gc(0.0);
+        self.sweep_log(now, None, removed)
+    }
+
+    /// Removes one batch of expired log entries, and returns the remaining task. A checkpoint
+    /// starts after the last batch.
+    fn sweep_log(&mut self, now: Now, after: Option<nflog::Key>, removed: usize) -> Option<Task> {
+        let before = self.nflog().len();
+        let after = self.nflog.sweep(now.wall, after.as_ref(), self.tasks.batch_size(), |key| {
+            self.state.groups().has_key(key)
+        });
+        let removed = removed + before - self.nflog().len();
+        if after.is_some() {
+            return Some(Task::SweepLog { after, removed });
+        }
+        self.observers.metrics_mut().nflog.record_gc(0.0);
+        self.effects.log(Event::MaintenanceDone {
+            part: event::Part::Silences,
+            removed: removed as u64,
+            bytes: 0,
+            duration: Duration::ZERO,
+        });
+        self.checkpoint();
+        None
+    }
+}
+
+// Shutdown.
+impl Node {
+    fn on_shutdown(&mut self, now: Now) {
+        if !self.shutdown.begin(now.instant) {
+            return;
+        }
+        self.abort_regrouping(now);
+        self.record_detail(now, Detail::Stopping);
+        self.notifier.stop();
+        self.pump(now);
+        for call in self.reloads.give_up() {
+            self.effects.push(Output::Reply(call, Reply::Stopping));
+        }
+    }
+
+    /// Cancels the remaining deliveries when the grace period has ended.
+    fn on_grace(&mut self, now: Now) {
+        if self.shutdown.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
+            let sends = self.notifier.deliveries().len() as u64;
+            self.effects.log(Event::ShutdownCut { sends, requests: 0 });
+            self.notifier.deliveries_mut().cancel_all(now.instant);
+            self.pump(now);
+        }
+    }
+
+    /// Advances the shutdown, if one was requested.
+    fn try_stop(&mut self) {
+        if !self.shutdown.has_begun() {
+            return;
+        }
+        let is_quiet = self.notifier.deliveries().is_empty() && !self.storage.has_pending_acks();
+        match self.shutdown.next(is_quiet) {
+            // A checkpoint that is already in progress must finish first.
+            Some(Step::Save) if self.checkpoint() => self.shutdown.on_saving(),
+            Some(Step::Drain) => self.drain(),
+            Some(Step::Save) | None => {}
+        }
+    }
+
+    /// Waits a limited time for events and spans to be exported.
+    fn drain(&mut self) {
+        let now = self.now;
+        let waited = self.shutdown.drained_for(now.instant);
+        if waited.is_none() {
+            self.report(now, &Observation::Stopping);
+            self.write_observations(now, true);
+            self.export_spans(now);
+        }
+        let waited = waited.unwrap_or_default();
+        self.observers.limit_drain(waited, &mut self.effects);
+        if !self.observers.is_idle() || (self.storage.is_saving_tokens() && waited < EVENT_DRAIN) {
+            return;
+        }
+        self.shutdown.on_drained();
+        if self.replication.is_enabled() {
+            self.with_cluster(now, |cluster, at| cluster.leave(at, LEAVE_WAIT));
+        } else {
+            self.on_departed();
+        }
+    }
+
+    /// Emits the final output, after the state is saved and the node has left the cluster.
+    fn on_departed(&mut self) {
+        self.shutdown.on_departed();
+        self.effects.push(Output::Stopped);
     }
 }

@@ -1,10 +1,10 @@
 //! Runs a node's [`Work`], on any thread. This module is in a layer above the node, because some
 //! jobs run nodes of their own.
 
-use alloc::{boxed::Box, sync::Arc};
+use alloc::boxed::Box;
 
 use crate::{
-    foresee::{reload, undisturbed, what_if},
+    foresee::{reload, what_if},
     node::{Done, Records, Work, load_config},
 };
 
@@ -30,10 +30,7 @@ impl Work {
             Self::PackHistory(job) => Done::HistoryPacked(Box::new(job.run())),
             Self::Part(part) => Done::Part(part.go_on()),
             Self::ReadStream(unread) => Done::StreamRead(Box::new(unread.read())),
-            Self::Regroup(mut job) => {
-                job.options = Arc::new(undisturbed(&job.options));
-                Done::Regrouped(Box::new(job.run()))
-            }
+            Self::Regroup(job) => Done::Regrouped(Box::new(job.run())),
             Self::Rehearse(rehearsal) => Done::Rehearsed(reload::answer(*rehearsal)),
             Self::Step(work) => Done::Step(Box::new(work.run())),
             Self::WhatIf(asked) => Done::Part(what_if::begin(*asked)),

@@ -3,60 +3,15 @@
 use alloc::{
     format,
     string::{String, ToString as _},
-    sync::Arc,
     vec::Vec,
 };
-use core::time::Duration;
 
 use super::{query::Params, response::Response};
 use crate::{
+    call::{Drill, Drilled, NoDrill, Tried},
     label::{Labels, quote::quote},
     wire::json::{Escape, Json},
 };
-
-/// A receiver test request. Each integration of the receiver sends a firing notification for a
-/// synthetic alert, and then a resolved one.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Drill {
-    /// The receiver's name.
-    pub receiver: String,
-    /// The alert's labels, in addition to those that mark it as a test.
-    pub labels: Labels,
-}
-
-/// The test result of one integration.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Drilled {
-    /// The integration's name and index, such as `slack[0]`.
-    pub integration: Arc<str>,
-    /// The result of the firing notification.
-    pub firing: Tried,
-    /// The result of the resolved notification. `None` if the integration does not send resolved
-    /// notifications, or if the firing one was not delivered.
-    pub resolved: Option<Tried>,
-}
-
-/// The result of one test notification.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Tried {
-    /// The elapsed time.
-    pub took: Duration,
-    /// The number of attempts.
-    pub attempts: u32,
-    /// The status and text of the service's last response, if there was one.
-    pub answer: Option<String>,
-    /// The error, if the notification was not delivered.
-    pub error: Option<String>,
-}
-
-/// The reason why a receiver test did not run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum NoDrill {
-    /// The receiver does not exist. Holds the names of those that do.
-    Unknown(Vec<Arc<str>>),
-    /// The maximum number of tests is already in progress.
-    Busy,
-}
 
 impl Drill {
     /// Parses the query parameters of a test request.

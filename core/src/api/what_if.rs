@@ -13,28 +13,13 @@ use super::{
     response::Response,
 };
 use crate::{
+    call::WhatIfAsk,
     label::quote::quote,
     limits::WHAT_IF_ITEMS_MAX,
     time::duration,
     view::compared::Question,
     wire::json::{Escape, Json},
 };
-
-/// A request to the what-if API.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum WhatIfAsk {
-    /// Start a job.
-    Begin {
-        /// The configuration to try.
-        config: String,
-        /// The length of the period to replay, up to now.
-        since: Duration,
-    },
-    /// Get the progress and the result of the job with this ID.
-    Look(u64),
-    /// Cancel the job with this ID.
-    Cancel(u64),
-}
 
 /// Parses a request to start a job.
 pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfAsk, Response> {

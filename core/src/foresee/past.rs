@@ -230,7 +230,7 @@ impl Replay {
     }
 
     /// Returns the state with which a history file would begin at that time.
-    pub(super) fn state(&self) -> Option<State> {
+    pub(super) fn state(&mut self) -> Option<State> {
         self.run.node.history_state(self.run.now)
     }
 
@@ -290,7 +290,7 @@ impl Replay {
                 }
             }
             // The server knew it, so it would not have made a group for it.
-            Action::Repeat(alert) if node.find_alert(alert).is_none() && self.fixed.is_none() => {}
+            Action::Repeat(alert) if !node.has_alert(alert) && self.fixed.is_none() => {}
             Action::Repeat(alert) => node.replay_post(*now, alert, times(alert)),
             Action::Recover(_) if self.is_down => {}
             Action::Recover(failure) => node.replay_recovery(*now, failure),

@@ -43,7 +43,7 @@ fn flush_all(node: Node, view: &View, config: Option<Arc<Config>>) -> Vec<Told> 
     if let Some(config) = config {
         run.node.apply(view.at, config);
     }
-    run.node.look_after_all(view.at);
+    run.node.flush_all(view.at);
     run.play_until(view.at.instant);
     run.world.told
 }

@@ -8,7 +8,7 @@ use super::{
     notification_log::{NotificationLog, has},
     notifier::{NO_FLUSH, Submission, hashes},
     pipeline::Flush,
-    state::State,
+    state::StateRef,
 };
 use crate::{
     alert::Mark,
@@ -35,7 +35,7 @@ pub(super) struct Dispatcher {
 
 /// Runs the alerts of a group through the muting stages.
 pub(super) fn select<'a>(
-    state: &mut State<'_>,
+    state: &mut StateRef<'_>,
     log: &NotificationLog,
     config: &'a Config,
     id: GroupId,
@@ -56,7 +56,7 @@ pub(super) fn select<'a>(
 /// Runs alerts, ascending, through the muting stages, for a group key and its receiver. With
 /// `resolve_muted`, a resolved alert that the receiver may consider firing passes them all.
 pub(super) fn mute<'r>(
-    state: &mut State<'_>,
+    state: &mut StateRef<'_>,
     log: &NotificationLog,
     (group_key, receiver): (&Arc<str>, Option<&Receiver>),
     route: &'r Route,
@@ -87,7 +87,7 @@ impl Dispatcher {
     /// Returns the record of a flush, with the alerts that leave the group if it succeeds. Alerts
     /// that resolved while muted become unconfirmed, because the receiver is not notified of that.
     pub(super) fn flush_record(
-        state: &mut State<'_>,
+        state: &mut StateRef<'_>,
         log: &mut NotificationLog,
         id: GroupId,
         flush: &Flush<'_>,
@@ -138,7 +138,7 @@ impl Dispatcher {
     /// Returns the notification of a flush. `failed` gets the route labels that did not render.
     pub(super) fn notification(
         &self,
-        state: &mut State<'_>,
+        state: &mut StateRef<'_>,
         id: GroupId,
         flush: &Flush<'_>,
         failed: &mut Vec<Event>,
@@ -208,7 +208,7 @@ impl Dispatcher {
     /// Flushes the groups of the alerts at these indexes that expired silences muted, within a
     /// budget of comparisons. Returns the first index that was not checked.
     pub(super) fn flush_unmuted(
-        state: &mut State<'_>,
+        state: &mut StateRef<'_>,
         expired: &[Arc<Silence>],
         indexes: Range<u32>,
         mut budget: usize,
@@ -239,7 +239,7 @@ impl Dispatcher {
     /// Flushes a group after a reload if its receiver is among the `changed` ones or something was
     /// muted at its last flush. Returns whether its next tick moved, for a shorter interval.
     pub(super) fn reconfigure(
-        state: &mut State<'_>,
+        state: &mut StateRef<'_>,
         id: GroupId,
         changed: &BTreeSet<Arc<str>>,
     ) -> bool {
@@ -253,5 +253,11 @@ impl Dispatcher {
             state.groups.look_after(id, state.now.instant);
         }
         state.groups.put_forward(state.now.instant, id, route)
+    }
+
+    /// Records when all silences expire, after a start.
+    pub(super) fn track_silences(&mut self, now: Timestamp, silences: &silence::Silences) {
+        let table = silences.table();
+        table.iter().filter(|it| it.ends_at > now).for_each(|it| self.track_silence(it));
     }
 }

@@ -41,10 +41,10 @@ pub(super) struct Downtime {
     last_expiry: i64,
     warm_up: Duration,
     /// When the process started, or its last pause ended.
-    pub(super) resumed_at: Timestamp,
+    resumed_at: Timestamp,
     /// Where the stored state ends, if the last run did not store it at a shutdown. That run may
     /// have gone on with a failed disk, and sent resolutions that the log does not have.
-    pub(super) unrecorded_since: Option<Timestamp>,
+    unrecorded_since: Option<Timestamp>,
 }
 
 /// Returns how long an alert is valid without another post, if its sender renews it.
@@ -179,5 +179,20 @@ impl Downtime {
             self.track_expiry(now, end);
         }
         has_changed
+    }
+
+    /// Returns when the process started, or its last pause ended.
+    pub(super) const fn resumed_at(&self) -> Timestamp {
+        self.resumed_at
+    }
+
+    /// Returns where the stored state ends, if the last run crashed.
+    pub(super) const fn unrecorded_since(&self) -> Option<Timestamp> {
+        self.unrecorded_since
+    }
+
+    /// Sets [`unrecorded_since`](Self::unrecorded_since), for a replay.
+    pub(super) const fn set_unrecorded_since(&mut self, since: Option<Timestamp>) {
+        self.unrecorded_since = since;
     }
 }

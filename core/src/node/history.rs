@@ -12,8 +12,7 @@ use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc
 use core::time::Duration;
 
 use self::packing::{InitialState, Note, NoteKind};
-pub use self::packing::{Packed, Packing};
-use super::{Node, Output, Work};
+use super::{Output, Work, effects::Effects, observation::ObserverContext};
 use crate::{
     cli::Options,
     event::Event,
@@ -31,6 +30,8 @@ use crate::{
     time::{Deadline, Instant, Now, Reason, Timestamp},
     view,
 };
+
+pub use self::packing::{Packed, Packing};
 
 /// The id bit that distinguishes history writes from those of the event recorder.
 const HISTORY_ID_BIT: u64 = 1 << 63;
@@ -170,7 +171,7 @@ impl History {
         !self.has_gap
     }
 
-    fn note_detail(&mut self, now: Now, detail: Detail) {
+    pub(super) fn note_detail(&mut self, now: Now, detail: Detail) {
         self.note(now, NoteKind::Detail(Box::new(detail)));
     }
 
@@ -293,6 +294,127 @@ impl History {
         let files = self.files.iter().skip(first).filter(|file| file.bytes > 0);
         files.map(|file| (file_name(file.number), self.path_of(file.number), file.bytes)).collect()
     }
+
+    /// Pauses history and removes old files, to make room after a journal or checkpoint write
+    /// failed.
+    pub(super) fn free_disk_space(&mut self, now: Now, fx: &mut Effects) {
+        if self.paused_until.is_some() {
+            return;
+        }
+        self.pause(now.instant);
+        let size: u64 = self.files.iter().map(|file| file.bytes).sum();
+        let gone = self.sweep(now.wall, size / 2);
+        fx.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
+    }
+
+    /// Encodes and writes the notes, if enough have accumulated or they are due.
+    pub(super) fn write(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        is_shutting_down: bool,
+        fx: &mut Effects,
+    ) {
+        let now = cx.now;
+
+        if let Some(until) = self.paused_until {
+            if until > now.instant {
+                return;
+            }
+            self.paused_until = None;
+            self.is_due = true;
+        }
+        if now.instant >= self.noted_at + ALIVE_INTERVAL && !is_shutting_down {
+            self.note_detail(now, Detail::Alive);
+        }
+        self.write_packed(now, fx);
+        self.pack_notes(cx, is_shutting_down, fx);
+    }
+
+    /// Starts a job that encodes the notes.
+    fn pack_notes(&mut self, cx: &ObserverContext<'_>, is_shutting_down: bool, fx: &mut Effects) {
+        let now = cx.now;
+
+        let begins = self.is_due && !is_shutting_down;
+        let is_wanted = is_shutting_down && !self.notes.is_empty()
+            || self.weight >= HISTORY_NOTES
+            || self.due.is_some_and(|due| due <= now.instant);
+        if !begins && !is_wanted {
+            return;
+        }
+        let Packer::Idle(writer) = &mut self.packer else { return };
+        let writer = core::mem::take(writer);
+        let is_light = !begins && self.weight <= LIGHT_WEIGHT_MAX;
+        let mut notes = self.take_notes();
+        if !self.has_begun || self.has_gap {
+            // The new file starts with their result, and the previous file must not appear to
+            // continue.
+            notes.clear();
+        }
+        let initial_state = begins.then(|| self.open_file(cx));
+
+        let job = Packing { writer, notes, initial_state, is_light };
+        self.packer = Packer::Busy(fx.work(Work::PackHistory(job.into())));
+    }
+
+    /// Returns the initial state of a new file.
+    fn open_file(&mut self, cx: &ObserverContext<'_>) -> InitialState {
+        let has_begun = core::mem::replace(&mut self.has_begun, true);
+        self.is_due = false;
+        self.clock_offset = clock_offset(cx.now);
+        InitialState {
+            life: if has_begun { Life::GoesOn } else { Life::Starts },
+            restored: self.restored.take(),
+            is_after_gap: core::mem::take(&mut self.has_gap),
+            ..initial_state(cx)
+        }
+    }
+
+    /// Handles the result of an encoding job.
+    pub(super) fn on_packed(&mut self, now: Now, packed: Packed) {
+        self.take_packed(packed);
+        self.is_due |= self.has_begun && self.is_full(now.wall);
+    }
+
+    /// Pauses history if the job that panicked owned the writer. Returns whether it did.
+    pub(super) fn on_job_lost(&mut self, now: Now, id: WorkId) -> bool {
+        if !matches!(self.packer, Packer::Busy(job) if job == id) {
+            return false;
+        }
+        self.packer = Packer::Idle(Box::default());
+        self.pause(now.instant);
+        true
+    }
+
+    /// Starts the write of the next encoded block.
+    fn write_packed(&mut self, now: Now, fx: &mut Effects) {
+        if self.busy.is_some() {
+            return;
+        }
+        let Some((number, bytes)) = self.packed.pop_front() else { return };
+        let file = self.files.iter_mut().find(|file| file.number == number);
+        let file = file.expect("a file is kept until its blocks are written");
+        file.bytes += bytes.len() as u64;
+        if core::mem::replace(&mut self.written, number) != number {
+            let gone = self.sweep(now.wall, self.size_max);
+            fx.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
+        }
+        let id = RecordId(self.ids.next() | HISTORY_ID_BIT);
+        self.busy = Some(id);
+        let path = self.path_of(number);
+        fx.push(Output::Record(id, Some(path), bytes));
+    }
+
+    /// Handles the result of a history write.
+    pub(super) fn on_written(&mut self, now: Now, result: Result<(), String>, fx: &mut Effects) {
+        self.busy = None;
+        let was_failing = core::mem::replace(&mut self.is_failing, result.is_err());
+        if let Err(err) = result {
+            self.pause(now.instant);
+            if !was_failing {
+                fx.log(Event::HistoryNotWritten { err });
+            }
+        }
+    }
 }
 
 /// Returns the wall clock minus the monotonic clock, in microseconds.
@@ -300,157 +422,32 @@ fn clock_offset(now: Now) -> i64 {
     now.wall.as_micros() - (now.instant.as_nanos() / 1000).cast_signed()
 }
 
-impl Node {
-    /// Pauses history and removes old files, to make room after a journal or checkpoint write
-    /// failed.
-    pub(super) fn free_disk_space(&mut self, now: Now) {
-        let Some(history) = &mut self.observers.history else { return };
-        if history.paused_until.is_some() {
-            return;
-        }
-        history.pause(now.instant);
-        let size: u64 = history.files.iter().map(|file| file.bytes).sum();
-        let gone = history.sweep(now.wall, size / 2);
-        self.outputs.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
-    }
+/// Returns the state with which a file of this running process would begin now.
+pub(super) fn running_state(cx: &ObserverContext<'_>) -> Option<State> {
+    initial_state(cx).state()
+}
 
-    /// Encodes and writes the notes, if enough have accumulated or they are due.
-    pub(super) fn write_history(&mut self, now: Now, is_shutting_down: bool) {
-        let Some(history) = &mut self.observers.history else { return };
-        if let Some(until) = history.paused_until {
-            if until > now.instant {
-                return;
-            }
-            history.paused_until = None;
-            history.is_due = true;
-        }
-        if now.instant >= history.noted_at + ALIVE_INTERVAL && !is_shutting_down {
-            history.note_detail(now, Detail::Alive);
-        }
-        self.write_packed(now);
-        self.pack_notes(now, is_shutting_down);
-    }
-
-    /// Starts a job that encodes the notes.
-    fn pack_notes(&mut self, now: Now, is_shutting_down: bool) {
-        let Some(history) = &mut self.observers.history else { return };
-        let begins = history.is_due && !is_shutting_down;
-        let is_wanted = is_shutting_down && !history.notes.is_empty()
-            || history.weight >= HISTORY_NOTES
-            || history.due.is_some_and(|due| due <= now.instant);
-        if !begins && !is_wanted {
-            return;
-        }
-        let Packer::Idle(writer) = &mut history.packer else { return };
-        let writer = core::mem::take(writer);
-        let is_light = !begins && history.weight <= LIGHT_WEIGHT_MAX;
-        let mut notes = history.take_notes();
-        if !history.has_begun || history.has_gap {
-            // The new file starts with their result, and the previous file must not appear to
-            // continue.
-            notes.clear();
-        }
-        let initial_state = begins.then(|| self.open_history(now));
-        let id = WorkId(self.ids.work.next());
-        if let Some(history) = &mut self.observers.history {
-            history.packer = Packer::Busy(id);
-        }
-        let job = Packing { writer, notes, initial_state, is_light };
-        self.outputs.push_back(Output::Work(id, Work::PackHistory(job.into())));
-    }
-
-    /// Returns the initial state of a new file.
-    fn open_history(&mut self, now: Now) -> InitialState {
-        let (mut life, mut restored, mut is_after_gap) = (Life::Starts, None, false);
-        if let Some(history) = &mut self.observers.history {
-            if core::mem::replace(&mut history.has_begun, true) {
-                life = Life::GoesOn;
-            }
-            history.is_due = false;
-            history.clock_offset = clock_offset(now);
-            (restored, is_after_gap) =
-                (history.restored.take(), core::mem::take(&mut history.has_gap));
-        }
-        InitialState { life, restored, is_after_gap, ..self.initial_state(now) }
-    }
-
-    /// Returns the state with which a file of this running process would begin now.
-    pub(crate) fn history_state(&self, now: Now) -> Option<State> {
-        self.initial_state(now).state()
-    }
-
-    fn initial_state(&self, now: Now) -> InitialState {
-        // A very large server records only the alerts that fire or resolve later.
-        let (has_alerts, has_log) =
-            (self.alerts.len() <= HISTORY_STATE_MAX, self.nflog().len() <= HISTORY_STATE_MAX);
-        let members = self.cluster.iter().flat_map(|cluster| cluster.members());
-        InitialState {
-            now,
-            life: Life::GoesOn,
-            flags: self.options.recorded_flags(),
-            config: self.config.clone(),
-            members: members.map(|peer| peer.name).collect(),
-            silences: self.silences.table(),
-            alerts: has_alerts.then(|| self.alerts.snapshot()),
-            log_and_groups: has_log.then(|| (self.nflog.clone(), self.groups.snapshot())),
-            extra_flushes: if has_log { self.groups.extra_flushes() } else { Vec::new() },
-            restored: None,
-            awaits_cluster: !self.notifier.is_settled(),
-            is_after_gap: false,
-            started_at: self.started_at,
-            crashed_after: self.downtime.unrecorded_since,
-            next_rounds: self.storage.schedule().next_rounds(),
-        }
-    }
-
-    /// Handles the result of an encoding job.
-    pub(super) fn on_history_packed(&mut self, now: Now, packed: Packed) {
-        let Some(history) = &mut self.observers.history else { return };
-        history.take_packed(packed);
-        history.is_due |= history.has_begun && history.is_full(now.wall);
-    }
-
-    /// Pauses history if the job that panicked owned the writer. Returns whether it did.
-    pub(super) fn on_history_lost(&mut self, now: Now, id: WorkId) -> bool {
-        let Some(history) = &mut self.observers.history else { return false };
-        if !matches!(history.packer, Packer::Busy(job) if job == id) {
-            return false;
-        }
-        history.packer = Packer::Idle(Box::default());
-        history.pause(now.instant);
-        true
-    }
-
-    /// Starts the write of the next encoded block.
-    fn write_packed(&mut self, now: Now) {
-        let Some(history) = &mut self.observers.history else { return };
-        if history.busy.is_some() {
-            return;
-        }
-        let Some((number, bytes)) = history.packed.pop_front() else { return };
-        let file = history.files.iter_mut().find(|file| file.number == number);
-        let file = file.expect("a file is kept until its blocks are written");
-        file.bytes += bytes.len() as u64;
-        if core::mem::replace(&mut history.written, number) != number {
-            let gone = history.sweep(now.wall, history.size_max);
-            self.outputs.extend(gone.into_iter().map(|number| Output::Remove(file_name(number))));
-        }
-        let id = RecordId(history.ids.next() | HISTORY_ID_BIT);
-        history.busy = Some(id);
-        let path = history.path_of(number);
-        self.outputs.push_back(Output::Record(id, Some(path), bytes));
-    }
-
-    /// Handles the result of a history write.
-    pub(super) fn on_history_written(&mut self, now: Now, result: Result<(), String>) {
-        let Some(history) = &mut self.observers.history else { return };
-        history.busy = None;
-        let was_failing = core::mem::replace(&mut history.is_failing, result.is_err());
-        if let Err(err) = result {
-            history.pause(now.instant);
-            if !was_failing {
-                self.log(Event::HistoryNotWritten { err });
-            }
-        }
+fn initial_state(cx: &ObserverContext<'_>) -> InitialState {
+    let now = cx.now;
+    // A very large server records only the alerts that fire or resolve later.
+    let (has_alerts, has_log) =
+        (cx.alerts.len() <= HISTORY_STATE_MAX, cx.log.entries().len() <= HISTORY_STATE_MAX);
+    let members = cx.cluster.iter().flat_map(|cluster| cluster.members());
+    InitialState {
+        now,
+        life: Life::GoesOn,
+        flags: cx.options.recorded_flags(),
+        config: cx.config.clone(),
+        members: members.map(|peer| peer.name).collect(),
+        silences: cx.silences.table(),
+        alerts: has_alerts.then(|| cx.alerts.snapshot()),
+        log_and_groups: has_log.then(|| (cx.log.clone(), cx.groups.snapshot())),
+        extra_flushes: if has_log { cx.groups.extra_flushes() } else { Vec::new() },
+        restored: None,
+        awaits_cluster: !cx.notifier.is_settled(),
+        is_after_gap: false,
+        started_at: cx.started_at,
+        crashed_after: cx.downtime.unrecorded_since(),
+        next_rounds: cx.storage.schedule().next_rounds(),
     }
 }

@@ -14,7 +14,7 @@ use super::{
     tracing::Served,
 };
 use crate::{
-    api::{self, Reply},
+    call::{self, Reply},
     cli::Options,
     client::{Answer, Exchange, SendError, grpc::Call, smtp::Session},
     cluster::{self, Source, StreamCommand, StreamEvent},
@@ -34,7 +34,7 @@ pub enum Input {
     /// requested. After an error their state is unknown.
     Appended(AppendId, Result<(), String>),
     /// An API request that changes state. Exactly one [`Output::Reply`] responds to it.
-    Call(CallId, api::Call),
+    Call(CallId, call::Call),
     /// A gossip packet.
     Datagram {
         /// The sender's address.

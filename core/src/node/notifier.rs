@@ -29,7 +29,7 @@ pub(super) use self::{
 use self::{fallback::Fallbacks, lease::Leases, throttle::Throttles};
 use super::{
     notification_log::{Accepted, NotificationLog, is_same_integration},
-    state::State,
+    state::StateRef,
 };
 use crate::{
     cli::Options,
@@ -54,7 +54,7 @@ pub(super) const NO_FLUSH: FlightId = FlightId(u64::MAX);
 
 /// The state that the notifier borrows for one call.
 pub(super) struct Context<'a> {
-    pub(super) state: State<'a>,
+    pub(super) state: StateRef<'a>,
     pub(super) log: &'a mut NotificationLog,
     pub(super) health: &'a Healths,
     pub(super) cluster: Option<&'a Cluster>,

@@ -3,8 +3,11 @@
 use alloc::{string::String, sync::Arc};
 
 use super::{
-    notifier::{Abandoned, Wait},
+    downtime::Downtime,
+    notification_log::NotificationLog,
+    notifier::{Abandoned, Notifier, Wait},
     pipeline::Flush,
+    storage::Storage,
 };
 use crate::{
     alert::Store,
@@ -23,20 +26,25 @@ use crate::{
     },
     persist::Append,
     silence::{Id, Silences},
-    time::Now,
+    time::{Now, Timestamp},
 };
 
 /// The read-only state of the node that observers can use.
 pub(super) struct ObserverContext<'a> {
     pub(super) now: Now,
     pub(super) options: &'a Options,
-    pub(super) config: &'a Config,
+    pub(super) config: &'a Arc<Config>,
     pub(super) alerts: &'a Store,
     pub(super) groups: &'a Groups,
     pub(super) silences: &'a Silences,
     pub(super) inhibitor: &'a Inhibitor,
     pub(super) deliveries: &'a Deliveries,
     pub(super) cluster: Option<&'a Cluster>,
+    pub(super) log: &'a NotificationLog,
+    pub(super) notifier: &'a Notifier,
+    pub(super) downtime: &'a Downtime,
+    pub(super) storage: &'a Storage,
+    pub(super) started_at: Timestamp,
 }
 
 /// A domain event.

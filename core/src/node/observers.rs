@@ -1,39 +1,43 @@
 //! Observers: each domain event is reported once, and consumed by the log, the metrics, the
-//! decision log, receiver health, the event recorder and the tracer.
+//! decision log, receiver health, the event recorder, history and the tracer.
 //!
 //! Nothing is built for a disabled observer. The variant of an observation is known at each call
 //! site, so the functions here are inlined; otherwise a flush would cost 600 more instructions.
 
 use alloc::{
     boxed::Box,
-    collections::VecDeque,
     format,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
 };
+use core::time::Duration;
 
 use super::{
-    Node, Output,
+    Output,
+    effects::Effects,
     history::History,
     notifier::{self, Abandoned},
     observation::{Observation, ObserverContext},
     recorder::Recorder,
-    storage::Ack,
     tracing::Tracer,
 };
 use crate::{
+    cli::Options,
     config::{self, Config},
     delivery::{End, Finished},
     event::{Event, Level, Part, SilenceChange},
     group::Landed,
     health::{self, Healths, Slot},
+    limits::{EVENT_DRAIN, SPAN_DRAIN},
     metrics::{FailureReason, INTEGRATIONS, Metrics, Suppressed},
     nflog::{self, SkipReason},
     notify::{
         Integration,
         attempt::{Remarks, Replaced},
     },
+    persist::Saved,
+    rng::{Rng, Seed, Stream},
     silence::Silence,
     time::{Deadline, Now, earliest_of},
     trail::{Record, Trail, What, Who},
@@ -45,15 +49,118 @@ const LOGGED_ALERTS_MAX: usize = 10;
 /// The components that store or export observations.
 #[derive(Debug)]
 pub(super) struct Observers {
-    pub(super) metrics: Metrics,
-    pub(super) decisions: Trail,
-    pub(super) health: Healths,
-    pub(super) tracer: Tracer,
-    pub(super) recorder: Option<Box<Recorder>>,
-    pub(super) history: Option<Box<History>>,
+    metrics: Metrics,
+    decisions: Trail,
+    health: Healths,
+    tracer: Tracer,
+    recorder: Option<Box<Recorder>>,
+    history: Option<Box<History>>,
 }
 
 impl Observers {
+    /// `recorder` is `None` unless its feature is enabled.
+    pub(super) fn new(
+        now: Now,
+        options: &Options,
+        saved: &Saved,
+        recorder: Option<Box<Recorder>>,
+        seed: Seed,
+    ) -> Self {
+        let mut metrics = Metrics::new(options.detail());
+        metrics.set_alert_limit(options.alerts_per_alertname_limit);
+        Self {
+            metrics,
+            decisions: Trail::default(),
+            health: Healths::default(),
+            tracer: Tracer::new(Rng::new(seed, Stream::Trace), options.environment.clone()),
+            recorder,
+            history: History::new(now.instant, options, saved).map(Box::new),
+        }
+    }
+
+    /// Applies a configuration to the tracer and the event recorder.
+    pub(super) fn configure(
+        &mut self,
+        now: Now,
+        config: &Config,
+        options: &Options,
+        fx: &mut Effects,
+    ) {
+        // The runtime traces its requests to clients only while tracing is on.
+        fx.extend(self.tracer.configure(config).map(Output::Trace));
+        if let Some(recorder) = &mut self.recorder {
+            recorder.configure(now, config, options, fx);
+        }
+    }
+
+    pub(super) const fn metrics(&self) -> &Metrics {
+        &self.metrics
+    }
+
+    pub(super) const fn metrics_mut(&mut self) -> &mut Metrics {
+        &mut self.metrics
+    }
+
+    /// Returns a copy of the metrics that includes those of the event recorder.
+    pub(super) fn metrics_for_readers(&self) -> Metrics {
+        let mut metrics = self.metrics.clone();
+        metrics.recorder = self.recorder.as_ref().map(|recorder| recorder.counts());
+        metrics
+    }
+
+    pub(super) const fn decisions(&self) -> &Trail {
+        &self.decisions
+    }
+
+    pub(super) const fn health(&self) -> &Healths {
+        &self.health
+    }
+
+    pub(super) const fn health_mut(&mut self) -> &mut Healths {
+        &mut self.health
+    }
+
+    pub(super) const fn tracer_mut(&mut self) -> &mut Tracer {
+        &mut self.tracer
+    }
+
+    pub(super) fn recorder(&self) -> Option<&Recorder> {
+        self.recorder.as_deref()
+    }
+
+    pub(super) fn recorder_mut(&mut self) -> Option<&mut Recorder> {
+        self.recorder.as_deref_mut()
+    }
+
+    pub(super) fn history(&self) -> Option<&History> {
+        self.history.as_deref()
+    }
+
+    pub(super) fn history_mut(&mut self) -> Option<&mut History> {
+        self.history.as_deref_mut()
+    }
+
+    /// Passes on the events and history that an input has caused.
+    #[inline]
+    pub(super) fn write(&mut self, cx: &ObserverContext<'_>, is_draining: bool, fx: &mut Effects) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.dispatch_events(cx.now, fx);
+        }
+        if let Some(history) = &mut self.history {
+            history.write(cx, is_draining, fx);
+        }
+    }
+
+    /// Abandons spans and events that a shutdown has `waited` for too long.
+    pub(super) fn limit_drain(&mut self, waited: Duration, fx: &mut Effects) {
+        if waited >= SPAN_DRAIN {
+            fx.extend(self.tracer.give_up().map(Output::Cancel));
+        }
+        if let Some(recorder) = self.recorder.take_if(|_| waited >= EVENT_DRAIN) {
+            recorder.drop_events(fx);
+        }
+    }
+
     pub(super) fn deadline(&self) -> Option<Deadline> {
         let recorder = self.recorder.as_ref().and_then(|recorder| recorder.deadline());
         let history = self.history.as_ref().and_then(|history| history.deadline());
@@ -70,50 +177,14 @@ impl Observers {
     }
 }
 
-impl Node {
-    /// Reports an observation to all observers.
-    #[inline(always)]
-    pub(super) fn report(&mut self, now: Now, observation: &Observation<'_>) {
-        let cx = ObserverContext {
-            now,
-            options: &self.options,
-            config: &self.config,
-            alerts: &self.alerts,
-            groups: &self.groups,
-            silences: &self.silences,
-            inhibitor: &self.inhibitor,
-            deliveries: self.notifier.deliveries(),
-            cluster: self.cluster.as_ref(),
-        };
-        if let Some(event) = self.observers.observe(&cx, observation, &mut self.outputs) {
-            self.acknowledge_when_durable(Ack::Log(event));
-        }
-    }
-
-    /// Logs an event, unless it is below the log level.
-    pub(super) fn log(&mut self, event: Event) {
-        print(&mut self.outputs, self.options.log_level, event);
-    }
-
-    pub(super) fn ignore(&mut self, what: &str, id: u64) {
-        self.report(self.now, &Observation::Ignored { what, id });
-    }
-}
-
-fn print(outputs: &mut VecDeque<Output>, level: Level, event: Event) {
-    if event.level() >= level {
-        outputs.push_back(Output::Log(event));
-    }
-}
-
 impl Observers {
     /// Handles an observation. Returns an event to log once the change is on disk.
     #[inline(always)]
-    fn observe(
+    pub(super) fn observe(
         &mut self,
         cx: &ObserverContext<'_>,
         observation: &Observation<'_>,
-        outputs: &mut VecDeque<Output>,
+        fx: &mut Effects,
     ) -> Option<Event> {
         self.update_metrics(cx, observation);
         self.record_decision(cx, observation);
@@ -121,10 +192,13 @@ impl Observers {
         if let Some(recorder) = &mut self.recorder {
             recorder.observe(cx, observation);
         }
+        if let Some(history) = &mut self.history {
+            history.observe(cx, observation);
+        }
         if self.tracer.is_on() {
             self.tracer.observe(cx.now, observation);
         }
-        let mut log = |event| print(outputs, cx.options.log_level, event);
+        let mut log = |event| fx.log(event);
         change.into_iter().for_each(&mut log);
         match observation {
             Observation::Finished(it) if matches!(it.end, End::Delivered(_)) && it.attempts > 0 => {

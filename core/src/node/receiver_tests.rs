@@ -9,11 +9,12 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Node, Output, notifier::NO_FLUSH, observers};
+use super::{Output, effects::Effects, notifier::NO_FLUSH, observers};
 use crate::{
     alert::Alert,
-    api::{Drill, Drilled, NoDrill, Reply, Tried},
-    delivery::{Basis, End, Errand, Finished, Hashes, Plan},
+    call::{Drill, Drilled, NoDrill, Reply, Tried},
+    config::Config,
+    delivery::{Basis, Deliveries, End, Errand, Finished, Hashes, Plan},
     id::{CallId, DeliveryId},
     label::Labels,
     limits::{DRILL_TIME, DRILLS_MAX},
@@ -23,8 +24,9 @@ use crate::{
 };
 
 /// The running receiver tests, by the call that waits for each.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct ReceiverTests {
+    external_url: Arc<str>,
     running: BTreeMap<CallId, RunningTest>,
     deliveries: BTreeMap<DeliveryId, TestDelivery>,
 }
@@ -51,6 +53,10 @@ struct RunningTest {
 }
 
 impl ReceiverTests {
+    pub(super) const fn new(external_url: Arc<str>) -> Self {
+        Self { external_url, running: BTreeMap::new(), deliveries: BTreeMap::new() }
+    }
+
     /// Returns whether a delivery belongs to a receiver test.
     pub(super) fn has(&self, id: DeliveryId) -> bool {
         self.deliveries.contains_key(&id)
@@ -69,7 +75,7 @@ impl ReceiverTests {
 
     /// Records the outcome of a test delivery. Returns its call and, if the firing notification was
     /// delivered to an integration with `send_resolved`, the index of that integration.
-    fn end(&mut self, finished: &Finished) -> Option<(CallId, Option<usize>)> {
+    fn record_outcome(&mut self, finished: &Finished) -> Option<(CallId, Option<usize>)> {
         let delivery = self.deliveries.remove(&finished.id)?;
         let test = self.running.get_mut(&delivery.call)?;
         test.left -= 1;
@@ -101,25 +107,22 @@ impl ReceiverTests {
             });
         Some(results.collect())
     }
-}
 
-impl RunningTest {
-    /// Returns the slot for a delivery's outcome.
-    fn outcome_mut(&mut self, delivery: TestDelivery) -> &mut Option<Tried> {
-        &mut self.outcomes[delivery.index][usize::from(delivery.is_resolved)]
-    }
-}
-
-impl Node {
-    pub(super) fn begin_receiver_test(&mut self, now: Now, call: CallId, request: &Drill) {
-        let config = self.config.clone();
-        let refuse = |reason| Output::Reply(call, Reply::Drilled(Err(reason)));
+    /// Opens the deliveries of a test.
+    pub(super) fn begin(
+        &mut self,
+        now: Now,
+        call: CallId,
+        request: &Drill,
+        config: &Config,
+        deliveries: &mut Deliveries,
+    ) -> Result<(), NoDrill> {
         let Some(receiver) = config.receiver(&request.receiver) else {
             let known = config.receivers.iter().map(|receiver| receiver.name.clone()).collect();
-            return self.outputs.push_back(refuse(NoDrill::Unknown(known)));
+            return Err(NoDrill::Unknown(known));
         };
-        if self.receiver_tests.running.len() >= DRILLS_MAX {
-            return self.outputs.push_back(refuse(NoDrill::Busy));
+        if self.running.len() >= DRILLS_MAX {
+            return Err(NoDrill::Busy);
         }
         let alert = alert(now, request);
         let group_labels =
@@ -139,16 +142,22 @@ impl Node {
         let outcomes = integrations.iter().map(|_| [None, None]).collect();
         let count = integrations.len();
         let running = RunningTest { notification, integrations, outcomes, left: 0 };
-        self.receiver_tests.running.insert(call, running);
+        self.running.insert(call, running);
         for index in 0..count {
-            self.open_test(now, call, index, false);
+            self.open_test(now, call, index, false, deliveries);
         }
-        self.pump(now);
-        self.reply_to_test(call);
+        Ok(())
     }
 
-    fn open_test(&mut self, now: Now, call: CallId, index: usize, is_resolved: bool) {
-        let Some(test) = self.receiver_tests.running.get_mut(&call) else { return };
+    fn open_test(
+        &mut self,
+        now: Now,
+        call: CallId,
+        index: usize,
+        is_resolved: bool,
+        deliveries: &mut Deliveries,
+    ) {
+        let Some(test) = self.running.get_mut(&call) else { return };
         let integration = test.integrations[index].clone();
         let mut notification = test.notification.clone();
         if is_resolved {
@@ -175,31 +184,46 @@ impl Node {
             hashes: Hashes::default(),
         };
         test.left += 1;
-        let id = self.notifier.deliveries_mut().open(now.instant, plan);
-        self.receiver_tests.deliveries.insert(id, TestDelivery { call, index, is_resolved });
+        let id = deliveries.open(now.instant, plan);
+        self.deliveries.insert(id, TestDelivery { call, index, is_resolved });
     }
 
     /// Decides to send a test notification; it is never deduplicated.
-    pub(super) fn decide_receiver_test(&mut self, now: Now, id: DeliveryId) {
+    pub(super) fn decide(now: Now, id: DeliveryId, deliveries: &mut Deliveries) {
         let basis = Basis { wall: now.wall, entry: None };
         let decision = nflog::Decision::Notify(nflog::Reason::Unknown);
-        self.notifier.deliveries_mut().decided(now.instant, id, basis, decision, BTreeMap::new());
+        deliveries.decided(now.instant, id, basis, decision, BTreeMap::new());
     }
 
-    pub(super) fn end_test(&mut self, now: Now, finished: &Finished) {
-        let Some((call, sends_resolved)) = self.receiver_tests.end(finished) else { return };
+    /// Handles the end of a test delivery, which the resolved notification may follow.
+    pub(super) fn on_finished(
+        &mut self,
+        now: Now,
+        finished: &Finished,
+        is_shutting_down: bool,
+        deliveries: &mut Deliveries,
+        fx: &mut Effects,
+    ) {
+        let Some((call, sends_resolved)) = self.record_outcome(finished) else { return };
         if let Some(index) = sends_resolved
-            && !self.shutdown.has_begun()
+            && !is_shutting_down
         {
-            self.open_test(now, call, index, true);
+            self.open_test(now, call, index, true, deliveries);
         }
-        self.reply_to_test(call);
+        self.reply_if_done(call, fx);
     }
 
-    fn reply_to_test(&mut self, call: CallId) {
-        if let Some(results) = self.receiver_tests.take(call) {
-            self.outputs.push_back(Output::Reply(call, Reply::Drilled(Ok(results))));
+    pub(super) fn reply_if_done(&mut self, call: CallId, fx: &mut Effects) {
+        if let Some(results) = self.take(call) {
+            fx.push(Output::Reply(call, Reply::Drilled(Ok(results))));
         }
+    }
+}
+
+impl RunningTest {
+    /// Returns the slot for a delivery's outcome.
+    fn outcome_mut(&mut self, delivery: TestDelivery) -> &mut Option<Tried> {
+        &mut self.outcomes[delivery.index][usize::from(delivery.is_resolved)]
     }
 }
 

@@ -22,10 +22,12 @@ use self::{
     sink::File,
     webhook::{Context, State, Webhook},
 };
-use super::{Node, Output, observation::ObserverContext};
+use super::{Output, effects::Effects, observation::ObserverContext};
 use crate::{
+    cli::Options,
     client::{Answer, Fed, SendError},
     cluster::Cluster,
+    config::Config,
     event::Event,
     id::{Counter, FlightId, GroupId, ReadId, RecordId, SendId},
     limits::{EVENT_DRAIN, EVENTS_PER_WRITE_MAX, EVENTS_WAITING_MAX},
@@ -170,79 +172,82 @@ impl Recorder {
         }
         counts.set_waiting(self.waiting.len() as u64);
     }
-}
 
-impl Node {
     /// Opens the outputs of the active configuration, and closes all others.
-    pub(super) fn configure_recorder(&mut self, now: Now) {
-        let Some(recorder) = &mut self.observers.recorder else { return };
-        let config = self.config.event_recorder.clone().unwrap_or_default();
-        recorder.format = if config.is_named() { Format::V2 } else { Format::V1 };
+    pub(super) fn configure(
+        &mut self,
+        now: Now,
+        config: &Config,
+        options: &Options,
+        fx: &mut Effects,
+    ) {
+        let config = config.event_recorder.clone().unwrap_or_default();
+        self.format = if config.is_named() { Format::V2 } else { Format::V1 };
         let files = config.file_outputs.iter().map(|output| (&*output.name, Some(&*output.path)));
-        let mut old = core::mem::take(&mut recorder.files);
+        let mut old = core::mem::take(&mut self.files);
         for (name, path) in files.chain(config.stdout_outputs.iter().map(|it| (&*it.name, None))) {
             let known = old.iter().position(|file| file.matches_config(name, path));
             let file = known.map(|index| old.swap_remove(index)).unwrap_or_else(|| {
                 let mut file = File::new(name, path);
-                let id = RecordId(recorder.record_ids.next());
-                self.outputs.push_back(file.write(id, Vec::new()));
+                let id = RecordId(self.record_ids.next());
+                fx.push(file.write(id, Vec::new()));
                 file
             });
-            recorder.files.push(file);
+            self.files.push(file);
         }
-        let mut old = core::mem::take(&mut recorder.webhooks);
+        let mut old = core::mem::take(&mut self.webhooks);
         for output in &config.webhook_outputs {
             let known = old.iter().position(|webhook| webhook.matches_config(output));
-            let webhook = known.map(|index| old.swap_remove(index)).unwrap_or_else(|| {
-                Webhook::new(output, &recorder.user_agent, &self.options.environment)
-            });
-            recorder.counts.record_output_drops(webhook.label(), 0);
-            recorder.webhooks.push(webhook);
+            let webhook = known
+                .map(|index| old.swap_remove(index))
+                .unwrap_or_else(|| Webhook::new(output, &self.user_agent, &options.environment));
+            self.counts.record_output_drops(webhook.label(), 0);
+            self.webhooks.push(webhook);
         }
         let until = now.instant + EVENT_DRAIN;
-        recorder.leaving.extend(old.into_iter().map(|webhook| (until, webhook)));
+        self.leaving.extend(old.into_iter().map(|webhook| (until, webhook)));
     }
 
     /// Passes the events that were recorded during an input to the outputs.
-    pub(super) fn dispatch_events(&mut self, now: Now) {
-        let Some(recorder) = &mut self.observers.recorder else { return };
-        recorder.dispatch(now.instant, &mut self.outputs);
-        let is_shutting_down = recorder.is_shutting_down;
-        self.with_webhooks(now, |webhook, cx| webhook.work(cx, is_shutting_down));
-        let Some(recorder) = &mut self.observers.recorder else { return };
-        for (until, webhook) in &mut recorder.leaving {
+    pub(super) fn dispatch_events(&mut self, now: Now, fx: &mut Effects) {
+        self.dispatch(now.instant, fx.outputs());
+        let is_shutting_down = self.is_shutting_down;
+        self.with_webhooks(now, fx, |webhook, cx| webhook.work(cx, is_shutting_down));
+
+        for (until, webhook) in &mut self.leaving {
             if *until <= now.instant {
-                webhook.give_up(&mut self.outputs);
+                webhook.give_up(fx.outputs());
             }
         }
-        recorder.leaving.retain(|(_, webhook)| !webhook.is_idle());
+        self.leaving.retain(|(_, webhook)| !webhook.is_idle());
     }
 
-    fn with_webhooks(&mut self, now: Now, mut act: impl FnMut(&mut Webhook, &mut Context<'_>)) {
-        let Some(recorder) = &mut self.observers.recorder else { return };
+    fn with_webhooks(
+        &mut self,
+        now: Now,
+        fx: &mut Effects,
+        mut act: impl FnMut(&mut Webhook, &mut Context<'_>),
+    ) {
         let mut events = Vec::new();
-        let mut cx = Context {
-            now,
-            ids: &mut self.ids,
-            nonces: &mut recorder.nonces,
-            outputs: &mut self.outputs,
-            events: &mut events,
-        };
-        let leaving = recorder.leaving.iter_mut().map(|(_, webhook)| webhook);
-        recorder.webhooks.iter_mut().chain(leaving).for_each(|it| act(it, &mut cx));
-        events.into_iter().for_each(|event| self.log(event));
+        let (ids, outputs) = fx.ids_and_outputs();
+        let mut cx = Context { now, ids, nonces: &mut self.nonces, outputs, events: &mut events };
+        let leaving = self.leaving.iter_mut().map(|(_, webhook)| webhook);
+        self.webhooks.iter_mut().chain(leaving).for_each(|it| act(it, &mut cx));
+        events.into_iter().for_each(|event| fx.log(event));
     }
 
     /// Handles the result of a write.
-    pub(super) fn on_recorded(&mut self, id: RecordId, result: Result<(), String>) {
-        let Some(recorder) = &mut self.observers.recorder else {
-            return self.ignore("record", id.0);
-        };
+    pub(super) fn on_recorded(
+        &mut self,
+        id: RecordId,
+        result: Result<(), String>,
+        fx: &mut Effects,
+    ) {
         let is_target = |file: &&mut File| file.busy.as_ref().is_some_and(|(busy, _)| *busy == id);
         // A reload may have removed the output.
-        let Some(file) = recorder.files.iter_mut().find(is_target) else { return };
+        let Some(file) = self.files.iter_mut().find(is_target) else { return };
         let Some((_, lines)) = file.busy.take() else { return };
-        let counts = &mut recorder.counts;
+        let counts = &mut self.counts;
         for line in &lines {
             let result = result.as_ref().map(|()| line.text.len() + 1).map_err(|_| ());
             counts.record_event(line.kind.label, &file.label, result);
@@ -253,33 +258,41 @@ impl Node {
         {
             let output = file.label.clone();
             let events = lines.len() as u64;
-            self.log(Event::EventsNotWritten { output, events, err });
+            fx.log(Event::EventsNotWritten { output, events, err });
         }
     }
 
     /// Handles the result of an HTTP request. Returns whether a webhook waited for it.
-    pub(super) fn event_sent(
+    pub(super) fn on_sent(
         &mut self,
         now: Now,
         id: SendId,
         result: &Result<Answer, SendError>,
+        fx: &mut Effects,
     ) -> bool {
-        self.feed_webhook(now, State::Sending(id), || Fed::Sent(result.clone()))
+        self.feed_webhook(now, fx, State::Sending(id), || Fed::Sent(result.clone()))
     }
 
     /// Handles the content of a file. Returns whether a webhook request waited for it.
-    pub(super) fn event_read(
+    pub(super) fn on_read(
         &mut self,
         now: Now,
         id: ReadId,
         content: &Result<Vec<u8>, String>,
+        fx: &mut Effects,
     ) -> bool {
-        self.feed_webhook(now, State::Reading(id), || Fed::File(content.clone()))
+        self.feed_webhook(now, fx, State::Reading(id), || Fed::File(content.clone()))
     }
 
-    fn feed_webhook(&mut self, now: Now, state: State, fed: impl Fn() -> Fed) -> bool {
+    fn feed_webhook(
+        &mut self,
+        now: Now,
+        fx: &mut Effects,
+        state: State,
+        fed: impl Fn() -> Fed,
+    ) -> bool {
         let mut is_found = false;
-        self.with_webhooks(now, |webhook, cx| {
+        self.with_webhooks(now, fx, |webhook, cx| {
             if webhook.awaits(state) {
                 is_found = true;
                 webhook.feed(state, fed(), cx);
@@ -289,10 +302,8 @@ impl Node {
     }
 
     /// Drops the remaining events when the shutdown's drain timeout has passed.
-    pub(super) fn drop_events(&mut self) {
-        if let Some(mut recorder) = self.observers.recorder.take() {
-            recorder.webhooks.iter_mut().for_each(|it| it.give_up(&mut self.outputs));
-        }
+    pub(super) fn drop_events(mut self, fx: &mut Effects) {
+        self.webhooks.iter_mut().for_each(|it| it.give_up(fx.outputs()));
     }
 }
 

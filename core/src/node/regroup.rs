@@ -9,19 +9,21 @@
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
 
 use super::{
-    Done, Garbage, Input, Node, Output, Work,
+    Done, Input, Output, Work,
+    effects::Effects,
     notification_log::{Change, NotificationLog},
-    tasks::EXPENSIVE_ITEM_COST,
+    state::State,
+    tasks::Tasks,
 };
 use crate::{
-    api::Call,
+    call::Call,
     cli::Options,
     config::Config,
-    event::Event,
     group::Groups,
     id::{AlertId, Asker, GroupId, WorkId},
     inhibit::Inhibitor,
     nflog,
+    rng::Seed,
     time::Now,
     view::View,
 };
@@ -30,8 +32,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Regroup {
     view: Arc<View>,
-    /// The flags. They must keep the forked node from having external effects.
-    pub(crate) options: Arc<Options>,
+    options: Arc<Options>,
     config: Arc<Config>,
     /// An empty group table that carries the start delay.
     groups: Groups,
@@ -58,12 +59,33 @@ struct NewGroups {
     changed: Vec<GroupId>,
     /// The entries to add to the notification log.
     log: Vec<(nflog::Key, nflog::Entry)>,
-    events: Vec<Event>,
+    /// The log events about new groups.
+    events: VecDeque<Output>,
+}
+
+/// Runs at most one regrouping at a time.
+#[derive(Debug, Default)]
+pub(super) struct Regrouper {
+    /// Boxed, because a regrouping is rarely in progress.
+    current: Option<Box<Regrouping>>,
+}
+
+/// What the node has to do after a batch of a regrouping.
+pub(super) enum Progress {
+    Nothing,
+    /// The new configuration has replaced this one.
+    Switched(Arc<Config>),
+    /// Entries were added to the notification log.
+    Logged,
+    /// The timers of these groups changed.
+    Rescheduled(Vec<GroupId>),
+    /// Only the [postponed alerts](Regrouper::take_alerts) remain.
+    AlertsRemain,
 }
 
 /// A regrouping in progress.
 #[derive(Debug)]
-pub(super) struct Regrouping {
+struct Regrouping {
     work: WorkId,
     stage: Stage,
     /// The inputs for deliveries, which are handled after the regrouping.
@@ -89,10 +111,11 @@ enum Stage {
 
 /// The work that remains after the new configuration is applied.
 #[derive(Debug)]
-struct RemainingWork {
-    old: Arc<Config>,
+pub(super) struct RemainingWork {
+    /// The previous configuration.
+    pub(super) old: Arc<Config>,
     /// Whether the groups were rebuilt.
-    is_regrouped: bool,
+    pub(super) is_regrouped: bool,
     /// The index of the first alert whose routes are not recomputed yet.
     routed: u32,
     log: VecDeque<(nflog::Key, nflog::Entry)>,
@@ -100,102 +123,131 @@ struct RemainingWork {
 }
 
 impl Regroup {
+    /// Prepares the regrouping of all alerts for `config`. `view` shows `state` and `log`.
+    pub(super) fn new(
+        view: Arc<View>,
+        state: &State,
+        log: &NotificationLog,
+        options: Arc<Options>,
+        config: Arc<Config>,
+        has_peers: bool,
+    ) -> Self {
+        Self {
+            view,
+            options,
+            config,
+            groups: state.groups().emptied(),
+            log: log.clone(),
+            has_peers,
+        }
+    }
+
     /// Rebuilds the groups and the inhibition index for the new configuration.
     pub(crate) fn run(self) -> Regrouped {
-        let Self { view, options, config, groups, log, has_peers } = self;
+        let Self { view, options, config, groups, mut log, has_peers } = self;
         let now = view.at;
-        let old = view.config.clone();
-        let mut node = Node::fork_with(&view, options, old.clone(), groups);
-        node.nflog = log;
-        // Discard the forked node's startup outputs.
-        while node.poll().is_some() {}
-        node.config = config.clone();
-        node.rebuild_inhibitor(&old);
-        let groups = (!config.tree.groups_as(&old.tree)).then(|| {
-            let before = node.group_states(now, &old);
-            let ended = node.regroup(now, &old);
-            node.inherit(now, &old, has_peers);
-            let mut changed = node.groups_not_in(now, &before);
+        let mut fx = Effects::new(options.log_level);
+        let mut state = State::new(now, &options, view.config.clone(), Seed::from_number(0));
+        state.continue_from(&view, groups);
+        let old = state.replace_config(config.clone());
+        state.rebuild_inhibitor(&old);
+        let changes = (!config.tree.groups_as(&old.tree)).then(|| {
+            let before = state.group_states(now, &old);
+            let ended = state.regroup(now, &old, &mut log);
+            state.inherit(now, &old, &mut log, has_peers, &mut fx);
+            let mut changed = state.groups_not_in(now, &before);
             changed.extend(&ended);
             changed.sort_unstable();
             changed.dedup();
-            let log = node.nflog().news_since(&view.nflog);
-            let mut events = Vec::new();
-            while let Some(output) = node.poll() {
-                if let Output::Log(event) = output {
-                    events.push(event);
-                }
-            }
-            NewGroups { table: core::mem::take(&mut node.groups), ended, changed, log, events }
+            (ended, changed)
+        });
+        let (table, inhibitor) = state.into_tables();
+        let groups = changes.map(|(ended, changed)| {
+            let (log, events) =
+                (log.entries().news_since(&view.nflog), core::mem::take(fx.outputs()));
+            NewGroups { table, ended, changed, log, events }
         });
         let has_rules = config.inhibit_rules != old.inhibit_rules;
-        Regrouped { config, inhibitor: has_rules.then_some(node.inhibitor), groups }
+        Regrouped { config, inhibitor: has_rules.then_some(inhibitor), groups }
     }
 }
 
-impl Regrouping {
+impl Regrouper {
+    /// Returns whether applying `config` in one step would block the event loop for too long.
+    pub(super) fn is_needed(
+        state: &State,
+        log: &NotificationLog,
+        config: &Config,
+        batch_size: usize,
+    ) -> bool {
+        let needs_rebuild = !config.tree.groups_as(&state.config().tree)
+            || config.inhibit_rules != state.config().inhibit_rules;
+        needs_rebuild && state.alerts().len().max(log.entries().len()) > batch_size
+    }
+
+    /// Returns whether a regrouping is in progress.
+    #[inline]
+    pub(super) const fn is_active(&self) -> bool {
+        self.current.is_some()
+    }
+
+    fn stage(&self) -> Option<&Stage> {
+        self.current.as_ref().map(|it| &it.stage)
+    }
+
     /// Returns the index of the first alert whose routes are not recomputed yet.
     pub(super) fn routed(&self) -> u32 {
-        match &self.stage {
-            Stage::Applied(rest) => rest.routed,
-            Stage::Awaited | Stage::Computed(_) => u32::MAX,
+        match self.stage() {
+            Some(Stage::Applied(rest)) => rest.routed,
+            _ => u32::MAX,
         }
     }
 
     /// Returns whether the worker is still running.
     pub(super) fn is_awaited(&self) -> bool {
-        matches!(self.stage, Stage::Awaited)
+        matches!(self.stage(), Some(Stage::Awaited))
+    }
+
+    /// Returns whether the new configuration is already active.
+    pub(super) fn has_switched(&self) -> bool {
+        matches!(self.stage(), Some(Stage::Applied(_)))
     }
 
     /// Returns whether the regrouping waits for this job.
     pub(super) fn awaits(&self, work: WorkId) -> bool {
-        self.work == work && self.is_awaited()
-    }
-}
-
-impl Node {
-    /// Returns whether applying `config` in one step would block the event loop for too long.
-    pub(super) fn needs_regrouping(&self, config: &Config) -> bool {
-        let needs_rebuild = !config.tree.groups_as(&self.config.tree)
-            || config.inhibit_rules != self.config.inhibit_rules;
-        needs_rebuild && self.alerts.len().max(self.nflog().len()) > self.tasks.batch_size()
+        self.is_awaited() && self.current.as_ref().is_some_and(|it| it.work == work)
     }
 
-    /// Starts regrouping all alerts for `config` on a worker.
-    pub(super) fn begin_regrouping(&mut self, config: Config) {
-        let work = WorkId(self.ids.work.next());
-        let job = Regroup {
-            view: self.view(),
-            options: self.options.clone(),
-            config: Arc::new(config),
-            groups: self.groups.emptied(),
-            log: self.nflog.clone(),
-            has_peers: self.has_peers(),
-        };
-        self.regrouping = Some(Box::new(Regrouping {
-            work,
+    /// Starts a job on a worker.
+    pub(super) fn begin(&mut self, job: Regroup, fx: &mut Effects) {
+        self.current = Some(Box::new(Regrouping {
+            work: fx.work(Work::Regroup(Box::new(job))),
             stage: Stage::Awaited,
             postponed: Vec::new(),
             new_alerts: Vec::new(),
             indexed: 0,
             returned: Vec::new(),
         }));
-        self.outputs.push_back(Output::Work(work, Work::Regroup(Box::new(job))));
     }
 
-    pub(super) fn on_regrouped(&mut self, work: WorkId, next: Box<Regrouped>) {
-        match &mut self.regrouping {
-            Some(regrouping) if regrouping.awaits(work) => regrouping.stage = Stage::Computed(next),
-            _ => self.ignore("groups", work.0),
+    /// Handles the result of a job. Returns whether it was awaited.
+    pub(super) fn on_regrouped(&mut self, work: WorkId, next: Box<Regrouped>) -> bool {
+        let is_awaited = self.awaits(work);
+        if let Some(regrouping) = self.current.as_mut().filter(|_| is_awaited) {
+            regrouping.stage = Stage::Computed(next);
         }
+        is_awaited
     }
 
     /// Postpones an input for deliveries while a regrouping pauses them. Returns any other input.
+    #[inline]
     pub(super) fn postpone(&mut self, input: Input) -> Option<Input> {
-        let Some(regrouping) = &mut self.regrouping else { return Some(input) };
+        if !self.is_active() {
+            return Some(input);
+        }
         let waits = match &input {
             Input::Call(_, Call::Drill(_)) | Input::Worked(_, Done::Step(_)) => true,
-            Input::Worked(id, Done::Panicked(_)) => !regrouping.awaits(*id),
+            Input::Worked(id, Done::Panicked(_)) => !self.awaits(*id),
             Input::Read(id, _) => id.asker() == Asker::Deliveries,
             Input::Sent(id, _) => id.asker() == Asker::Deliveries,
             _ => false,
@@ -203,167 +255,131 @@ impl Node {
         if !waits {
             return Some(input);
         }
-        regrouping.postponed.push(input);
+        self.current.as_mut()?.postponed.push(input);
         None
     }
 
     /// Postpones the grouping of a new alert during a regrouping. Returns whether it did.
     pub(super) fn place_later(&mut self, id: AlertId) -> bool {
-        let Some(regrouping) = &mut self.regrouping else { return false };
+        let Some(regrouping) = &mut self.current else { return false };
         regrouping.new_alerts.push(id);
         true
     }
 
     /// Postpones returning a known alert to the groups that it may be missing from.
-    pub(super) fn complete_later(&mut self, id: AlertId) {
-        let Some(regrouping) = &mut self.regrouping else { return };
-        let entry = self.alerts.get(id).expect("just found");
-        if (entry.groups as usize) < entry.routes.len() {
+    pub(super) fn complete_later(&mut self, id: AlertId, state: &mut State) {
+        let Some(regrouping) = &mut self.current else { return };
+        if state.is_incomplete(id) {
             regrouping.returned.push(id);
         }
-        if id.0 >= regrouping.routed() {
-            self.find_routes(id);
+        if id.0 >= self.routed() {
+            state.find_routes(id);
         }
     }
 
     /// Runs the next batch of the regrouping in progress.
-    pub(super) fn regroup_some(&mut self, now: Now) {
-        let Some(regrouping) = &mut self.regrouping else { return };
-        let stage = match core::mem::take(&mut regrouping.stage) {
-            Stage::Awaited => Some(Stage::Awaited),
-            Stage::Computed(next) => Some(self.apply_regrouped(now, next)),
-            Stage::Applied(rest) => self.finish_some(now, rest).map(Stage::Applied),
-        };
-        if let (Some(regrouping), Some(stage)) = (&mut self.regrouping, stage) {
-            regrouping.stage = stage;
+    pub(super) fn run_batch(
+        &mut self,
+        now: Now,
+        state: &mut State,
+        log: &mut NotificationLog,
+        tasks: &Tasks,
+        fx: &mut Effects,
+    ) -> Progress {
+        let Some(regrouping) = &mut self.current else { return Progress::Nothing };
+        match &mut regrouping.stage {
+            Stage::Awaited => Progress::Nothing,
+            Stage::Computed(_) => regrouping.switch(state, tasks.batch_size(), fx),
+            Stage::Applied(rest) => rest.run_batch(now, state, log, tasks),
         }
     }
 
+    /// Takes up to `count` each of the new and the known alerts that wait for their groups. Also
+    /// returns whether these are the last ones.
+    pub(super) fn take_alerts(&mut self, count: usize) -> ([Vec<AlertId>; 2], bool) {
+        let Some(it) = &mut self.current else { return Default::default() };
+        let alerts = [&mut it.new_alerts, &mut it.returned]
+            .map(|list| list.split_off(list.len().saturating_sub(count)));
+        (alerts, it.new_alerts.is_empty() && it.returned.is_empty())
+    }
+
+    /// Ends the regrouping. Returns its result if it has switched, and the postponed inputs.
+    pub(super) fn end(&mut self) -> (Option<RemainingWork>, Vec<Input>) {
+        let Some(regrouping) = self.current.take() else { return Default::default() };
+        let rest = if let Stage::Applied(rest) = regrouping.stage { Some(rest) } else { None };
+        (rest, regrouping.postponed)
+    }
+}
+
+impl Regrouping {
     /// Switches to the new configuration as soon as its inhibitor has all alerts.
-    fn apply_regrouped(&mut self, now: Now, mut next: Box<Regrouped>) -> Stage {
-        let regrouping = self.regrouping.as_mut().expect("a regrouping is in progress");
+    fn switch(&mut self, state: &mut State, batch_size: usize, fx: &mut Effects) -> Progress {
+        let Stage::Computed(mut next) = core::mem::take(&mut self.stage) else {
+            return Progress::Nothing;
+        };
         if let Some(inhibitor) = &mut next.inhibitor {
-            let left = regrouping.new_alerts.iter().skip(regrouping.indexed);
-            for &id in left.take(self.tasks.batch_size()) {
-                regrouping.indexed += 1;
-                if let Some(entry) = self.alerts.get(id) {
+            for &id in self.new_alerts.iter().skip(self.indexed).take(batch_size) {
+                self.indexed += 1;
+                if let Some(entry) = state.alerts().get(id) {
                     inhibitor.on_alert(id, &entry.alert.labels);
                 }
             }
-            if regrouping.indexed < regrouping.new_alerts.len() {
-                return Stage::Computed(next);
+            if self.indexed < self.new_alerts.len() {
+                self.stage = Stage::Computed(next);
+                return Progress::Nothing;
             }
         }
         let Regrouped { config, inhibitor, groups } = *next;
-        let old = core::mem::replace(&mut self.config, config);
-        if let Some(inhibitor) = inhibitor {
-            let before = core::mem::replace(&mut self.inhibitor, inhibitor);
-            self.free(Box::new(before));
+        let old = state.replace_config(config);
+        if let Some(mut inhibitor) = inhibitor {
+            state.swap_inhibitor(&mut inhibitor);
+            fx.free(inhibitor);
         }
         let mut rest = RemainingWork {
-            old,
+            old: old.clone(),
             is_regrouped: groups.is_some(),
             routed: u32::MAX,
             log: VecDeque::new(),
             changed: VecDeque::new(),
         };
         if let Some(mut groups) = groups {
-            self.groups.go_on_with(&mut groups.table, &groups.ended);
-            self.free(Box::new((groups.table, groups.ended)));
-            self.route_lists = Default::default();
-            self.outputs.extend(groups.events.into_iter().map(Output::Log));
-            rest = RemainingWork {
-                routed: 0,
-                log: groups.log.into(),
-                changed: groups.changed.into(),
-                ..rest
-            };
+            state.swap_groups(&mut groups.table, &groups.ended);
+            fx.free((groups.table, groups.ended));
+            fx.extend(groups.events);
+            (rest.routed, rest.log, rest.changed) = (0, groups.log.into(), groups.changed.into());
         }
-        self.configure_components(now, &rest.old);
-        self.announce_config(now);
-        Stage::Applied(rest)
+        self.stage = Stage::Applied(rest);
+        Progress::Switched(old)
     }
+}
 
-    /// Runs one batch of the work that remains after the switch. Returns `None` when it is finished
-    /// and notifications resume.
-    fn finish_some(&mut self, now: Now, mut rest: RemainingWork) -> Option<RemainingWork> {
-        let count = self.tasks.batch_size().div_ceil(EXPENSIVE_ITEM_COST);
-        if rest.routed < self.alerts.end() {
-            let indexes = self.tasks.next(rest.routed, self.alerts.end());
-            rest.routed = indexes.end;
-            indexes.for_each(|index| self.reroute_alert(AlertId(index)));
-        } else if !rest.log.is_empty() {
-            rest.routed = u32::MAX;
-            for (key, entry) in rest.log.drain(..count.min(rest.log.len())) {
-                self.nflog.put(now.wall, &key, entry, Change::Shared);
+impl RemainingWork {
+    fn run_batch(
+        &mut self,
+        now: Now,
+        state: &mut State,
+        log: &mut NotificationLog,
+        tasks: &Tasks,
+    ) -> Progress {
+        let count = tasks.expensive_batch_size();
+        if self.routed < state.alerts().end() {
+            let indexes = tasks.next(self.routed, state.alerts().end());
+            self.routed = indexes.end;
+            indexes.for_each(|index| state.reroute_alert(AlertId(index)));
+            Progress::Nothing
+        } else if !self.log.is_empty() {
+            self.routed = u32::MAX;
+            for (key, entry) in self.log.drain(..count.min(self.log.len())) {
+                log.put(now.wall, &key, entry, Change::Shared);
             }
-            self.publish_log(now);
-        } else if !rest.changed.is_empty() {
-            rest.routed = u32::MAX;
-            for id in rest.changed.drain(..count.min(rest.changed.len())) {
-                self.groups.rearm(id);
-                self.note_group(now, id);
-            }
-        } else if self.place_some(now, count) {
-            self.end_regrouping(now, &rest);
-            self.free(Box::new(rest));
-            return None;
+            Progress::Logged
+        } else if !self.changed.is_empty() {
+            self.routed = u32::MAX;
+            let ids: Vec<GroupId> = self.changed.drain(..count.min(self.changed.len())).collect();
+            ids.iter().for_each(|id| state.lend(now).groups.rearm(*id));
+            Progress::Rescheduled(ids)
+        } else {
+            Progress::AlertsRemain
         }
-        Some(rest)
-    }
-
-    /// Recomputes an alert's routes and group count after a configuration change.
-    pub(super) fn reroute_alert(&mut self, id: AlertId) {
-        if self.alerts.get(id).is_none() {
-            return;
-        }
-        self.find_routes(id);
-        let entry = self.alerts.get(id).expect("just seen");
-        let routes = entry.routes.iter().map(|&route| self.config.tree.route(route));
-        let labels = &entry.alert.labels;
-        let groups = routes.filter(|route| self.groups.holds(route, id, labels)).count();
-        self.alerts.get_mut(id).expect("just seen").groups = groups as u32;
-    }
-
-    /// Adds one batch of the postponed alerts to their groups. Returns whether none are left.
-    fn place_some(&mut self, now: Now, count: usize) -> bool {
-        let Some(regrouping) = &mut self.regrouping else { return true };
-        let new_alerts =
-            regrouping.new_alerts.split_off(regrouping.new_alerts.len().saturating_sub(count));
-        let returned = regrouping.returned.len().saturating_sub(count);
-        let returned = regrouping.returned.split_off(returned);
-        let is_last = regrouping.new_alerts.is_empty() && regrouping.returned.is_empty();
-        new_alerts.into_iter().for_each(|id| self.place(now, id));
-        returned.into_iter().for_each(|id| self.complete(now, id));
-        is_last
-    }
-
-    /// Ends the regrouping and resumes notifications.
-    fn end_regrouping(&mut self, now: Now, rest: &RemainingWork) {
-        let Some(regrouping) = self.regrouping.take() else { return };
-        self.continue_notifications(now, &rest.old, rest.is_regrouped);
-        for input in regrouping.postponed {
-            self.take(now, input);
-        }
-        self.end_reload(Ok(()));
-    }
-
-    /// Resumes notifications without waiting for the worker, and keeps the old configuration. If
-    /// the new one is already active, the regrouping is completed instead.
-    pub(super) fn abort_regrouping(&mut self, now: Now) {
-        while self.regrouping.as_ref().is_some_and(|it| matches!(it.stage, Stage::Applied(_))) {
-            self.regroup_some(now);
-        }
-        self.place_some(now, usize::MAX);
-        let Some(regrouping) = self.regrouping.take() else { return };
-        for input in regrouping.postponed {
-            self.take(now, input);
-        }
-    }
-
-    /// Drops a large value on a worker, because that is slow.
-    fn free(&mut self, garbage: Box<dyn Garbage>) {
-        let id = WorkId(self.ids.work.next());
-        self.outputs.push_back(Output::Work(id, Work::Free(garbage)));
     }
 }

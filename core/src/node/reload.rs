@@ -6,29 +6,21 @@
 
 use alloc::{
     boxed::Box,
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     format,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
 };
 
-use super::{
-    Node, Output, Rehearsal, Work,
-    flush::Parts,
-    notification_log::{GroupKeys, is_outside},
-    notifier::Abandoned,
-    observation::Observation,
-    tasks::Task,
-};
+use super::{Output, Rehearsal, Work, effects::Effects};
 use crate::{
-    api::Reply,
-    config::{Config, ConfigError, Receiver, TemplateFile},
+    call::Reply,
+    cli::Options,
+    config::{Config, ConfigError, TemplateFile},
     event::Event,
-    group::{Groups, Next, Routed},
-    id::{AlertId, Asker, CallId, GroupId, ReadId, WorkId},
-    route::Tree,
-    time::Now,
+    id::{Asker, CallId, ReadId, WorkId},
+    view::View,
 };
 
 /// The reload in progress, and the calls that wait for reloads.
@@ -54,18 +46,42 @@ enum Phase {
     Reading(ReadId),
     Globbing(ReadId, Box<Config>),
     Parsing(WorkId),
-    /// The configuration is loaded, and a regrouping is in progress.
+    /// The configuration is loaded and is being applied.
     Changing,
 }
 
+/// How an input has advanced a reload.
+pub(super) enum Loading {
+    /// No reload waited for the input.
+    Unexpected,
+    /// The next step has started.
+    Continues,
+    Failed(String),
+    /// The configuration is complete, with its templates.
+    Loaded(Box<Config>),
+}
+
 impl Reloads {
-    /// Queues a request for a reload or a dry run.
-    fn request(&mut self, caller: Option<CallId>, is_rehearsal: bool) {
-        if is_rehearsal {
+    /// Queues a request for a reload or a dry run, and starts it unless another is in progress.
+    pub(super) fn request(
+        &mut self,
+        caller: Option<CallId>,
+        is_dry_run: bool,
+        options: &Arc<Options>,
+        fx: &mut Effects,
+    ) {
+        if is_dry_run {
             self.rehearse_again.extend(caller);
         } else {
+            let by = if caller.is_some() { "api" } else { "signal" };
+            fx.log(Event::ReloadRequested { by: by.into() });
             self.again.get_or_insert_default().extend(caller);
         }
+        self.begin_reload(options, fx);
+    }
+
+    pub(super) const fn is_dry_run(&self) -> bool {
+        self.is_rehearsal
     }
 
     /// Starts the queued requests if idle: reloads first, then dry runs. Returns whether it started
@@ -114,11 +130,11 @@ impl Reloads {
         &mut self,
         id: WorkId,
         result: &Result<String, String>,
-        outputs: &mut VecDeque<Output>,
+        fx: &mut Effects,
     ) -> bool {
         let Some(callers) = self.foreseen.remove(&id) else { return false };
         let reply = |call| Output::Reply(call, Reply::Rehearsed(result.clone()));
-        outputs.extend(callers.into_iter().map(reply));
+        fx.extend(callers.into_iter().map(reply));
         true
     }
 
@@ -128,294 +144,133 @@ impl Reloads {
         let waiting = callers.into_iter().chain(again.unwrap_or_default());
         waiting.chain(rehearse_again).chain(foreseen.into_values().flatten()).collect()
     }
-}
-
-impl Node {
-    pub(super) fn on_reload_call(&mut self, call: CallId, dry_run: bool) {
-        if !dry_run {
-            self.log(Event::ReloadRequested { by: "api".into() });
-        }
-        self.reloads.request(Some(call), dry_run);
-        self.begin_reload();
-    }
-
-    pub(super) fn on_hangup(&mut self) {
-        if !self.shutdown.has_begun() {
-            self.log(Event::ReloadRequested { by: "signal".into() });
-            self.reloads.request(None, false);
-            self.begin_reload();
-        }
-    }
 
     /// Starts a queued reload, unless one is in progress.
-    fn begin_reload(&mut self) {
-        if !self.reloads.begin() {
+    fn begin_reload(&mut self, options: &Arc<Options>, fx: &mut Effects) {
+        if !self.begin() {
             return;
         }
-        let Some(file) = &self.options.config_file else {
-            return self.parse_config(crate::config::default_text().as_bytes().to_vec());
+        let Some(file) = &options.config_file else {
+            return self.parse_config(
+                crate::config::default_text().as_bytes().to_vec(),
+                options,
+                fx,
+            );
         };
         let path: Arc<str> = Arc::from(file.as_str());
-        if !self.reloads.is_rehearsal {
-            self.log(Event::ConfigurationLoading { file: path.to_string() });
+        if !self.is_rehearsal {
+            fx.log(Event::ConfigurationLoading { file: path.to_string() });
         }
-        let id = ReadId::of(Asker::Reload, self.ids.read.next());
-        self.reloads.phase = Phase::Reading(id);
-        self.outputs.push_back(Output::Read(id, path));
+        let id = ReadId::of(Asker::Reload, fx.ids().read.next());
+        self.phase = Phase::Reading(id);
+        fx.push(Output::Read(id, path));
     }
 
-    /// Handles the content of the configuration file. Returns whether a reload waited for it.
-    pub(super) fn on_config_read(&mut self, id: ReadId, content: Result<Vec<u8>, String>) -> bool {
-        if !self.reloads.is_reading(id) {
-            return false;
+    /// Handles the content of the configuration file.
+    pub(super) fn on_config_read(
+        &mut self,
+        id: ReadId,
+        content: Result<Vec<u8>, String>,
+        options: &Arc<Options>,
+        fx: &mut Effects,
+    ) -> Loading {
+        if !self.is_reading(id) {
+            return Loading::Unexpected;
         }
         match content {
-            Ok(text) => self.parse_config(text),
+            Ok(text) => self.parse_config(text, options, fx),
             Err(error) => {
-                let file = self.options.config_file.clone().unwrap_or_default();
-                self.end_reload(Err(format!(
+                let file = options.config_file.clone().unwrap_or_default();
+                return Loading::Failed(format!(
                     "couldn't load configuration (--config.file={file}): {error}"
-                )));
+                ));
             }
         }
-        true
+        Loading::Continues
     }
 
-    fn parse_config(&mut self, text: Vec<u8>) {
-        self.parse(Work::LoadConfig { text, options: self.options.clone() });
+    fn parse_config(&mut self, text: Vec<u8>, options: &Arc<Options>, fx: &mut Effects) {
+        self.phase = Phase::Parsing(fx.work(Work::LoadConfig { text, options: options.clone() }));
     }
 
-    fn parse(&mut self, work: Work) {
-        let id = WorkId(self.ids.work.next());
-        self.reloads.phase = Phase::Parsing(id);
-        self.outputs.push_back(Output::Work(id, work));
-    }
-
-    pub(super) fn on_config(&mut self, now: Now, id: WorkId, result: Result<Config, ConfigError>) {
-        if !self.reloads.is_parsing(id) {
-            return self.ignore("configuration", id.0);
+    /// Handles the result of parsing the file, or of completing it with its templates.
+    pub(super) fn on_parsed(
+        &mut self,
+        id: WorkId,
+        result: Result<Config, ConfigError>,
+        fx: &mut Effects,
+    ) -> Loading {
+        if !self.is_parsing(id) {
+            return Loading::Unexpected;
         }
         match result {
             // The template files are not read yet.
             Ok(config) if config.templates.is_none() => {
-                let id = ReadId::of(Asker::Reload, self.ids.read.next());
-                let needs = Box::new(config.needs());
-                self.reloads.phase = Phase::Globbing(id, Box::new(config));
-                self.outputs.push_back(Output::Glob(id, needs));
-            }
-            Ok(config) if self.reloads.is_rehearsal => self.begin_dry_run(config),
-            Ok(config) if self.needs_regrouping(&config) => {
-                self.reloads.phase = Phase::Changing;
-                self.begin_regrouping(config);
+                let id = ReadId::of(Asker::Reload, fx.ids().read.next());
+                fx.push(Output::Glob(id, Box::new(config.needs())));
+                self.phase = Phase::Globbing(id, Box::new(config));
+                Loading::Continues
             }
             Ok(config) => {
-                self.apply(now, Arc::new(config));
-                self.end_reload(Ok(()));
+                self.phase = Phase::Changing;
+                Loading::Loaded(Box::new(config))
             }
-            Err(error) => self.end_reload(Err(error.to_string())),
+            Err(error) => Loading::Failed(error.to_string()),
         }
     }
 
-    pub(super) fn on_templates(&mut self, id: ReadId, files: Result<Vec<TemplateFile>, String>) {
-        let Some(config) = self.reloads.take_globbed(id) else {
-            return self.ignore("templates", id.0);
-        };
-        match files {
-            Ok(files) => self.parse(Work::CompleteConfig { config, files }),
-            Err(error) => self.end_reload(Err(error)),
+    /// Handles the template files of the configuration.
+    pub(super) fn on_templates(
+        &mut self,
+        id: ReadId,
+        files: Result<Vec<TemplateFile>, String>,
+        fx: &mut Effects,
+    ) -> Loading {
+        match (self.take_globbed(id), files) {
+            (None, _) => Loading::Unexpected,
+            (Some(config), Ok(files)) => {
+                self.phase = Phase::Parsing(fx.work(Work::CompleteConfig { config, files }));
+                Loading::Continues
+            }
+            (Some(_), Err(error)) => Loading::Failed(error),
         }
     }
 
     /// Starts the job that computes the report of a dry run, and continues with the next reload.
-    fn begin_dry_run(&mut self, config: Config) {
-        let id = WorkId(self.ids.work.next());
-        let callers = self.reloads.end();
-        self.reloads.foreseen.insert(id, callers);
-        let view = self.view();
-        let options = self.options.clone();
-        let rehearsal = Box::new(Rehearsal { view, options, config: Box::new(config) });
-        self.outputs.push_back(Output::Work(id, Work::Rehearse(rehearsal)));
-        self.begin_reload();
+    pub(super) fn begin_dry_run(
+        &mut self,
+        view: Arc<View>,
+        config: Box<Config>,
+        options: &Arc<Options>,
+        fx: &mut Effects,
+    ) {
+        let job = Rehearsal { view, options: options.clone(), config };
+        let callers = self.end();
+        self.foreseen.insert(fx.work(Work::Rehearse(Box::new(job))), callers);
+        self.begin_reload(options, fx);
     }
 
     /// Replies to the callers of the finished reload, and starts the next one. A failed reload
     /// changes nothing.
-    pub(super) fn end_reload(&mut self, result: Result<(), String>) {
+    pub(super) fn finish(
+        &mut self,
+        result: Result<(), String>,
+        config: &Config,
+        options: &Arc<Options>,
+        fx: &mut Effects,
+    ) {
         let reply = match result {
-            Err(err) if self.reloads.is_rehearsal => Reply::Rehearsed(Err(err)),
-            Err(err) => {
-                self.report(self.now, &Observation::ReloadFailed(&err));
-                Reply::Reloaded(Err(err))
-            }
-            Ok(()) if !self.config.untold.is_empty() => {
-                let file = self.options.config_file.as_deref().unwrap_or_default();
-                Reply::ReloadedWithWarnings(self.config.untold_text(file))
+            Err(err) if self.is_rehearsal => Reply::Rehearsed(Err(err)),
+            Err(err) => Reply::Reloaded(Err(err)),
+            Ok(()) if !config.untold.is_empty() => {
+                let file = options.config_file.as_deref().unwrap_or_default();
+                Reply::ReloadedWithWarnings(config.untold_text(file))
             }
             Ok(()) => Reply::Reloaded(Ok(())),
         };
-        for call in self.reloads.end() {
-            self.outputs.push_back(Output::Reply(call, reply.clone()));
+        for call in self.end() {
+            fx.push(Output::Reply(call, reply.clone()));
         }
-        self.begin_reload();
+        self.begin_reload(options, fx);
     }
-
-    /// Applies a configuration in one step.
-    pub(crate) fn apply(&mut self, now: Now, config: Arc<Config>) {
-        let old = core::mem::replace(&mut self.config, config);
-        self.rebuild_inhibitor(&old);
-        // Most reloads do not change the grouping, and then need no synchronous scan of the state.
-        let before = (!self.config.tree.groups_as(&old.tree)).then(|| {
-            let before = self.group_states(now, &old);
-            self.regroup(now, &old);
-            before
-        });
-        self.configure_components(now, &old);
-        if let Some(before) = before {
-            self.inherit(now, &old, self.has_peers());
-            self.continue_notifications(now, &old, true);
-            for id in self.groups_not_in(now, &before) {
-                self.note_group(now, id);
-            }
-        } else if self.config.hash != old.hash {
-            self.continue_notifications(now, &old, false);
-        }
-        self.announce_config(now);
-    }
-
-    /// Applies the active configuration to all components except alerts and groups.
-    pub(super) fn configure_components(&mut self, now: Now, old: &Config) {
-        // Integrations keep their cached state if the receivers are unchanged.
-        let keeps_memory = self.config.receivers == old.receivers;
-        self.notifier.deliveries_mut().configure(self.config.template_set(), keeps_memory);
-        self.notifier.configure_fallbacks(now.instant, &self.config);
-        self.configure_tracing();
-        self.configure_recorder(now);
-        self.record_config(now);
-    }
-
-    /// Lets the new groups continue from the notifications under the `old` configuration. With
-    /// peers, alerts that are unknown here are left to them.
-    pub(super) fn inherit(&mut self, now: Now, old: &Config, has_peers: bool) {
-        let Parts { cx, .. } = self.parts(now);
-        cx.log.carry_over_groups(&cx.state, old);
-        let ended: Vec<AlertId> = cx
-            .state
-            .alerts
-            .iter()
-            .filter(|(_, it)| is_outside(now.wall, it))
-            .map(|(id, _)| id)
-            .collect();
-        self.adopt_entries(now, &ended, !has_peers);
-    }
-
-    /// Lets groups adopt the log entries of earlier configurations, and brings those of the `ended`
-    /// alerts back whose resolution is still to be sent.
-    pub(super) fn adopt_entries(&mut self, now: Now, ended: &[AlertId], checks_absent: bool) {
-        let Parts { cx, .. } = self.parts(now);
-        let mut keys = GroupKeys::of(&cx.state);
-        cx.log.adopt_moved(&cx.state, ended, &keys);
-        for &id in ended {
-            if self.alerts.get(id).is_some_and(|it| self.nflog.is_open_anywhere(&self.config, it)) {
-                self.place_with(now, id, |_, _, _| {});
-            }
-        }
-        let Parts { cx, .. } = self.parts(now);
-        keys.update(&cx.state);
-        for id in cx.log.adopt_regrouped(&cx.state, &keys) {
-            self.place_with(now, id, |_, _, _| {});
-        }
-        if checks_absent {
-            let Parts { cx, .. } = self.parts(now);
-            cx.log.mark_absent_unconfirmed(&cx.state, &keys);
-        }
-        self.publish_log(now);
-    }
-
-    /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
-    /// those whose integration was removed.
-    pub(super) fn move_owed(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
-        let Parts { cx, notifier, .. } = self.parts(now);
-        let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
-        let (owed, abandoned) = cx.log.move_owed(&cx.state, may_have_moved, has_digest);
-        owed.into_iter().for_each(|id| self.place(now, id));
-        self.publish_log(now);
-        let reason = "its integration was removed";
-        abandoned.into_iter().map(|(key, alerts)| Abandoned { key, alerts, reason }).collect()
-    }
-
-    /// Continues the notifications under the new configuration, and flushes the groups for which it
-    /// changes something.
-    pub(super) fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
-        let Parts { mut cx, notifier, .. } = self.parts(now);
-        notifier.reconfigure(&mut cx);
-        cx.log.follow_integrations(now.wall, old, cx.state.config);
-        self.move_owed(now, is_regrouped).iter().for_each(|it| self.abandon(now, it));
-        self.pump(now);
-        let before: BTreeMap<&str, &Receiver> =
-            old.receivers.iter().map(|it| (&*it.name, it)).collect();
-        let is_changed = |new: &&Receiver| {
-            before.get(&*new.name).is_none_or(|old| old.integrations != new.integrations)
-        };
-        let changed =
-            self.config.receivers.iter().filter(is_changed).map(|it| it.name.clone()).collect();
-        self.record_reload(now, &changed);
-        // New groups have their resolved alerts back already.
-        self.begin_task(now, Task::Reconfigure { changed, next: 0, recalls: !is_regrouped });
-    }
-
-    /// Reports the active configuration to the observers.
-    pub(super) fn announce_config(&mut self, now: Now) {
-        let config = self.config.clone();
-        self.report(now, &Observation::Configured(&config));
-    }
-
-    /// Rebuilds the inhibition index if the rules changed.
-    pub(super) fn rebuild_inhibitor(&mut self, old: &Config) {
-        if self.config.inhibit_rules != old.inhibit_rules {
-            let alerts = self.alerts.iter().map(|(id, entry)| (id, &entry.alert.labels));
-            self.inhibitor.replace_rules(self.config.inhibit_rules.clone(), alerts);
-        }
-    }
-
-    /// Regroups all alerts by the current routes. Returns the removed groups, ascending.
-    pub(super) fn regroup(&mut self, now: Now, old: &Config) -> Vec<GroupId> {
-        let mut ids = Vec::with_capacity(self.alerts.len());
-        ids.extend(self.alerts.iter().map(|(id, _)| id));
-        self.route_lists = Default::default();
-        for &id in &ids {
-            self.find_routes(id);
-        }
-        let routed = self.alerts.iter().filter(|(_, entry)| entry.groups > 0);
-        let routed = routed.map(|(id, entry)| Routed {
-            id,
-            labels: &entry.alert.labels,
-            starts_at: entry.alert.starts_at.at,
-            routes: &entry.routes,
-        });
-        let change = self.groups.compare(&old.tree, &self.config.tree, routed);
-        let moved: Vec<(Arc<str>, Arc<str>, Arc<str>)> = {
-            let moved = |next| moved(&self.groups, &self.config.tree, next);
-            change.rekeyed.iter().filter_map(moved).collect()
-        };
-        let mut ended = change.dropped.clone();
-        ended.sort_unstable();
-        self.groups.reroute(now, &self.config.tree, change);
-        for (receiver, from, to) in moved {
-            self.nflog.copy(now.wall, &self.config, &receiver, (&from, &to));
-        }
-        for id in ids {
-            let entry = self.alerts.get_mut(id).expect("listed above");
-            if entry.groups > 0 {
-                entry.groups = entry.routes.len() as u32;
-            }
-        }
-        ended
-    }
-}
-
-/// Returns the receiver, the old key and the new key of a group that moves to another route.
-fn moved(groups: &Groups, tree: &Tree, next: &Next) -> Option<(Arc<str>, Arc<str>, Arc<str>)> {
-    let route = tree.route(next.route);
-    let old = groups.get(next.id?)?.key.clone();
-    Some((route.receiver.clone(), old, Arc::from(route.group_key(&next.labels))))
 }

@@ -3,13 +3,9 @@
 
 use core::time::Duration;
 
-use super::{Node, Output, observation::Observation};
 use crate::{
-    api::Reply,
-    event::Event,
-    history::detail::Detail,
-    limits::{EVENT_DRAIN, LEAVE_WAIT, SHUTDOWN_GRACE, SPAN_DRAIN},
-    time::{Deadline, Instant, Now, Reason, earliest},
+    limits::{EVENT_DRAIN, SHUTDOWN_GRACE, SPAN_DRAIN},
+    time::{Deadline, Instant, Reason, earliest},
 };
 
 /// The progress of a graceful shutdown.
@@ -40,7 +36,7 @@ enum Stage {
 }
 
 /// The next step of a shutdown.
-enum Step {
+pub(super) enum Step {
     /// Write the final checkpoint.
     Save,
     /// Export the remaining events and spans.
@@ -49,7 +45,7 @@ enum Step {
 
 impl Shutdown {
     /// Starts the shutdown. Returns `false` if it had already started.
-    fn begin(&mut self, now: Instant) -> bool {
+    pub(super) fn begin(&mut self, now: Instant) -> bool {
         let is_first = self.stage == Stage::Running;
         if is_first {
             (self.stage, self.grace_ends) = (Stage::Finishing, Some(now + SHUTDOWN_GRACE));
@@ -79,8 +75,23 @@ impl Shutdown {
     }
 
     /// Returns `true`, once, when the grace period for notifications has ended.
-    fn is_grace_over(&mut self, now: Instant) -> bool {
+    pub(super) fn is_grace_over(&mut self, now: Instant) -> bool {
         self.grace_ends.take_if(|at| *at <= now).is_some()
+    }
+
+    /// Records that the final checkpoint has started.
+    pub(super) const fn on_saving(&mut self) {
+        self.stage = Stage::Saving;
+    }
+
+    /// Records that nothing remains to be exported.
+    pub(super) const fn on_drained(&mut self) {
+        self.stage = Stage::Leaving;
+    }
+
+    /// Records that the node has left its cluster, or has none.
+    pub(super) const fn on_departed(&mut self) {
+        self.stage = Stage::Stopped;
     }
 
     /// Records that the final checkpoint was written or has failed.
@@ -91,7 +102,7 @@ impl Shutdown {
     }
 
     /// Returns the next step. `is_quiet` means that no notification or acknowledgement is pending.
-    fn next(&self, is_quiet: bool) -> Option<Step> {
+    pub(super) fn next(&self, is_quiet: bool) -> Option<Step> {
         match self.stage {
             Stage::Finishing if is_quiet => Some(Step::Save),
             Stage::Draining => Some(Step::Drain),
@@ -101,83 +112,8 @@ impl Shutdown {
 
     /// Returns how long events and spans have been draining. The first call starts the clock and
     /// returns `None`.
-    fn drained_for(&mut self, now: Instant) -> Option<Duration> {
+    pub(super) fn drained_for(&mut self, now: Instant) -> Option<Duration> {
         let since = self.drains.replace(self.drains.unwrap_or(now))?;
         Some(now.since(since))
-    }
-}
-
-impl Node {
-    pub(super) fn on_shutdown(&mut self, now: Now) {
-        if !self.shutdown.begin(now.instant) {
-            return;
-        }
-        self.abort_regrouping(now);
-        self.record_detail(now, Detail::Stopping);
-        self.notifier.stop();
-        self.pump(now);
-        for call in self.reloads.give_up() {
-            self.outputs.push_back(Output::Reply(call, Reply::Stopping));
-        }
-    }
-
-    /// Cancels the remaining deliveries when the grace period has ended.
-    pub(super) fn on_grace(&mut self, now: Now) {
-        if self.shutdown.is_grace_over(now.instant) && !self.notifier.deliveries().is_empty() {
-            let sends = self.notifier.deliveries().len() as u64;
-            self.log(Event::ShutdownCut { sends, requests: 0 });
-            self.notifier.deliveries_mut().cancel_all(now.instant);
-            self.pump(now);
-        }
-    }
-
-    /// Advances the shutdown, if one was requested.
-    pub(super) fn try_stop(&mut self) {
-        if !self.shutdown.has_begun() {
-            return;
-        }
-        let is_quiet = self.notifier.deliveries().is_empty() && !self.storage.has_pending_acks();
-        match self.shutdown.next(is_quiet) {
-            // A checkpoint that is already in progress must finish first.
-            Some(Step::Save) if self.checkpoint() => self.shutdown.stage = Stage::Saving,
-            Some(Step::Drain) => self.drain(),
-            Some(Step::Save) | None => {}
-        }
-    }
-
-    /// Waits a limited time for events and spans to be exported.
-    fn drain(&mut self) {
-        let now = self.now;
-        let waited = self.shutdown.drained_for(now.instant);
-        if waited.is_none() {
-            self.report(now, &Observation::Stopping);
-            self.record_shutdown(now);
-            self.dispatch_events(now);
-            self.write_history(now, true);
-            self.export_spans(now);
-        }
-        let waited = waited.unwrap_or_default();
-        if waited >= SPAN_DRAIN {
-            let export = self.observers.tracer.give_up();
-            self.outputs.extend(export.map(Output::Cancel));
-        }
-        if waited >= EVENT_DRAIN {
-            self.drop_events();
-        }
-        if !self.observers.is_idle() || (self.tokens.is_saving() && waited < EVENT_DRAIN) {
-            return;
-        }
-        self.shutdown.stage = Stage::Leaving;
-        if self.cluster.is_some() {
-            self.with_cluster(now, |cluster, at| cluster.leave(at, LEAVE_WAIT));
-        } else {
-            self.on_departed();
-        }
-    }
-
-    /// Emits the final output, after the state is saved and the node has left the cluster.
-    pub(super) fn on_departed(&mut self) {
-        self.shutdown.stage = Stage::Stopped;
-        self.outputs.push_back(Output::Stopped);
     }
 }

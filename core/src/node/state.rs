@@ -1,22 +1,167 @@
-//! The alerts, groups and silences that the components of a node borrow, and muting over them.
+//! The configuration, alerts, groups and silences of a node, and muting over them.
+
+mod grouping;
+mod replay;
+mod timers;
 
 use alloc::{sync::Arc, vec::Vec};
+use core::ops::Range;
 
-use super::pipeline::{self, Flush, Sources};
+use super::{
+    boot::label_mode,
+    pipeline::{self, Flush, Sources},
+};
 use crate::{
-    alert::{Entry, Mark, Store},
+    alert::{AlertBatch, Entry, Mark, PostedRef, Rejected, RouteLists, Store, Upserted},
+    cli::Options,
     config::Config,
     group::Groups,
-    id::{AlertId, GroupId},
+    id::{AlertId, GroupId, RouteId},
     inhibit::Inhibitor,
     notify::Told,
+    rng::{Rng, Seed, Stream},
     route::Route,
-    silence::Silences,
-    time::{Now, Timestamp},
+    silence::{self, Draft, SetError, Silences},
+    time::{Now, Stamp, Timestamp},
+    view::View,
 };
 
+/// The configuration and the tables that are derived from alerts and silences.
+#[derive(Debug)]
+pub(super) struct State {
+    config: Arc<Config>,
+    alerts: Store,
+    route_lists: RouteLists,
+    groups: Groups,
+    silences: Silences,
+    silence_ids: Rng,
+    inhibitor: Inhibitor,
+    scratch: Scratch,
+}
+
+/// Buffers that are reused from call to call.
+#[derive(Debug, Default)]
+struct Scratch {
+    routes: Vec<RouteId>,
+    known: Vec<Option<AlertId>>,
+    muting: pipeline::Scratch,
+}
+
+impl State {
+    pub(super) fn new(now: Now, options: &Options, config: Arc<Config>, seed: Seed) -> Self {
+        let limit = |value| usize::try_from(value).unwrap_or(usize::MAX);
+        let limits = silence::Limits {
+            count_max: limit(options.silences_max),
+            bytes_max: limit(options.silence_size_max),
+        };
+        Self {
+            alerts: Store::new(limit(options.alerts_per_alertname_limit)),
+            route_lists: RouteLists::default(),
+            groups: Groups::new(now.instant + options.dispatch_start_delay),
+            silences: Silences::new(options.data_retention, limits, label_mode(options)),
+            silence_ids: Rng::new(seed, Stream::Silence),
+            inhibitor: Inhibitor::new(config.inhibit_rules.clone()),
+            scratch: Scratch::default(),
+            config,
+        }
+    }
+
+    /// Continues from a view. `groups` is an empty table that carries the start delay.
+    pub(super) fn continue_from(&mut self, view: &View, groups: Groups) {
+        self.alerts = Store::from_snapshot(&view.alerts);
+        self.groups = groups.filled(&view.groups, view.at.instant);
+        self.silences.set_table(view.silences.clone());
+        self.inhibitor = Inhibitor::from_index(view.inhibitor.clone());
+        (view.routed..self.alerts.end()).for_each(|id| self.reroute_alert(AlertId(id)));
+    }
+
+    pub(super) const fn config(&self) -> &Arc<Config> {
+        &self.config
+    }
+
+    pub(super) const fn alerts(&self) -> &Store {
+        &self.alerts
+    }
+
+    pub(super) const fn groups(&self) -> &Groups {
+        &self.groups
+    }
+
+    pub(super) const fn silences(&self) -> &Silences {
+        &self.silences
+    }
+
+    pub(super) const fn inhibitor(&self) -> &Inhibitor {
+        &self.inhibitor
+    }
+
+    /// Lends the state to a component for one call.
+    #[inline]
+    pub(super) fn lend(&mut self, now: Now) -> StateRef<'_> {
+        StateRef {
+            now,
+            config: &self.config,
+            alerts: &mut self.alerts,
+            groups: &mut self.groups,
+            silences: &self.silences,
+            inhibitor: &self.inhibitor,
+            scratch: &mut self.scratch.muting,
+        }
+    }
+
+    /// Finds the stored alerts of a batch. [`recycle`](Self::recycle) takes the buffer back.
+    pub(super) fn find_posted(&mut self, batch: &AlertBatch) -> Vec<Option<AlertId>> {
+        let mut known = core::mem::take(&mut self.scratch.known);
+        self.alerts.find_all(batch, &mut known);
+        known
+    }
+
+    pub(super) fn recycle(&mut self, known: Vec<Option<AlertId>>) {
+        self.scratch.known = known;
+    }
+
+    /// Stores a posted alert, or merges it with the `known` one.
+    #[inline]
+    pub(super) fn upsert(
+        &mut self,
+        now: Timestamp,
+        known: Option<AlertId>,
+        posted: &PostedRef<'_>,
+        times: (Stamp, Stamp, bool),
+    ) -> Result<Upserted, Rejected> {
+        self.alerts.upsert_found(known, posted, times, now)
+    }
+
+    /// Removes the resolved alerts at these indexes that are in no group and not otherwise used.
+    pub(super) fn sweep_alerts(
+        &mut self,
+        now: Timestamp,
+        indexes: Range<u32>,
+        is_used: impl Fn(&Entry) -> bool,
+    ) {
+        self.alerts.sweep_unused(now, indexes, is_used, |id, entry| {
+            self.inhibitor.on_removed(id, &entry.alert.labels);
+        });
+    }
+
+    /// Creates or updates a silence.
+    pub(super) fn set_silence(
+        &mut self,
+        now: Timestamp,
+        draft: Draft,
+    ) -> Result<silence::Set, SetError> {
+        self.silences.set(now, draft, || self.silence_ids.next_uuid())
+    }
+
+    /// Returns the silences, to expire, merge, restore or sweep them. No other table depends on
+    /// them.
+    pub(super) const fn silences_mut(&mut self) -> &mut Silences {
+        &mut self.silences
+    }
+}
+
 /// The node's state, borrowed for one call.
-pub(super) struct State<'a> {
+pub(super) struct StateRef<'a> {
     pub(super) now: Now,
     pub(super) config: &'a Config,
     pub(super) alerts: &'a mut Store,
@@ -26,7 +171,7 @@ pub(super) struct State<'a> {
     pub(super) scratch: &'a mut pipeline::Scratch,
 }
 
-impl State<'_> {
+impl StateRef<'_> {
     /// Runs alerts, ascending, through the muting stages and records the result for readers. Time
     /// intervals are evaluated at `tick`. The alerts in `closing` pass even if they are muted.
     pub(super) fn mute<'r>(

@@ -12,21 +12,34 @@
 //! A post of alerts waits for [`POST_DISK_WAIT`] at most, and then reports that its alerts are not
 //! stored yet. The disk counts as slow from then on, until an append is fast again.
 
+mod tokens;
+
 use alloc::{
     borrow::Cow, boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec,
 };
 
-use super::{Node, Output, Work, observation::Observation};
+use self::tokens::TokenFile;
+use super::{
+    Output, Work,
+    effects::Effects,
+    notification_log::{self, NotificationLog},
+    resume,
+};
 use crate::{
     alert::{Change, Store},
-    api::Reply,
+    call::Reply,
     cli::Options,
     delivery::{IntentWrite, StepWork},
     event::Event,
-    id::{AlertId, AppendId, CallId, Counter, SaveId, WorkId},
+    group::Group,
+    id::{AlertId, AppendId, CallId, Counter, DeliveryId, SaveId, WorkId},
     limits::{INTENT_PATIENCE, JOURNAL_RETRY, POST_DISK_WAIT, POST_SLOW_DISK_WAIT},
     nflog,
-    persist::{Append, Journal, Promise, Record, Round, Saved, Schedule, Urgency},
+    persist::{
+        Append, CHECKPOINT_FILE, GroupMark, GroupState, Journal, Promise, Record, Round, Saved,
+        Schedule, Urgency,
+    },
+    route::Tree,
     silence::{self, Silences},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
@@ -55,6 +68,7 @@ pub(super) struct Storage {
     covered_to: u64,
     /// When the last checkpoint was written.
     saved_at: Option<Timestamp>,
+    tokens: TokenFile,
 }
 
 /// A post of alerts whose response waits for the journal.
@@ -90,6 +104,13 @@ impl Ack {
             }
             // Nothing changed, or the notification was delivered regardless.
             other => other,
+        }
+    }
+
+    fn send(self, fx: &mut Effects) {
+        match self {
+            Self::Reply(call, reply, _) => fx.push(Output::Reply(call, reply)),
+            Self::Log(event) => fx.log(event),
         }
     }
 }
@@ -132,10 +153,11 @@ impl Storage {
             save_ids: Counter::default(),
             covered_to: 0,
             saved_at: None,
+            tokens: TokenFile::default(),
         }
     }
 
-    pub(super) fn note(&mut self, now: Instant, record: &Record<'_>, urgency: Urgency) {
+    fn note(&mut self, now: Instant, record: &Record<'_>, urgency: Urgency) {
         self.journal.note(now, record, urgency);
     }
 
@@ -154,8 +176,39 @@ impl Storage {
         }
     }
 
+    /// Journals when a group flushes next.
+    pub(super) fn note_group(&mut self, now: Now, group: &Group, tree: &Tree) {
+        self.note_timer(now.instant, resume::state(now, group, tree));
+    }
+
+    pub(super) fn note_timer(&mut self, now: Instant, (mark, state): (GroupMark, GroupState)) {
+        self.note(now, &Record::Group(mark, state), Urgency::Later);
+    }
+
+    /// Journals a change of the notification log. If it is the intent of a delivery that must wait
+    /// for the write, returns both.
+    #[inline]
+    pub(super) fn note_log(
+        &mut self,
+        now: Instant,
+        log: &NotificationLog,
+        key: &nflog::Key,
+        change: notification_log::Change,
+    ) -> Option<(DeliveryId, IntentWrite)> {
+        let record = log.record(key);
+        let urgency = match change {
+            notification_log::Change::Pending(Some(delivery)) => {
+                return Some((delivery, self.note_intent(now, key, &record)?));
+            }
+            notification_log::Change::Pending(None) => Urgency::Soon,
+            notification_log::Change::Shared | notification_log::Change::Local => Urgency::Promised,
+        };
+        self.note(now, &Record::Log(Cow::Borrowed(key), record), urgency);
+        None
+    }
+
     /// Journals the intent of a notification, and returns the write that it must wait for, if any.
-    pub(super) fn note_intent(
+    fn note_intent(
         &mut self,
         now: Instant,
         key: &nflog::Key,
@@ -181,7 +234,7 @@ impl Storage {
     }
 
     /// Takes the next notification step that no longer has to wait.
-    fn next_step(&mut self, now: Instant) -> Option<(WorkId, Box<StepWork>)> {
+    pub(super) fn next_step(&mut self, now: Instant) -> Option<(WorkId, Box<StepWork>)> {
         let (write, ..) = self.steps.front()?;
         if self.is_awaited(now, *write) {
             return None;
@@ -255,7 +308,7 @@ impl Storage {
     }
 
     /// Returns the next append to issue, if any.
-    fn next_append(&mut self, now: Instant, alerts: &Store) -> Option<Append> {
+    pub(super) fn next_append(&mut self, now: Instant, alerts: &Store) -> Option<Append> {
         let append = self.journal.next_append(now, alerts);
         if append.is_some() || !self.may_overtake {
             return append;
@@ -266,13 +319,13 @@ impl Storage {
         self.journal.overtake(now, alerts, is_awaited)
     }
 
-    /// Fails all waiting acknowledgements and returns them. Also schedules an early checkpoint,
-    /// which lets the journal recover.
-    fn fail(&mut self, now: Instant, err: &str) -> Vec<Ack> {
+    /// Fails all waiting acknowledgements. Also schedules an early checkpoint, which lets the
+    /// journal recover.
+    pub(super) fn fail(&mut self, now: Instant, err: &str, fx: &mut Effects) {
         self.schedule.hasten(now + JOURNAL_RETRY);
         let posts = self.posts.drain(..).map(|post| post.reply);
         let others = self.until_written.drain(..).chain(self.until_synced.drain(..));
-        posts.chain(others.map(|(_, ack)| ack)).map(|it| it.into_failure(err)).collect()
+        posts.chain(others.map(|(_, ack)| ack)).for_each(|ack| ack.into_failure(err).send(fx));
     }
 
     /// Detects a hung disk, or changes that arrive faster than it can write them.
@@ -323,14 +376,14 @@ impl Storage {
         self.schedule.is_saving()
     }
 
-    /// Records that the encoded checkpoint is being written, and returns the id of the write.
-    pub(super) fn write_checkpoint(&mut self) -> SaveId {
+    /// Writes the encoded checkpoint.
+    pub(super) fn write_checkpoint(&mut self, bytes: Vec<u8>, fx: &mut Effects) {
         let id = self.next_save_id();
         self.schedule.write(id);
-        id
+        fx.push(Output::Save(id, CHECKPOINT_FILE, bytes));
     }
 
-    pub(super) fn next_save_id(&mut self) -> SaveId {
+    fn next_save_id(&mut self) -> SaveId {
         SaveId(self.save_ids.next())
     }
 
@@ -372,90 +425,51 @@ impl Storage {
     pub(super) fn next_round(&self) -> Option<Deadline> {
         self.schedule.deadline()
     }
-}
 
-impl Node {
-    /// Lets a second [`Output::Append`] start while one that syncs is in flight, so that posts of
-    /// new alerts do not wait for an fsync. The runtime must write appends in the order of the
-    /// requests; it may report their results in any order.
-    ///
-    /// Because writes are then fast, a notification waits until its intent is written, for at most
-    /// [`INTENT_PATIENCE`]. Without this call it is sent at once.
-    pub fn let_writes_overtake_syncs(&mut self) {
-        self.storage.may_overtake = true;
+    /// Lets an append start while the previous one is being synced.
+    pub(super) const fn allow_overtaking(&mut self) {
+        self.may_overtake = true;
     }
 
     /// Acknowledges once the changes journaled so far are on disk, or at once if no write has to be
     /// awaited.
-    pub(super) fn acknowledge_when_durable(&mut self, ack: Ack) {
-        if let Some(ack) = self.storage.defer(self.now.instant, ack) {
-            self.acknowledge(ack);
+    pub(super) fn acknowledge_when_durable(&mut self, now: Instant, ack: Ack, fx: &mut Effects) {
+        self.defer(now, ack).into_iter().for_each(|ack| ack.send(fx));
+    }
+
+    /// Sends the acknowledgements whose changes are on disk, or that have timed out.
+    pub(super) fn release_acks(&mut self, now: Instant, fx: &mut Effects) {
+        while let Some(ack) = self.next_durable().or_else(|| self.next_overdue(now)) {
+            ack.send(fx);
         }
     }
 
-    /// Runs a notification step once its intent is written.
-    pub(super) fn run_step(&mut self, now: Now, id: WorkId, step: Box<StepWork>) {
-        match self.notifier.deliveries_mut().take_intent_write(id) {
-            Some(write) if self.storage.is_awaited(now.instant, write) => {
-                self.storage.steps.push_back((write, id, step));
-            }
-            _ => self.outputs.push_back(Output::Work(id, Work::Step(step))),
+    /// Runs a notification step once the `write` of its intent is done.
+    pub(super) fn run_step(
+        &mut self,
+        now: Instant,
+        write: Option<IntentWrite>,
+        id: WorkId,
+        step: Box<StepWork>,
+        fx: &mut Effects,
+    ) {
+        match write {
+            Some(write) if self.is_awaited(now, write) => self.steps.push_back((write, id, step)),
+            _ => fx.push(Output::Work(id, Work::Step(step))),
         }
     }
 
-    /// Returns the next output that waited for the journal, or the next append.
-    pub(super) fn poll_journal(&mut self) -> Option<Output> {
-        if let Some((id, step)) = self.storage.next_step(self.now.instant) {
-            return Some(Output::Work(id, Work::Step(step)));
+    /// Handles the result of an append. Returns whether it succeeded; `None` for an unknown id.
+    pub(super) fn on_appended(
+        &mut self,
+        now: Instant,
+        id: AppendId,
+        result: Result<(), String>,
+    ) -> Option<bool> {
+        let began = self.journal.began_for_posts(id);
+        if began.is_some_and(|began| now < began + POST_DISK_WAIT) {
+            self.is_slow = false;
         }
-        if self.storage.error().is_some() && !self.observers.metrics.journal.has_failed() {
-            self.on_journal_failed(self.now);
-            return self.outputs.pop_front();
-        }
-        let Some(append) = self.storage.next_append(self.now.instant, &self.alerts) else {
-            self.release_acks();
-            return self.outputs.pop_front();
-        };
-        self.report(self.now, &Observation::Appended(&append));
-        Some(Output::Append(append))
-    }
-
-    pub(super) fn on_appended(&mut self, now: Now, id: AppendId, result: Result<(), String>) {
-        let began = self.storage.journal.began_for_posts(id);
-        if began.is_some_and(|began| now.instant < began + POST_DISK_WAIT) {
-            self.storage.is_slow = false;
-        }
-        match self.storage.journal.on_appended(id, result) {
-            None => self.ignore("append", id.0),
-            Some(Ok(())) => self.release_acks(),
-            Some(Err(_)) => self.on_journal_failed(now),
-        }
-    }
-
-    /// Reports a disk failure to all waiters. Notifications continue.
-    pub(super) fn on_journal_failed(&mut self, now: Now) {
-        let Some(err) = self.storage.error().cloned() else { return };
-        self.free_disk_space(now);
-        if self.observers.metrics.journal.record_failure() {
-            self.report(now, &Observation::JournalFailed(&err));
-        }
-        for ack in self.storage.fail(now.instant, &err) {
-            self.acknowledge(ack);
-        }
-    }
-
-    fn release_acks(&mut self) {
-        let now = self.now.instant;
-        while let Some(ack) = self.storage.next_durable().or_else(|| self.storage.next_overdue(now))
-        {
-            self.acknowledge(ack);
-        }
-    }
-
-    fn acknowledge(&mut self, ack: Ack) {
-        match ack {
-            Ack::Reply(call, reply, _) => self.outputs.push_back(Output::Reply(call, reply)),
-            Ack::Log(event) => self.log(event),
-        }
+        Some(self.journal.on_appended(id, result)?.is_ok())
     }
 }

@@ -11,16 +11,8 @@ use alloc::{
 };
 use core::ops::Range;
 
-use super::{Node, Records, dispatcher::Dispatcher};
-use crate::{
-    cluster::Source,
-    history::detail::Detail,
-    id::{GroupId, WorkId},
-    limits::{CHORE_HELPING, GOSSIP_INLINE_BYTES_MAX},
-    nflog,
-    silence::Silence,
-    time::Now,
-};
+use super::Records;
+use crate::{cluster::Source, id::WorkId, limits::CHORE_HELPING, nflog, silence::Silence};
 
 /// The cost of merging a record, removing a silence or grouping an alert, in visited items.
 pub(super) const EXPENSIVE_ITEM_COST: usize = 16;
@@ -117,108 +109,41 @@ impl Tasks {
 
     /// Like [`next`](Self::next), with a smaller batch for expensive items.
     pub(super) fn next_expensive(&self, next: u32, end: u32) -> Range<u32> {
-        first_of(next..end, self.batch_size.div_ceil(EXPENSIVE_ITEM_COST))
+        first_of(next..end, self.expensive_batch_size())
+    }
+
+    /// Returns the number of expensive items visited per call.
+    pub(super) const fn expensive_batch_size(&self) -> usize {
+        self.batch_size.div_ceil(EXPENSIVE_ITEM_COST)
+    }
+
+    pub(super) fn set_batch_size(&mut self, batch_size: usize) {
+        self.batch_size = batch_size.max(1);
+    }
+
+    /// Queues a task.
+    pub(super) fn push(&mut self, task: Task) {
+        // Silences that expire in quick succession share one scan.
+        match (self.list.back_mut(), task) {
+            (Some(Task::Unmute { ended, next: 0 }), Task::Unmute { ended: others, next: 0 }) => {
+                ended.extend(others)
+            }
+            (_, task) => self.list.push_back(task),
+        }
+    }
+
+    /// Takes the oldest task.
+    pub(super) fn pop(&mut self) -> Option<Task> {
+        self.list.pop_front()
+    }
+
+    /// Puts back the rest of the task that was taken last.
+    pub(super) fn put_back(&mut self, task: Task) {
+        self.list.push_front(task);
     }
 }
 
 fn first_of(indexes: Range<u32>, count: usize) -> Range<u32> {
     let count = u32::try_from(count).unwrap_or(u32::MAX);
     indexes.start..indexes.end.min(indexes.start.saturating_add(count))
-}
-
-impl Node {
-    /// Sets the maximum number of items that an incremental task visits per call, and scales the
-    /// size limit for decoding peer messages inline to match. Simulations use it so that a few
-    /// alerts exercise the same code as many.
-    pub fn set_helping(&mut self, batch_size: usize) {
-        self.tasks.batch_size = batch_size.max(1);
-        if let Some(cluster) = &mut self.cluster {
-            cluster
-                .set_inline_max(batch_size.saturating_mul(GOSSIP_INLINE_BYTES_MAX / CHORE_HELPING));
-        }
-    }
-
-    /// Starts a task. Its first batch runs at once, unless other tasks are queued or a regrouping
-    /// has paused them all.
-    pub(super) fn begin_task(&mut self, now: Now, task: Task) {
-        if self.tasks.is_empty() && self.regrouping.is_none() {
-            let rest = self.run_batch(now, task);
-            self.tasks.list.extend(rest);
-            return;
-        }
-        // Silences that expire in quick succession share one scan.
-        match (self.tasks.list.back_mut(), task) {
-            (Some(Task::Unmute { ended, next: 0 }), Task::Unmute { ended: others, next: 0 }) => {
-                ended.extend(others)
-            }
-            (_, task) => self.tasks.list.push_back(task),
-        }
-    }
-
-    /// Runs one batch of the oldest task.
-    pub(super) fn run_tasks(&mut self, now: Now) {
-        if let Some(task) = self.tasks.list.pop_front()
-            && let Some(rest) = self.run_batch(now, task)
-        {
-            self.tasks.list.push_front(rest);
-        }
-    }
-
-    /// Runs one batch of a task, and returns the task if it is not finished.
-    fn run_batch(&mut self, now: Now, task: Task) -> Option<Task> {
-        match task {
-            Task::Merge { records, source, work } => {
-                let batch_size = self.tasks.batch_size.div_ceil(EXPENSIVE_ITEM_COST);
-                match self.merge_some(now, *records, source, batch_size) {
-                    Some(rest) => Some(Task::Merge { records: Box::new(rest), source, work }),
-                    None => {
-                        self.with_cluster(now, |cluster, at| cluster.end_merge(at, work));
-                        None
-                    }
-                }
-            }
-            Task::Reconfigure { changed, next, recalls } => {
-                let indexes = self.tasks.next(next, self.groups.end());
-                let next = indexes.end;
-                for id in indexes.map(GroupId) {
-                    if Dispatcher::reconfigure(&mut self.parts(now).cx.state, id, &changed) {
-                        self.note_group(now, id);
-                    }
-                }
-                if next < self.groups.end() {
-                    return Some(Task::Reconfigure { changed, next, recalls });
-                }
-                self.run_batch(now, recalls.then_some(Task::Recall { next: 0, settles: false })?)
-            }
-            Task::Recall { next, settles } => {
-                let indexes = self.tasks.next(next, self.alerts.end());
-                let next = indexes.end;
-                self.recall(now, indexes);
-                if next < self.alerts.end() {
-                    return Some(Task::Recall { next, settles });
-                }
-                if settles {
-                    self.notifier.settle(now.instant);
-                    self.record_detail(now, Detail::Settled);
-                }
-                None
-            }
-            Task::SweepAlerts { next } => self.sweep_alerts(now, next),
-            Task::SweepSilences { next, removed } => self.sweep_silences(now, next, removed),
-            Task::SweepLog { after, removed } => self.sweep_log(now, after, removed),
-            Task::Unmute { ended, next } => {
-                let (indexes, budget) = (
-                    self.tasks.next(next, self.alerts.end()),
-                    self.tasks.batch_size * EXPENSIVE_ITEM_COST,
-                );
-                let next = Dispatcher::flush_unmuted(
-                    &mut self.parts(now).cx.state,
-                    &ended,
-                    indexes,
-                    budget,
-                );
-                (next < self.alerts.end()).then_some(Task::Unmute { ended, next })
-            }
-        }
-    }
 }

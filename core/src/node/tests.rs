@@ -3,6 +3,7 @@
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec, vec::Vec};
 use core::time::Duration;
 
+mod components;
 mod history;
 mod journal;
 mod light;
@@ -61,7 +62,7 @@ struct Seen {
     /// The appends that were requested while the disk hung.
     hung: Vec<persist::Append>,
     /// If syncs take time: the appends that are written and wait for their sync.
-    syncs: Option<Vec<crate::id::AppendId>>,
+    syncs: Option<Vec<AppendId>>,
     events: Vec<Event>,
     config: String,
     status: u16,
@@ -162,7 +163,7 @@ impl World for Seen {
                     || self.disk_error.is_some()
                     || self.disk_hangs
                     || self.packing_panics;
-                let is_error = event.level() == crate::event::Level::Error;
+                let is_error = event.level() == event::Level::Error;
                 assert!(!is_error || is_expected, "{event:?}");
                 self.events.push(event);
                 None
@@ -262,8 +263,8 @@ fn a_resolved_alert_is_notified_once_and_leaves_its_group() {
     rig.until(60_000);
     assert_eq!(rig.sent_at(), [2000, 7000]);
     assert!(rig.world.sent[1].1.contains("\"status\":\"resolved\""));
-    assert!(rig.node.groups.is_empty());
-    assert_eq!(rig.node.alerts.iter().map(|(_, entry)| entry.groups).sum::<u32>(), 0);
+    assert!(rig.node.state.groups().is_empty());
+    assert_eq!(rig.node.state.alerts().iter().map(|(_, entry)| entry.groups).sum::<u32>(), 0);
     rig.post(&[("alertname", "A")], None);
     rig.until(70_000);
     assert_eq!(rig.sent_at(), [2000, 7000, 62_000], "a refire makes a new group");
@@ -277,7 +278,7 @@ fn an_alert_that_resolves_before_the_first_flush_is_never_notified() {
     rig.post(&[("alertname", "A")], Some(1000));
     rig.until(60_000);
     assert!(rig.sent_at().is_empty());
-    assert!(rig.node.groups.is_empty());
+    assert!(rig.node.state.groups().is_empty());
 }
 
 #[test]
@@ -327,7 +328,7 @@ fn a_broken_file_leaves_the_old_configuration() {
     rig.input(Input::Call(CallId(9), Call::Reload { dry_run: false }));
     let Some(Reply::Reloaded(Err(error))) = rig.world.replies.last() else { panic!("refused") };
     assert!(error.contains("nobody"), "{error}");
-    assert_eq!(rig.node.config.receivers[0].name.as_ref(), "hook");
+    assert_eq!(rig.node.state.config().receivers[0].name.as_ref(), "hook");
 }
 
 #[test]

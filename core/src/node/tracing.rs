@@ -19,16 +19,15 @@ use alloc::{
 };
 use core::time::Duration;
 
-pub use self::span::Served;
 use self::{
     span::{Attribute, Kind, Parent, Span, encode, host},
     target::{Protocol, Target, target},
 };
-use super::{Node, Output, observation::Observation};
+use super::{Output, effects::Effects, observation::Observation};
 use crate::{
     client::{Answer, Environment, Exchange, Secret, SendError, grpc::Call},
     config::{Config, raw::tracing::Tracing},
-    delivery::{Finished, Ids},
+    delivery::{Deliveries, Finished, Ids},
     event::Event,
     hash::hex,
     id::{Asker, DeliveryId, FlightId, SendId},
@@ -38,6 +37,8 @@ use crate::{
     time::{Deadline, Instant, Now, Reason, Timestamp},
     wire::protobuf::{Reader, Value},
 };
+
+pub use self::span::Served;
 
 /// Creates and exports the spans of a node.
 #[derive(Debug)]
@@ -95,7 +96,7 @@ impl Tracer {
 
     /// Applies the tracing settings of a configuration. Queued spans go to the new target. Returns
     /// whether tracing is enabled, if that has changed.
-    fn configure(&mut self, config: &Config) -> Option<bool> {
+    pub(super) fn configure(&mut self, config: &Config) -> Option<bool> {
         let was_on = self.target.is_some();
         if self.settings != config.tracing {
             self.settings.clone_from(&config.tracing);
@@ -274,7 +275,7 @@ impl Tracer {
     }
 
     /// Records the span of a served client request.
-    fn serve(&mut self, now: Now, served: &Served) {
+    pub(super) fn serve(&mut self, now: Now, served: &Served) {
         if self.target.is_none() {
             return;
         }
@@ -291,7 +292,7 @@ impl Tracer {
     }
 
     /// Makes the queued spans due now, because no more will follow.
-    pub(super) fn hasten(&mut self, now: Now) {
+    fn hasten(&mut self, now: Now) {
         if self.due.is_some() {
             self.due = Some(now.instant);
         }
@@ -323,6 +324,65 @@ impl Tracer {
         let due = retry.or(self.due).filter(|_| self.export.is_none());
         due.map(|at| Deadline { at, reason: Reason::Trace })
     }
+
+    /// Adds the context of its span to a request to a receiver.
+    pub(super) fn trace_request(
+        &mut self,
+        now: Now,
+        id: SendId,
+        exchange: &mut Exchange,
+        deliveries: &Deliveries,
+    ) {
+        if self.target.is_some()
+            && let Some(delivery) = deliveries.delivery_of(id)
+            && let Some(plan) = deliveries.plan(delivery)
+        {
+            let of = (delivery, &*plan.notification.group_key, plan.flight, plan.integration.name);
+            self.begin_request(now, id, exchange, of);
+        }
+    }
+
+    /// Handles the result of a span export. Returns whether it was the export in flight.
+    pub(super) fn on_exported(
+        &mut self,
+        now: Now,
+        id: SendId,
+        result: &Result<Answer, SendError>,
+        is_shutting_down: bool,
+        fx: &mut Effects,
+    ) -> bool {
+        let Some((_, batch)) = self.export.take_if(|(export, _)| *export == id) else {
+            return false;
+        };
+        let error = match result {
+            Ok(response) if (200..300).contains(&response.status) => rejected(&response.body),
+            Ok(response) => {
+                // These status codes ask for a retry.
+                let is_busy = matches!(response.status, 429 | 502 | 503 | 504);
+                if is_busy && batch.tries < SPAN_TRIES_MAX && !is_shutting_down {
+                    let pause = SPAN_WAIT * (1 << (batch.tries - 1));
+                    self.retry = Some((now.instant + pause, batch));
+                }
+                Some(format!("unexpected status code {}", response.status))
+            }
+            Err(error) => Some(error.message.clone()),
+        };
+        let was_failing = core::mem::replace(&mut self.is_failing, error.is_some());
+        if let Some(err) = error.filter(|_| !was_failing) {
+            let dropped = self.dropped;
+            fx.log(Event::TracesNotExported { err, dropped });
+        }
+        true
+    }
+
+    /// Exports the queued spans if they are due.
+    pub(super) fn export_due(&mut self, now: Now, is_draining: bool, fx: &mut Effects) {
+        if is_draining {
+            self.hasten(now);
+        }
+        let output = self.next(now, fx.ids());
+        fx.extend(output);
+    }
 }
 
 /// Returns the error message for a collector's partial success response, if it has one.
@@ -342,82 +402,6 @@ fn rejected(response: &[u8]) -> Option<String> {
         let spans = if count == 1 { "span" } else { "spans" };
         format!("the collector rejected {count} {spans}: {reason}")
     })
-}
-
-impl Node {
-    /// Applies the tracing configuration, and notifies the runtime if that turns tracing of client
-    /// requests on or off.
-    pub(super) fn configure_tracing(&mut self) {
-        let config = self.config.clone();
-        if let Some(is_on) = self.observers.tracer.configure(&config) {
-            self.outputs.push_back(Output::Trace(is_on));
-        }
-    }
-
-    pub(super) fn on_served(&mut self, now: Now, served: &Served) {
-        if !self.shutdown.has_begun() {
-            self.observers.tracer.serve(now, served);
-        }
-    }
-
-    /// Sends a request to a receiver, with the context of its span.
-    pub(super) fn send_traced(
-        &mut self,
-        now: Now,
-        id: SendId,
-        mut exchange: Box<Exchange>,
-        deadline: Instant,
-    ) {
-        if self.observers.tracer.target.is_some()
-            && let Some(delivery) = self.notifier.deliveries().delivery_of(id)
-            && let Some(plan) = self.notifier.deliveries().plan(delivery)
-        {
-            let of = (delivery, &*plan.notification.group_key, plan.flight, plan.integration.name);
-            self.observers.tracer.begin_request(now, id, &mut exchange, of);
-        }
-        self.outputs.push_back(Output::Send(id, exchange, deadline));
-    }
-
-    /// Handles the result of a span export. Returns whether it was the export in flight.
-    pub(super) fn on_exported(
-        &mut self,
-        now: Now,
-        id: SendId,
-        result: &Result<Answer, SendError>,
-    ) -> bool {
-        let tracer = &mut self.observers.tracer;
-        let Some((_, batch)) = tracer.export.take_if(|(export, _)| *export == id) else {
-            return false;
-        };
-        let error = match result {
-            Ok(response) if (200..300).contains(&response.status) => rejected(&response.body),
-            Ok(response) => {
-                // These status codes ask for a retry.
-                let is_busy = matches!(response.status, 429 | 502 | 503 | 504);
-                if is_busy && batch.tries < SPAN_TRIES_MAX && !self.shutdown.has_begun() {
-                    let pause = SPAN_WAIT * (1 << (batch.tries - 1));
-                    tracer.retry = Some((now.instant + pause, batch));
-                }
-                Some(format!("unexpected status code {}", response.status))
-            }
-            Err(error) => Some(error.message.clone()),
-        };
-        let was_failing = core::mem::replace(&mut tracer.is_failing, error.is_some());
-        if let Some(err) = error.filter(|_| !was_failing) {
-            let dropped = tracer.dropped;
-            self.log(Event::TracesNotExported { err, dropped });
-        }
-        true
-    }
-
-    /// Exports the queued spans if they are due.
-    pub(super) fn export_spans(&mut self, now: Now) {
-        if self.shutdown.is_draining() {
-            self.observers.tracer.hasten(now);
-        }
-        let output = self.observers.tracer.next(now, &mut self.ids);
-        self.outputs.extend(output);
-    }
 }
 
 /// The default export timeout, the same as in Alertmanager's tracing library.

@@ -9,10 +9,12 @@ use alloc::{
     sync::Arc,
     vec::Vec,
 };
+use core::time::Duration;
 
-use super::{Node, Output, Part, Parted, WhatIf, Work};
+use super::{Output, Parted, WhatIf, Work, effects::Effects, history::History};
 use crate::{
-    api::{Reply, WhatIfAsk},
+    call::{Reply, WhatIfAsk},
+    cli::Options,
     history::detail::mark_live,
     id::{Asker, CallId, ReadId, WorkId},
     limits::{WHAT_IF_BYTES_MAX, WHAT_IF_TIME},
@@ -63,45 +65,56 @@ impl WhatIfs {
             Phase::Ended(answer) => Some(state(1.0, Some(answer.clone()))),
         }
     }
-}
 
-impl Node {
-    pub(super) fn on_what_if(&mut self, now: Now, call: CallId, ask: WhatIfAsk) {
-        let reply = match ask {
-            WhatIfAsk::Begin { config, since } => match self.begin_what_if(now, config, since) {
-                Ok(()) => {
-                    self.what_ifs.caller = Some(call);
-                    return;
-                }
-                Err(error) => Err(error),
-            },
-            WhatIfAsk::Look(number) => Ok(self.what_ifs.state(number)),
-            WhatIfAsk::Cancel(number) => {
-                let state = self.what_ifs.state(number);
-                if state.is_some() && self.what_ifs.is_running() {
-                    self.what_ifs.phase =
-                        Phase::Ended(Err("the what-if job was cancelled".to_string()));
-                }
-                Ok(self.what_ifs.state(number))
-            }
-        };
-        self.outputs.push_back(Output::Reply(call, Reply::WhatIf(reply)));
-    }
-
-    fn begin_what_if(
+    /// Starts, reports or cancels a job. `history` is `None` if it is disabled.
+    pub(super) fn on_request(
         &mut self,
         now: Now,
-        config: String,
-        since: core::time::Duration,
+        call: CallId,
+        ask: WhatIfAsk,
+        history: Option<&History>,
+        options: &Arc<Options>,
+        fx: &mut Effects,
+    ) {
+        let reply = match ask {
+            WhatIfAsk::Begin { config, since } => {
+                match self.begin(now, (config, since), history, options, fx) {
+                    Ok(()) => {
+                        self.caller = Some(call);
+                        return;
+                    }
+                    Err(error) => Err(error),
+                }
+            }
+            WhatIfAsk::Look(number) => Ok(self.state(number)),
+            WhatIfAsk::Cancel(number) => {
+                let state = self.state(number);
+                if state.is_some() && self.is_running() {
+                    self.phase = Phase::Ended(Err("the what-if job was cancelled".to_string()));
+                    self.reply_to_caller(fx);
+                }
+                Ok(self.state(number))
+            }
+        };
+        fx.push(Output::Reply(call, Reply::WhatIf(reply)));
+    }
+
+    fn begin(
+        &mut self,
+        now: Now,
+        (config, since): (String, Duration),
+        history: Option<&History>,
+        options: &Arc<Options>,
+        fx: &mut Effects,
     ) -> Result<(), String> {
-        if self.what_ifs.is_running() {
+        if self.is_running() {
             return Err(format!(
                 "a what-if job is already running: /api/v2/what-if/{}; cancel it or wait",
-                self.what_ifs.number
+                self.number
             ));
         }
         let since = now.wall - since;
-        let Some(history) = &self.observers.history else {
+        let Some(history) = history else {
             return Err("history is disabled".to_string());
         };
         let files = history.files_since(since);
@@ -116,92 +129,102 @@ impl Node {
         }
         let files: VecDeque<(String, Arc<str>)> =
             files.into_iter().map(|(name, path, _)| (name, path)).collect();
-        let (options, until) = (self.options.clone(), now.wall);
+        let (options, until) = (options.clone(), now.wall);
         let job = WhatIf { files: Vec::new(), config, since, until, options };
-        self.what_ifs.number += 1;
-        self.what_ifs.began = Some(now.instant);
-        self.read_for_what_if(Box::new(job), files);
+        self.number += 1;
+        self.began = Some(now.instant);
+        self.read_next(Box::new(job), files, Some(history), fx);
         Ok(())
     }
 
     /// Reads the next history file, and starts the job after the last one.
-    fn read_for_what_if(&mut self, mut job: Box<WhatIf>, files: VecDeque<(String, Arc<str>)>) {
+    fn read_next(
+        &mut self,
+        mut job: Box<WhatIf>,
+        files: VecDeque<(String, Arc<str>)>,
+        history: Option<&History>,
+        fx: &mut Effects,
+    ) {
         if let Some((_, path)) = files.front() {
-            let id = ReadId::of(Asker::WhatIf, self.ids.read.next());
-            self.outputs.push_back(Output::Read(id, path.clone()));
-            self.what_ifs.phase = Phase::Reading(id, job, files);
+            let id = ReadId::of(Asker::WhatIf, fx.ids().read.next());
+            fx.push(Output::Read(id, path.clone()));
+            self.phase = Phase::Reading(id, job, files);
         } else {
-            if self.observers.history.as_ref().is_some_and(|history| history.is_recording()) {
+            if history.is_some_and(History::is_recording) {
                 mark_live(&mut job.files, job.until);
             }
-            self.work_on_what_if(0.0, Work::WhatIf(job));
+            self.phase = Phase::Working(fx.work(Work::WhatIf(job)), 0.0);
         }
     }
 
-    pub(super) fn on_history_read(&mut self, id: ReadId, content: Result<Vec<u8>, String>) -> bool {
-        match core::mem::take(&mut self.what_ifs.phase) {
+    /// Handles the content of a history file.
+    pub(super) fn on_read(
+        &mut self,
+        id: ReadId,
+        content: Result<Vec<u8>, String>,
+        history: Option<&History>,
+        fx: &mut Effects,
+    ) {
+        match core::mem::take(&mut self.phase) {
             Phase::Reading(reading, mut job, mut files) if reading == id => {
                 // A file that retention has just removed can be skipped.
                 if let (Some((name, _)), Ok(bytes)) = (files.pop_front(), content) {
                     job.files.push((name, bytes));
                 }
-                self.read_for_what_if(job, files);
-                true
+                self.read_next(job, files, history, fx);
             }
-            phase => {
-                self.what_ifs.phase = phase;
-                // The job may have been cancelled meanwhile.
-                true
-            }
+            // The job was cancelled meanwhile.
+            phase => self.phase = phase,
         }
     }
 
-    fn work_on_what_if(&mut self, done: f64, work: Work) {
-        let id = WorkId(self.ids.work.next());
-        self.outputs.push_back(Output::Work(id, work));
-        self.what_ifs.phase = Phase::Working(id, done);
-    }
-
     /// Continues the job after one part, or stores its result.
-    pub(super) fn on_part(&mut self, now: Now, id: WorkId, parted: Parted) {
-        let is_awaited = matches!(self.what_ifs.phase, Phase::Working(working, _) if working == id);
+    pub(super) fn on_part(&mut self, now: Now, id: WorkId, parted: Parted, fx: &mut Effects) {
+        let is_awaited = matches!(self.phase, Phase::Working(working, _) if working == id);
         if !is_awaited {
             // The job was cancelled, so its remaining work is dropped.
             return;
         }
-        let began = self.what_ifs.began.unwrap_or(now.instant);
+        let began = self.began.unwrap_or(now.instant);
         match parted {
             Parted::GoesOn(..) if now.instant.since(began) > WHAT_IF_TIME => {
-                self.end_what_if(Err(
-                    "the what-if job timed out; choose a shorter period".to_string()
-                ));
+                self.end(Err("the what-if job timed out; choose a shorter period".to_string()));
             }
-            Parted::GoesOn(done, rest) => self.continue_what_if(done, rest),
-            Parted::Ended(answer) => self.end_what_if(answer),
+            Parted::GoesOn(done, rest) => {
+                self.phase = Phase::Working(fx.work(Work::Part(rest)), done)
+            }
+            Parted::Ended(answer) => self.end(answer),
         }
-        if let Some(call) = self.what_ifs.caller.take() {
-            let reply = match &self.what_ifs.phase {
+        self.reply_to_caller(fx);
+    }
+
+    /// Replies to the call that started the job, if it still waits.
+    fn reply_to_caller(&mut self, fx: &mut Effects) {
+        if let Some(call) = self.caller.take() {
+            let reply = match &self.phase {
                 // An invalid request is reported at once.
                 Phase::Ended(Err(error)) => Err(error.clone()),
-                _ => Ok(self.what_ifs.state(self.what_ifs.number)),
+                _ => Ok(self.state(self.number)),
             };
-            self.outputs.push_back(Output::Reply(call, Reply::WhatIf(reply)));
+            fx.push(Output::Reply(call, Reply::WhatIf(reply)));
         }
     }
 
-    fn continue_what_if(&mut self, done: f64, rest: Box<dyn Part>) {
-        self.work_on_what_if(done, Work::Part(rest));
-    }
-
-    fn end_what_if(&mut self, answer: Result<Comparison, String>) {
-        self.what_ifs.phase = Phase::Ended(answer.map(Arc::new));
+    fn end(&mut self, answer: Result<Comparison, String>) {
+        self.phase = Phase::Ended(answer.map(Arc::new));
     }
 
     /// Handles a panic on a worker. Returns whether it was in the what-if job.
-    pub(super) fn on_part_lost(&mut self, now: Now, id: WorkId, error: &str) -> bool {
-        let is_awaited = matches!(self.what_ifs.phase, Phase::Working(working, _) if working == id);
+    pub(super) fn on_part_lost(
+        &mut self,
+        now: Now,
+        id: WorkId,
+        error: &str,
+        fx: &mut Effects,
+    ) -> bool {
+        let is_awaited = matches!(self.phase, Phase::Working(working, _) if working == id);
         if is_awaited {
-            self.on_part(now, id, Parted::Ended(Err(error.to_string())));
+            self.on_part(now, id, Parted::Ended(Err(error.to_string())), fx);
         }
         is_awaited
     }

@@ -4,11 +4,13 @@ use alloc::{collections::BTreeSet, string::ToString as _, sync::Arc};
 use core::time::Duration;
 
 use super::{
+    History,
     packing::{Note, NoteKind, Report},
     peer::{self, PeerEntry},
 };
 use crate::{
     alert::PostedRef,
+    cluster::Cluster,
     delivery::{Attempted, End, Errand, Finished},
     event::Event,
     group::Landed,
@@ -17,10 +19,14 @@ use crate::{
     limits::HISTORY_STATE_MAX,
     metrics::FailureReason,
     nflog,
-    node::{Node, notifier::Abandoned, observers},
+    node::{
+        notifier::Abandoned,
+        observation::{Observation, ObserverContext},
+        observers,
+    },
     notify::{Integration, Told},
     silence,
-    time::{Now, Stamp, Timestamp},
+    time::{Deadline, Instant, Now, Stamp, Timestamp},
     trail::Who,
 };
 
@@ -40,151 +46,179 @@ fn retrying(receiver: &str, integration: &Integration, group_key: &str, ago: Dur
     Detail::Retrying(target, micros(ago))
 }
 
-impl Node {
-    /// Returns how long the next flush, which follows the current input, is overdue.
-    fn lateness(&self, now: Now) -> Duration {
-        self.groups.next_at().map_or(Duration::ZERO, |at| now.instant.since(at))
+/// Returns how long the next flush, which follows the current input, is overdue.
+fn lateness(cx: &ObserverContext<'_>) -> Duration {
+    cx.groups.next_at().map_or(Duration::ZERO, |at| cx.now.instant.since(at))
+}
+
+impl History {
+    /// Records an observation, if history keeps its kind.
+    #[inline(always)]
+    pub(in crate::node) fn observe(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        observation: &Observation<'_>,
+    ) {
+        match observation {
+            Observation::Abandoned(abandoned) => self.record_abandoned(cx, abandoned),
+            Observation::Attempted(attempted) => self.record_attempt(cx, attempted),
+            Observation::Delayed(id, wait) if wait.is_receiver() => self.record_throttled(cx, *id),
+            Observation::Finished(finished) => self.record_notification(cx, finished),
+            Observation::FlushEnded(_, landed) => self.record_retained(cx, landed),
+            Observation::SilenceChanged(id, _) => self.record_silence(cx, id),
+            Observation::Stopping => self.record_shutdown(cx),
+            _ => {}
+        }
+    }
+
+    /// Returns the record of a pause if the `deadline` of a node that last ran at `before` has long
+    /// passed.
+    #[inline]
+    pub(in crate::node) fn pause_since(
+        now: Now,
+        before: Instant,
+        deadline: impl FnOnce() -> Option<Deadline>,
+    ) -> Option<Detail> {
+        if now.instant <= before + PAUSE_MIN {
+            return None;
+        }
+        let overdue = now.instant.since(deadline()?.at.max(before));
+        (overdue > PAUSE_MIN).then(|| Detail::Paused(micros(overdue)))
     }
 
     /// Records that an alert was posted as firing or resolved.
-    pub(in crate::node) fn record_alert(&mut self, now: Now, id: AlertId) {
-        let late = self.lateness(now);
-        let Some(history) = &mut self.observers.history else { return };
-        let Some(entry) = self.alerts.get(id) else { return };
+    pub(in crate::node) fn record_alert(&mut self, cx: &ObserverContext<'_>, id: AlertId) {
+        let late = lateness(cx);
+
+        let Some(entry) = cx.alerts.get(id) else { return };
         let (alert, hash) = (&entry.alert, entry.nflog_hash);
-        let kind = if alert.is_resolved(now.wall) {
+        let kind = if alert.is_resolved(cx.now.wall) {
             NoteKind::Resolves { alert: alert.clone(), hash }
         } else {
             NoteKind::Fires { alert: alert.clone(), hash }
         };
-        history.note_late(now, late, kind);
+        self.note_late(cx.now, late, kind);
     }
 
     /// Records that a resolved alert has expired, before a post changes it. Possibly no flush has
     /// seen the expiry.
-    pub(in crate::node) fn record_expiry(&mut self, now: Now, id: Option<AlertId>) {
+    pub(in crate::node) fn record_expiry(&mut self, cx: &ObserverContext<'_>, id: Option<AlertId>) {
         let has_expired = |id: &AlertId| {
-            self.alerts.get(*id).is_some_and(|it| it.alert.ends_at.at > it.alert.updated_at)
+            cx.alerts.get(*id).is_some_and(|it| it.alert.ends_at.at > it.alert.updated_at)
         };
         if let Some(id) = id.filter(has_expired) {
-            self.record_resolutions(now, &[(id, now.wall)]);
+            self.record_resolutions(cx, &[(id, cx.now.wall)]);
         }
     }
 
     /// Records a post of a firing alert, unless the alert still starts at `unless_start`.
     pub(in crate::node) fn record_post(
         &mut self,
-        now: Now,
+        cx: &ObserverContext<'_>,
         id: AlertId,
         posted: &PostedRef<'_>,
         unless_start: Option<Timestamp>,
     ) {
-        let entry = self.alerts.get(id).filter(|it| Some(it.alert.starts_at.at) != unless_start);
+        let entry = cx.alerts.get(id).filter(|it| Some(it.alert.starts_at.at) != unless_start);
         let Some(entry) = entry else { return };
         let given = |stamp: Option<Stamp>| stamp.map(|it| it.at);
         let times = (given(posted.starts_at), given(posted.ends_at));
         let post = Post { hash: entry.nflog_hash, times, starts_at: entry.alert.starts_at.at };
-        self.record_detail(now, Detail::Posted(post));
-    }
-
-    /// Records data for replays that is not shown as an event.
-    pub(in crate::node) fn record_detail(&mut self, now: Now, detail: Detail) {
-        if let Some(history) = &mut self.observers.history {
-            history.note_detail(now, detail);
-        }
-    }
-
-    /// Records a pause if the node's deadline has passed. Call it before the node's time moves.
-    #[inline]
-    pub(in crate::node) fn record_pause(&mut self, now: Now) {
-        if now.instant <= self.now.instant + PAUSE_MIN || self.observers.history.is_none() {
-            return;
-        }
-        let overdue = self.deadline().map(|it| now.instant.since(it.at.max(self.now.instant)));
-        if let Some(overdue) = overdue.filter(|overdue| *overdue > PAUSE_MIN) {
-            self.record_detail(now, Detail::Paused(micros(overdue)));
-        }
+        self.note_detail(cx.now, Detail::Posted(post));
     }
 
     /// Records the extended end times of alerts after a pause.
-    pub(in crate::node) fn record_extension(&mut self, now: Now, has_changed: bool) {
-        let Some(history) = &mut self.observers.history else { return };
-        if self.alerts.len() <= HISTORY_STATE_MAX {
-            history.note(now, NoteKind::Extended(self.alerts.snapshot(), has_changed));
+    pub(in crate::node) fn record_extension(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        has_changed: bool,
+    ) {
+        if cx.alerts.len() <= HISTORY_STATE_MAX {
+            self.note(cx.now, NoteKind::Extended(cx.alerts.snapshot(), has_changed));
         }
     }
 
     /// Records the receivers whose integrations a reload changed.
-    pub(in crate::node) fn record_reload(&mut self, now: Now, changed: &BTreeSet<Arc<str>>) {
-        self.record_detail(now, Detail::Reloaded(changed.iter().cloned().collect()));
+    pub(in crate::node) fn record_reload(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        changed: &BTreeSet<Arc<str>>,
+    ) {
+        self.note_detail(cx.now, Detail::Reloaded(changed.iter().cloned().collect()));
     }
 
     /// Records a first attempt that failed. The notification itself is recorded when it ends, which
     /// a crash may prevent.
-    pub(in crate::node) fn record_attempt(&mut self, now: Now, it: &Attempted) {
-        let Some(history) = &mut self.observers.history else { return };
-        history.last_attempt = it.took;
+    fn record_attempt(&mut self, cx: &ObserverContext<'_>, it: &Attempted) {
+        self.last_attempt = it.took;
         if it.attempt == 1 && it.retried.is_some() {
             let detail = retrying(&it.receiver, &it.integration, &it.group_key, it.took);
-            history.note_detail(now, detail);
+            self.note_detail(cx.now, detail);
         }
     }
 
     /// Records that a notification waits for its receiver.
-    pub(in crate::node) fn record_throttled(&mut self, now: Now, id: DeliveryId) {
-        let Some(history) = &mut self.observers.history else { return };
-        if let Some(plan) = self.notifier.deliveries().plan(id) {
+    fn record_throttled(&mut self, cx: &ObserverContext<'_>, id: DeliveryId) {
+        if let Some(plan) = cx.deliveries.plan(id) {
             let (key, ago) = (&plan.log_key, Duration::ZERO);
-            history
-                .note_detail(now, retrying(&key.receiver, &plan.integration, &key.group_key, ago));
+            self.note_detail(
+                cx.now,
+                retrying(&key.receiver, &plan.integration, &key.group_key, ago),
+            );
         }
     }
 
     /// Records that an alert was posted as resolved again, in a case where that has an effect.
-    pub(in crate::node) fn record_repeated_resolution(&mut self, now: Now, id: AlertId) {
-        let late = self.lateness(now);
-        let Some(history) = &mut self.observers.history else { return };
-        let Some(entry) = self.alerts.get(id) else { return };
-        if entry.alert.is_resolved(now.wall) {
+    pub(in crate::node) fn record_repeated_resolution(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        id: AlertId,
+    ) {
+        let late = lateness(cx);
+
+        let Some(entry) = cx.alerts.get(id) else { return };
+        if entry.alert.is_resolved(cx.now.wall) {
             let kind = NoteKind::EndsAgain { alert: entry.alert.clone(), hash: entry.nflog_hash };
-            history.note_late(now, late, kind);
+            self.note_late(cx.now, late, kind);
         }
     }
 
     /// Records the alerts that were posted as resolved again during their group's flush. They stay
     /// in the group and are notified again.
-    pub(in crate::node) fn record_retained(&mut self, now: Now, landed: &Landed) {
-        let Some(history) = &mut self.observers.history else { return };
+    fn record_retained(&mut self, cx: &ObserverContext<'_>, landed: &Landed) {
         if !landed.flight.errors.is_empty() || landed.flight.held {
             return;
         }
         for (id, posted_at) in &landed.flight.resolved {
-            let Some(entry) = self.alerts.get(*id) else { continue };
+            let Some(entry) = cx.alerts.get(*id) else { continue };
             let alert = &entry.alert;
-            if alert.updated_at != *posted_at && alert.is_resolved(now.wall) {
+            if alert.updated_at != *posted_at && alert.is_resolved(cx.now.wall) {
                 let kind = NoteKind::EndsAgain { alert: alert.clone(), hash: entry.nflog_hash };
                 let note = Note { at: alert.updated_at, late: Duration::ZERO, kind };
-                history.push(now.instant, note);
+                self.push(cx.now.instant, note);
             }
         }
     }
 
     /// Records the resolved alerts that a flush found.
-    pub(in crate::node) fn record_resolutions(&mut self, now: Now, ended: &[(AlertId, Timestamp)]) {
-        let Some(history) = &mut self.observers.history else { return };
+    pub(in crate::node) fn record_resolutions(
+        &mut self,
+        cx: &ObserverContext<'_>,
+        ended: &[(AlertId, Timestamp)],
+    ) {
         for (id, _) in ended {
-            let Some(entry) = self.alerts.get(*id) else { continue };
+            let Some(entry) = cx.alerts.get(*id) else { continue };
             let alert = &entry.alert;
             let is_explicit = alert.ends_at.at <= alert.updated_at;
             let kind = NoteKind::Ends { hash: entry.nflog_hash, at: alert.ends_at.at, is_explicit };
-            history.note(now, kind);
+            self.note(cx.now, kind);
         }
     }
 
     /// Records a delivered or failed notification.
-    pub(in crate::node) fn record_notification(&mut self, now: Now, finished: &Finished) {
-        let has_peers = self.has_peers();
-        let Some(history) = &mut self.observers.history else { return };
+    fn record_notification(&mut self, cx: &ObserverContext<'_>, finished: &Finished) {
+        let has_peers = cx.cluster.is_some_and(Cluster::has_company);
+
         let (reason, error) = match &finished.end {
             End::Delivered(reason) if finished.attempts > 0 => (reason.as_str(), ""),
             // A superseded notification counts if it was attempted: the receiver was down then.
@@ -200,14 +234,14 @@ impl Node {
             return;
         }
         let integration = Who { name: plan.integration.name, index: plan.integration.index };
-        let waited = now.instant.since(plan.since);
+        let waited = cx.now.instant.since(plan.since);
         let is_plain = error.is_empty() && finished.attempts == 1 && waited < DELAY_MIN;
         let outcome = (!is_plain).then(|| Outcome {
             waited_us: micros(waited),
-            last_attempt_us: micros(history.last_attempt),
+            last_attempt_us: micros(self.last_attempt),
             is_final: matches!(finished.end, End::Failed { is_final: true, .. }),
         });
-        let entry = has_peers.then(|| self.nflog.get(&plan.log_key)).flatten();
+        let entry = has_peers.then(|| cx.log.get(&plan.log_key)).flatten();
         let report = Report {
             receiver: plan.notification.receiver.clone(),
             integration: integration.to_string(),
@@ -221,12 +255,11 @@ impl Node {
             outcome,
             identity: entry.map(|entry| peer::identity(&plan.log_key, entry)),
         };
-        history.note(now, NoteKind::Notification(report.into()));
+        self.note(cx.now, NoteKind::Notification(report.into()));
     }
 
     /// Records abandoned alerts as a failed notification.
-    pub(in crate::node) fn record_abandoned(&mut self, now: Now, abandoned: &Abandoned) {
-        let Some(history) = &mut self.observers.history else { return };
+    fn record_abandoned(&mut self, cx: &ObserverContext<'_>, abandoned: &Abandoned) {
         let report = Report {
             receiver: abandoned.key.receiver.clone(),
             integration: observers::integration_id_of(&abandoned.key).to_string(),
@@ -244,58 +277,52 @@ impl Node {
             outcome: None,
             identity: None,
         };
-        history.note(now, NoteKind::Notification(report.into()));
+        self.note(cx.now, NoteKind::Notification(report.into()));
     }
 
     /// Records the notification that a peer's log entry proves, if any. The entry replaces one from
     /// `replaced_at`.
     pub(in crate::node) fn record_peer(
         &mut self,
-        now: Now,
+        cx: &ObserverContext<'_>,
         key: &nflog::Key,
         entry: nflog::Entry,
         replaced_at: Option<Timestamp>,
     ) {
-        let Some(history) = &mut self.observers.history else { return };
         // An older entry may be this member's own, from a disk that it has lost, or one that has
         // expired here and that a peer has renewed.
-        let known_until = replaced_at.unwrap_or(self.nflog.swept_until()).max(self.started_at);
-        if let Some(entry) = PeerEntry::new(&self.config, key, entry, known_until) {
-            history.note(now, NoteKind::Peer(entry.into()));
+        let known_until = replaced_at.unwrap_or(cx.log.swept_until()).max(cx.started_at);
+        if let Some(entry) = PeerEntry::new(cx.config, key, entry, known_until) {
+            self.note(cx.now, NoteKind::Peer(entry.into()));
         }
     }
 
     /// Records the current version of a silence.
-    pub(in crate::node) fn record_silence(&mut self, now: Now, id: &silence::Id) {
-        let late = self.lateness(now);
-        let Some(history) = &mut self.observers.history else { return };
-        if let Some(silence) = self.silences.table().get(&id.0) {
-            history.note_late(now, late, NoteKind::Silence(silence.clone()));
+    pub(in crate::node) fn record_silence(&mut self, cx: &ObserverContext<'_>, id: &silence::Id) {
+        let late = lateness(cx);
+
+        if let Some(silence) = cx.silences.table().get(&id.0) {
+            self.note_late(cx.now, late, NoteKind::Silence(silence.clone()));
         }
     }
 
     /// Records the active configuration.
-    pub(in crate::node) fn record_config(&mut self, now: Now) {
-        if let Some(history) = &mut self.observers.history {
-            history.note(now, NoteKind::Config(self.config.clone()));
-        }
+    pub(in crate::node) fn record_config(&mut self, cx: &ObserverContext<'_>) {
+        self.note(cx.now, NoteKind::Config(cx.config.clone()));
     }
 
     /// Records that a cluster member joined or left.
-    pub(in crate::node) fn record_member(&mut self, now: Now, event: &Event) {
-        let Some(history) = &mut self.observers.history else { return };
+    pub(in crate::node) fn record_member(&mut self, cx: &ObserverContext<'_>, event: &Event) {
         let (peer, has_joined) = match event {
             Event::PeerJoined { peer, .. } => (peer, true),
             Event::PeerLeft { peer, .. } => (peer, false),
             _ => return,
         };
-        history.note(now, NoteKind::Member { name: peer.clone(), has_joined });
+        self.note(cx.now, NoteKind::Member { name: peer.clone(), has_joined });
     }
 
     /// Records that the process stops.
-    pub(in crate::node) fn record_shutdown(&mut self, now: Now) {
-        if let Some(history) = &mut self.observers.history {
-            history.note(now, NoteKind::Stops(self.alerts.snapshot()));
-        }
+    fn record_shutdown(&mut self, cx: &ObserverContext<'_>) {
+        self.note(cx.now, NoteKind::Stops(cx.alerts.snapshot()));
     }
 }

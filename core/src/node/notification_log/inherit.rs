@@ -14,7 +14,7 @@ use crate::{
     id::{AlertId, GroupId},
     map::Map,
     nflog::{Entry, Key, belief},
-    node::{notifier::is_digest, state::State},
+    node::{notifier::is_digest, state::StateRef},
     notify::{Integration, Told},
     route::Route,
     time::Timestamp,
@@ -27,7 +27,7 @@ pub(in crate::node) struct GroupKeys(Map<(Arc<str>, Arc<str>), GroupId>);
 type Orphans = Vec<(Key, Arc<[Told]>)>;
 
 impl GroupKeys {
-    pub(in crate::node) fn of(state: &State<'_>) -> Self {
+    pub(in crate::node) fn of(state: &StateRef<'_>) -> Self {
         let mut keys = Map::new();
         keys.reserve(state.groups.len());
         for (id, group) in state.groups.iter() {
@@ -40,7 +40,7 @@ impl GroupKeys {
     }
 
     /// Adds the groups that were created in the meantime.
-    pub(in crate::node) fn update(&mut self, state: &State<'_>) {
+    pub(in crate::node) fn update(&mut self, state: &StateRef<'_>) {
         if self.0.len() != state.groups.len() {
             *self = Self::of(state);
         }
@@ -131,7 +131,7 @@ impl NotificationLog {
 
     /// Marks the alerts of new groups as unconfirmed if their last notified state under the `old`
     /// configuration differs from the new group's entry.
-    pub(in crate::node) fn carry_over_groups(&mut self, state: &State<'_>, old: &Config) {
+    pub(in crate::node) fn carry_over_groups(&mut self, state: &StateRef<'_>, old: &Config) {
         for (_, group) in state.groups.iter().filter(|(_, group)| group.flushes == 0) {
             let receiver = state.config.receiver(&state.config.tree.route(group.route).receiver);
             for key in keys_of(receiver, group.key.clone()) {
@@ -176,7 +176,7 @@ impl NotificationLog {
     /// have no such group any more. `ended` are alerts outside all groups that may rejoin one.
     pub(in crate::node) fn adopt_moved(
         &mut self,
-        state: &State<'_>,
+        state: &StateRef<'_>,
         ended: &[AlertId],
         groups: &GroupKeys,
     ) {
@@ -236,7 +236,7 @@ impl NotificationLog {
     /// groups, and returns them.
     pub(in crate::node) fn adopt_regrouped(
         &mut self,
-        state: &State<'_>,
+        state: &StateRef<'_>,
         groups: &GroupKeys,
     ) -> Vec<AlertId> {
         let mut open: BTreeMap<u64, Vec<(&Key, Timestamp)>> = BTreeMap::new();
@@ -274,7 +274,7 @@ impl NotificationLog {
     /// entries are current.
     pub(in crate::node) fn mark_absent_unconfirmed(
         &mut self,
-        state: &State<'_>,
+        state: &StateRef<'_>,
         groups: &GroupKeys,
     ) {
         let has_route = |key: &Key| {
@@ -343,7 +343,7 @@ impl NotificationLog {
     /// those whose integration is gone. Unless they `may_have_moved`, only that is checked.
     pub(in crate::node) fn move_owed(
         &mut self,
-        state: &State<'_>,
+        state: &StateRef<'_>,
         may_have_moved: bool,
         has_digest: impl Fn(&Key) -> bool,
     ) -> (Vec<AlertId>, Orphans) {
@@ -400,7 +400,7 @@ impl NotificationLog {
 }
 
 /// Returns the hashes of a group's alerts, ascending.
-fn member_hashes(state: &State<'_>, group: GroupId) -> Vec<u64> {
+fn member_hashes(state: &StateRef<'_>, group: GroupId) -> Vec<u64> {
     let mut hashes: Vec<u64> =
         state.members(group).iter().map(|&id| state.alert(id).nflog_hash).collect();
     hashes.sort_unstable();

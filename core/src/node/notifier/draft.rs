@@ -15,7 +15,7 @@ use crate::{
     },
     node::{
         notification_log::{Resolutions, has},
-        state::State,
+        state::StateRef,
     },
     notify::{Notification, Told},
     time::{Now, Stamp, Timestamp},
@@ -76,7 +76,7 @@ struct Facts<'a> {
 
 impl Rules<'_> {
     /// Applies the rules to a plan that has the unmuted alerts of its group.
-    pub(super) fn apply(&self, state: &mut State<'_>, plan: &mut Plan) -> Draft {
+    pub(super) fn apply(&self, state: &mut StateRef<'_>, plan: &mut Plan) -> Draft {
         let now = state.now;
         let facts = self.facts(now);
         let is_repeat_due =

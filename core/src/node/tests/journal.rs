@@ -67,7 +67,7 @@ fn a_batch_of_silences_is_acknowledged_together_with_one_result_each() {
     let [Ok(same), Ok(d)] = &*second else { panic!("{second:?}") };
     assert!(same == a && d != a);
 
-    let states = |rig: &Rig| rig.node.silences.counts(rig.now.wall);
+    let states = |rig: &Rig| rig.node.state.silences().counts(rig.now.wall);
     let before = states(&rig);
     assert_eq!((before.active, before.expired), (2, 1));
     let mut rig = crash(rig, CONFIG, 2000);
@@ -179,7 +179,7 @@ fn a_refresh_is_written_within_a_second() {
     let after: usize = rig.world.journals.values().map(Vec::len).sum();
     assert!((1..70).contains(&(after - before)), "{} bytes for a refresh", after - before);
     let rig = crash(rig, CONFIG, 70_000);
-    let (_, entry) = rig.node.alerts.iter().next().expect("restored");
+    let (_, entry) = rig.node.state.alerts().iter().next().expect("restored");
     assert_eq!(entry.alert.updated_at, at(2500).wall, "the refresh is known");
     let end = at(370_000).wall;
     assert_eq!(entry.alert.ends_at.at, end, "resolve_timeout after the start: nobody could post");
@@ -196,7 +196,7 @@ fn a_failed_disk_fails_acknowledgements_but_not_notifications() {
     assert!(text.contains("was applied") && text.contains("no space left"), "{text}");
     silence(&mut rig, "C");
     assert!(matches!(rig.world.replies.last(), Some(Reply::NotStored(_))), "at once");
-    assert_eq!(rig.node.silences.counts(rig.now.wall).active, 2);
+    assert_eq!(rig.node.state.silences().counts(rig.now.wall).active, 2);
     rig.until(3000);
     assert_eq!(rig.sent_at(), [2000], "notifications continue");
     let failures = |seen: &Seen| {
@@ -210,7 +210,7 @@ fn a_failed_disk_fails_acknowledgements_but_not_notifications() {
     silence(&mut rig, "D");
     assert!(matches!(rig.world.replies.last(), Some(Reply::SilencePut(Ok(_)))));
     let rig = crash(rig, CONFIG, 16_000);
-    assert_eq!(rig.node.silences.counts(rig.now.wall).active, 3);
+    assert_eq!(rig.node.state.silences().counts(rig.now.wall).active, 3);
     assert_eq!(rig.node.nflog().len(), 1);
 }
 
@@ -230,7 +230,7 @@ fn a_failed_disk_is_reported_only_to_posts_with_accepted_alerts() {
     rig.input(Input::Call(CallId(1), Call::PostAlerts(batch)));
     let Some(Reply::AlertsPosted(errors)) = rig.world.replies.pop() else { panic!("a refusal") };
     assert_eq!(errors, ["start time must be before end time"]);
-    assert_eq!(rig.node.alerts.iter().count(), 1);
+    assert_eq!(rig.node.state.alerts().iter().count(), 1);
 }
 
 #[test]

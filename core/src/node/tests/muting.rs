@@ -73,7 +73,7 @@ fn a_silenced_resolution_is_sent_only_with_resolve_muted() {
         rig.post(&[("alertname", "A")], Some(4000));
         rig.until(60_000);
         assert_eq!(rig.sent_at(), want);
-        assert!(rig.node.groups.is_empty());
+        assert!(rig.node.state.groups().is_empty());
     }
 }
 

@@ -231,14 +231,14 @@ fn outputs_follow_the_configuration() {
     rig.world.config = format!("{SCENARIO}  stdout_outputs: [{{}}]\n");
     rig.input(Input::Hangup);
     silence(&mut rig, None, "a", "c", Timestamp::ZERO);
-    let files = &rig.node.observers.recorder.as_ref().expect("it is on");
+    let files = &rig.node.observers.recorder().expect("it is on");
     assert_eq!(files.labels(), ["stdout"]);
 }
 
 #[test]
 fn named_outputs_get_the_format_of_the_newest_alertmanager() {
     let mut rig = rig("  file_outputs: [{name: all, path: /e.jsonl}]\n");
-    assert_eq!(rig.node.observers.recorder.as_ref().expect("it is on").labels(), ["file:all"]);
+    assert_eq!(rig.node.observers.recorder().expect("it is on").labels(), ["file:all"]);
     play(&mut rig);
     let recorded = recorded(&rig);
     let events: Vec<serde_json::Value> =

@@ -73,7 +73,7 @@ fn notified(actions: &[Action], batch_size: usize) -> Vec<(u64, String)> {
         rig.until(now);
     }
     rig.until(now + 400_000);
-    assert!(rig.node.regrouping.is_none());
+    assert!(!rig.node.regrouper.is_active());
     let mut notified = rig.world.sent;
     notified.sort();
     notified
@@ -104,7 +104,7 @@ fn regrouping_rig(number: usize) -> Rig {
     rig.node.set_helping(1);
     rig.world.config = config(number);
     rig.inputs.push_back(Input::Call(CallId(9), Call::Reload { dry_run: false }));
-    while rig.node.regrouping.is_none() {
+    while !rig.node.regrouper.is_active() {
         rig.turn(usize::MAX);
     }
     rig
@@ -129,7 +129,7 @@ fn posts_and_readers_are_served_during_a_regrouping() {
     let mut rig = regrouping_rig(2);
     let sent = rig.world.sent.len();
     let mut turns = 0;
-    while rig.node.regrouping.is_some() && turns < 1000 {
+    while rig.node.regrouper.is_active() && turns < 1000 {
         if turns < 20 {
             post_soon(&mut rig, &format!("B{turns}"));
             let replies = rig.world.replies.len();
@@ -144,7 +144,7 @@ fn posts_and_readers_are_served_during_a_regrouping() {
         // Each alert is seen with the receivers of the configuration that is shown.
         let view = rig.node.view();
         let rows = view.list_alerts(&AlertFilter::default(), rig.now.wall, || ());
-        assert_eq!(rows.as_slice().len(), rig.node.alerts.len());
+        assert_eq!(rows.as_slice().len(), rig.node.state.alerts().len());
         for row in rows.as_slice() {
             let labels = &view.alerts.get(row.id.0).expect("listed").alert.labels;
             let mut seen: Vec<Arc<str>> = rows
@@ -161,9 +161,10 @@ fn posts_and_readers_are_served_during_a_regrouping() {
     let notified =
         |name: &str| rig.world.sent.iter().filter(|(_, body)| body.contains(name)).count();
     assert_eq!((0..20).map(|n| notified(&format!("\"B{n}\""))).collect::<Vec<_>>(), [1; 20]);
-    let groups = rig.node.groups.iter();
+    let groups = rig.node.state.groups().iter();
     let members: usize = groups.map(|(_, group)| group.members.len()).sum();
-    let known = rig.node.alerts.iter().map(|(_, entry)| entry.groups as usize).sum::<usize>();
+    let known =
+        rig.node.state.alerts().iter().map(|(_, entry)| entry.groups as usize).sum::<usize>();
     assert_eq!((members, known), (27, 27));
 }
 

@@ -119,7 +119,7 @@ fn a_dry_run_reports_the_notifications_and_changes_nothing() {
     assert_eq!(report["notifications"][0]["receiver"], "hook");
     assert_eq!(report["notifications"][0]["integration"], "webhook[0]");
     assert_eq!(report["notifications"][0]["reason"], "first notification");
-    assert_eq!(rig.node.config.tree.root().children.len(), 1);
+    assert_eq!(rig.node.state.config().tree.root().children.len(), 1);
     rig.until(30_000);
     assert_eq!(rig.sent_at(), [2000, 2000]);
 

@@ -25,7 +25,7 @@ fn turn(rig: &mut Rig, input: Option<Input>) {
 fn posts_are_served_while_a_silence_expiry_is_processed() {
     let mut rig = rig(CONFIG);
     let all = silence(&mut rig, ".*", 3_600_000);
-    assert!(rig.node.silences.table().get(&all.0).is_some());
+    assert!(rig.node.state.silences().table().get(&all.0).is_some());
     let ids: Vec<_> = NAMES.iter().map(|name| silence(&mut rig, name, 3_600_000)).collect();
     rig.until(4000);
     assert!(rig.sent_at().is_empty());
@@ -62,9 +62,9 @@ fn garbage_collection_completes_in_batches() {
         rig.post(&[("alertname", name)], Some(3000));
     }
     rig.until(10_000);
-    assert_eq!((rig.node.alerts.len(), rig.node.nflog().len()), (NAMES.len(), NAMES.len()));
+    assert_eq!((rig.node.state.alerts().len(), rig.node.nflog().len()), (NAMES.len(), NAMES.len()));
     rig.until(3_600_000);
-    assert!(rig.node.alerts.is_empty());
+    assert!(rig.node.state.alerts().is_empty());
     assert!(rig.node.nflog().is_empty());
     assert!(rig.world.saved.is_some(), "a checkpoint comes after the last batch");
 }

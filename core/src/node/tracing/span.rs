@@ -4,8 +4,7 @@ use alloc::{collections::BTreeMap, string::String, vec::Vec};
 use core::time::Duration;
 
 use crate::{
-    api::{Head, Response},
-    metrics::{Build, handler_label},
+    metrics::Build,
     time::Timestamp,
     wire::protobuf::{write_bytes, write_message, write_number, write_set_fixed},
 };
@@ -23,19 +22,6 @@ pub struct Served {
     pub took: Duration,
     /// The `traceparent` header, if the request had one.
     pub parent: Option<String>,
-}
-
-impl Served {
-    /// Creates the record from a request and its response.
-    pub fn new(head: &Head<'_>, response: &Response, took: Duration) -> Self {
-        Self {
-            method: head.method.into(),
-            route: handler_label(&response.handler).unwrap_or("other").into(),
-            status: response.status,
-            took,
-            parent: head.header("traceparent").map(Into::into),
-        }
-    }
 }
 
 /// The span context that child spans need.

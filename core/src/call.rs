@@ -1,12 +1,9 @@
 //! Calls from the HTTP layer that change the node's state, and the node's replies.
 
-use alloc::{boxed::Box, string::String, vec::Vec};
+use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
 
-use super::{
-    receiver_test::{Drill, Drilled, NoDrill},
-    what_if::WhatIfAsk,
-};
-use crate::{alert::AlertBatch, silence, view::compared::Question};
+use crate::{alert::AlertBatch, label::Labels, silence, view::compared::Question};
 
 /// A requested state change, decoded and validated as far as possible without the node's state.
 #[derive(Clone, Debug)]
@@ -57,4 +54,64 @@ pub enum Reply {
     /// The status of a what-if job (`None` if its ID is unknown), or the reason why the request was
     /// rejected.
     WhatIf(Result<Option<Question>, String>),
+}
+
+/// A receiver test request. Each integration of the receiver sends a firing notification for a
+/// synthetic alert, and then a resolved one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Drill {
+    /// The receiver's name.
+    pub receiver: String,
+    /// The alert's labels, in addition to those that mark it as a test.
+    pub labels: Labels,
+}
+
+/// The test result of one integration.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Drilled {
+    /// The integration's name and index, such as `slack[0]`.
+    pub integration: Arc<str>,
+    /// The result of the firing notification.
+    pub firing: Tried,
+    /// The result of the resolved notification. `None` if the integration does not send resolved
+    /// notifications, or if the firing one was not delivered.
+    pub resolved: Option<Tried>,
+}
+
+/// The result of one test notification.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Tried {
+    /// The elapsed time.
+    pub took: Duration,
+    /// The number of attempts.
+    pub attempts: u32,
+    /// The status and text of the service's last response, if there was one.
+    pub answer: Option<String>,
+    /// The error, if the notification was not delivered.
+    pub error: Option<String>,
+}
+
+/// The reason why a receiver test did not run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NoDrill {
+    /// The receiver does not exist. Holds the names of those that do.
+    Unknown(Vec<Arc<str>>),
+    /// The maximum number of tests is already in progress.
+    Busy,
+}
+
+/// A request to the what-if API.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum WhatIfAsk {
+    /// Start a job.
+    Begin {
+        /// The configuration to try.
+        config: String,
+        /// The length of the period to replay, up to now.
+        since: Duration,
+    },
+    /// Get the progress and the result of the job with this ID.
+    Look(u64),
+    /// Cancel the job with this ID.
+    Cancel(u64),
 }

@@ -1,0 +1,687 @@
+//! The path of an alert through the components: from its post to its groups, from a flush to the
+//! receivers, and from there to the notification log, the journal and the peers. Silences and the
+//! records of peers join this path.
+
+use alloc::{
+    boxed::Box,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::ops::Range;
+
+use super::{
+    Node, Output, Records, Work,
+    dispatcher::{self, Dispatcher},
+    exchange::FullState,
+    notification_log::{self, is_outside},
+    notifier::{self, Context, LeaseMessage, NO_FLUSH, Notifier, Report},
+    observation::Observation,
+    receiver_tests::ReceiverTests,
+    recorder::Recorder,
+    replication::Notice,
+    storage::Ack,
+    tasks::Task,
+};
+use crate::{
+    alert::{self, AlertBatch, Change, Rejected, Upserted},
+    call::Reply,
+    cluster::{Cluster, Source},
+    delivery::{Effect, End, Errand, Finished, Ids},
+    event::{Event, SilenceChange},
+    group::Landed,
+    id::{AlertId, CallId, FlightId, GroupId},
+    limits::FLUSHES_PER_CALL_MAX,
+    metrics::Suppressed,
+    nflog,
+    silence::{self, Draft, Id, SetError, Silence},
+    time::{Instant, Now, Timestamp},
+};
+
+/// The components of the delivery path, and the state that they borrow.
+pub(super) struct Parts<'a> {
+    pub(super) cx: Context<'a>,
+    pub(super) dispatcher: &'a mut Dispatcher,
+    pub(super) notifier: &'a mut Notifier,
+    ids: &'a mut Ids,
+}
+
+// Posts.
+impl Node {
+    /// Stores the valid alerts of a batch and replies with the errors of the others.
+    pub(super) fn post_alerts(&mut self, now: Now, call: CallId, batch: &AlertBatch) {
+        let mut errors = Vec::new();
+        let resolve_timeout = self.state.config().resolve_timeout;
+        let is_recorded = self.observers.recorder().is_some_and(Recorder::is_open);
+        let mut firing = 0;
+        let mut waits = false;
+        let known = self.state.find_posted(batch);
+        let mut repeated = Vec::new();
+        for (posted, &known) in batch.iter().zip(&known) {
+            let ends_at = posted.ends_at.filter(|end| !end.at.is_zero());
+            if ends_at.is_none_or(|end| end.at > now.wall) {
+                firing += 1;
+            }
+            let times = alert::times(posted.starts_at, posted.ends_at, resolve_timeout, now.wall);
+            let times = match (times, posted.invalid) {
+                (Ok(times), None) => times,
+                (Err(error), _) | (_, Some(error)) => {
+                    errors.push(error.to_string());
+                    continue;
+                }
+            };
+            let fires = times.1.at > now.wall;
+            let old = known.and_then(|id| self.state.alerts().get(id));
+            let was_resolved = old.is_some_and(|it| it.alert.is_resolved(now.wall));
+            // Whether a known alert fires again, or is posted for the first time since the start.
+            let refires = fires && was_resolved;
+            let is_first = fires && old.is_some_and(|it| it.restored.is_unconfirmed);
+            // The start of an alert that was posted before in this run of the process.
+            let renewed = old.filter(|it| it.alert.updated_at >= self.downtime.resumed_at());
+            let renewed_start = renewed.map(|it| it.alert.starts_at.at);
+            if was_resolved {
+                self.record(now, |history, cx| history.record_expiry(cx, known));
+            }
+            if fires && !repeated.is_empty() && (refires || known.is_none()) {
+                core::mem::take(&mut repeated).into_iter().for_each(|id| self.rejoin(now, id));
+            }
+            self.downtime.track_expiry(now.wall, times.1.at);
+            match self.state.upsert(now.wall, known, &posted, times) {
+                Ok(Upserted::Known(id, change)) => {
+                    self.storage.note_alert(now.instant, id, change);
+                    waits |= self.storage.holds_up(id);
+                    if change == Change::Life {
+                        self.record(now, |history, cx| history.record_alert(cx, id));
+                    }
+                    if fires && !refires && (renewed_start.is_none() || change == Change::Life) {
+                        self.record(now, |history, cx| {
+                            history.record_post(cx, id, &posted, renewed_start)
+                        });
+                    }
+                    match posted.starts_at {
+                        Some(start) if refires => self.check_refired_episode(now, id, start.at),
+                        Some(start) if is_first => self.check_restored_episode(now, id, start.at),
+                        _ => {}
+                    }
+                    if self.regrouper.is_active() {
+                        self.regrouper.complete_later(id, &mut self.state);
+                    } else {
+                        self.complete(now, id);
+                        // Alertmanager creates a group for a repeated resolution and flushes it at
+                        // once. That affects only a new alert later in the same post.
+                        if !fires & self.state.alerts().get(id).is_some_and(|it| it.groups == 0) {
+                            repeated.push(id);
+                        }
+                        if refires || is_first {
+                            self.state.align_groups(now, id, times.0.at, refires);
+                        }
+                    }
+                    if is_recorded {
+                        self.report(now, &Observation::Grouped(id));
+                    }
+                }
+                Ok(Upserted::New(id)) => {
+                    self.storage.note_alert(now.instant, id, Change::Life);
+                    waits = true;
+                    if fires {
+                        self.record(now, |history, cx| history.record_alert(cx, id));
+                    } else {
+                        // The alert may be older than this process, and it makes its group wait.
+                        self.record(now, |history, cx| history.record_repeated_resolution(cx, id));
+                    }
+                    if is_recorded {
+                        self.report(now, &Observation::Created(id));
+                    }
+                    self.state.index_alert(id);
+                    if !self.regrouper.place_later(id) {
+                        self.place(now, id);
+                    }
+                    if is_recorded {
+                        self.report(now, &Observation::Grouped(id));
+                    }
+                }
+                Err(Rejected::NameLimit { max }) => self.reject(now, &posted, max),
+            }
+        }
+        self.state.recycle(known);
+        let ended = batch.len() as u64 - firing;
+        self.report(now, &Observation::Posted { firing, ended, errors: &errors });
+        let reply = Reply::AlertsPosted(errors);
+        if waits {
+            self.acknowledge_when_durable(Ack::Reply(call, reply, "the alerts were accepted"));
+        } else {
+            self.effects.push(Output::Reply(call, reply));
+        }
+    }
+
+    /// Adds an alert to each of its groups that does not contain it yet.
+    pub(super) fn place(&mut self, now: Now, id: AlertId) {
+        self.state.place(now, id, &mut self.effects, |group, tree| {
+            self.storage.note_group(now, group, tree)
+        });
+    }
+
+    /// Brings the resolved alerts at these indexes back into their groups if a receiver may
+    /// consider them firing.
+    pub(super) fn recall(&mut self, now: Now, indexes: Range<u32>) {
+        for id in indexes.map(AlertId) {
+            let Some(entry) = self.state.alerts().get(id) else { continue };
+            if is_outside(now.wall, entry)
+                && self.nflog.is_open_anywhere(self.state.config(), entry)
+            {
+                self.place(now, id);
+            }
+        }
+    }
+
+    /// Returns a posted alert to the groups that it left, if that is necessary.
+    pub(super) fn complete(&mut self, now: Now, id: AlertId) {
+        if self.state.must_rejoin(now, id, &self.nflog) {
+            self.rejoin(now, id);
+        }
+    }
+
+    pub(super) fn rejoin(&mut self, now: Now, id: AlertId) {
+        self.state.begin_rejoin(id);
+        self.record(now, |history, cx| history.record_repeated_resolution(cx, id));
+        self.place(now, id);
+    }
+
+    /// Forces a notification for a new episode of a restored alert that the log lists as firing, if
+    /// the last run may have sent its resolution without recording it. Peers would have that
+    /// record.
+    fn check_restored_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
+        if self.replication.is_alone() && self.downtime.may_have_lost_resolution(starts_at) {
+            let entry = self.state.alerts().get(id).expect("it was just posted");
+            self.nflog.mark_earlier_episode_unconfirmed(
+                now.wall,
+                self.state.config(),
+                entry,
+                starts_at,
+                |_| true,
+            );
+            self.publish_log(now);
+        }
+    }
+
+    /// Forces a notification for an alert that fires again while the log lists it as firing, if an
+    /// unreachable peer may have sent its resolution.
+    fn check_refired_episode(&mut self, now: Now, id: AlertId, starts_at: Timestamp) {
+        let Some(cluster) = self.replication.cluster().filter(|it| it.has_company()) else {
+            return;
+        };
+        let has_gap = |since| !cluster.have_stayed(now.instant.before(now.wall.since(since)));
+        let entry = self.state.alerts().get(id).expect("it was just posted");
+        self.nflog.mark_earlier_episode_unconfirmed(
+            now.wall,
+            self.state.config(),
+            entry,
+            starts_at,
+            has_gap,
+        );
+        self.publish_log(now);
+    }
+
+    fn reject(&mut self, now: Now, posted: &alert::PostedRef<'_>, max: usize) {
+        let labels = crate::label::Labels::from_packed(posted.labels);
+        let alertname = labels.get("alertname").unwrap_or_default();
+        self.report(now, &Observation::Limited { alertname, max });
+    }
+}
+
+// Flushes and deliveries.
+impl Node {
+    #[inline]
+    pub(super) fn parts(&mut self, now: Now) -> Parts<'_> {
+        let state = self.state.lend(now);
+        let (log, health, cluster) =
+            (&mut self.nflog, self.observers.health(), self.replication.cluster());
+        let cx = Context { state, log, health, cluster };
+        Parts {
+            cx,
+            dispatcher: &mut self.dispatcher,
+            notifier: &mut self.notifier,
+            ids: self.effects.ids(),
+        }
+    }
+
+    /// Flushes a batch of the groups that are due; the rest is a backlog.
+    pub(super) fn flush_due(&mut self, now: Now) {
+        for _ in 0..FLUSHES_PER_CALL_MAX {
+            let Some((id, tick)) = self.state.pop_due(now.instant) else {
+                break;
+            };
+            self.flush(now, id, tick);
+        }
+        // All of them are queued before the first one takes a slot.
+        self.pump(now);
+        self.has_backlog |= self.state.groups().next_at().is_some_and(|at| at <= now.instant);
+    }
+
+    fn flush(&mut self, now: Now, id: GroupId, tick: Instant) {
+        let config = self.state.config().clone();
+        let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
+        // Handling a tick late does not change its nominal time.
+        let tick = now.wall - now.instant.since(tick);
+        let state = &mut cx.state;
+        let flush = dispatcher::select(state, cx.log, &config, id, tick);
+        let flight = Dispatcher::flush_record(state, cx.log, id, &flush);
+        // An alert that expired during the downtime stops inhibiting when the warm-up ends.
+        if now.instant < notifier.warm_up_ends()
+            && flush.muted.iter().any(|(by, _)| *by == Suppressed::Inhibition)
+        {
+            state.groups.look_after(id, notifier.warm_up_ends());
+        }
+        let receiver = &flush.route.receiver;
+        let integrations = config.receiver(receiver).map_or(&[][..], |it| &it.integrations);
+        let mut events = Vec::new();
+        let is_empty = flush.alerts.is_empty() || integrations.is_empty();
+        let submission =
+            (!is_empty).then(|| dispatcher.notification(state, id, &flush, &mut events));
+        let group = state.groups.get(id).expect("it was due");
+        // A flush that is still in progress stays in charge of removing resolved alerts.
+        let (group_key, alerts, is_busy) =
+            (group.key.clone(), group.members.len(), group.flight.is_some());
+        if !flight.resolved.is_empty() {
+            self.record(now, |history, cx| history.record_resolutions(cx, &flight.resolved));
+            self.note_running(now);
+        }
+        self.report(now, &Observation::Muted { flush: &flush });
+        let left = flush.alerts.len();
+        self.report(now, &Observation::Flushed { group_key: &group_key, receiver, alerts, left });
+        events.into_iter().for_each(|event| self.effects.log(event));
+
+        let Some(mut submission) = submission else {
+            let Parts { mut cx, notifier, .. } = self.parts(now);
+            if notifier.has_pending() || cx.log.all_pending().next().is_some() {
+                for integration in integrations {
+                    notifier.withdraw(&mut cx, Some(id), integration.log_key(&group_key, receiver));
+                }
+            }
+            if !is_busy {
+                let state = self.state.lend(now);
+                let landed = state.groups.settle(now.instant, flight, state.alerts);
+                self.on_flush_ended(now, None, &landed);
+            }
+            return;
+        };
+        if !is_busy {
+            let (flight, notification) =
+                (self.state.lend(now).groups.take_off(flight), &submission.notification);
+            self.report(now, &Observation::FlushStarted { flight, flush: &flush, notification });
+            submission.flight = flight;
+        }
+        for integration in integrations {
+            let Parts { mut cx, notifier, .. } = self.parts(now);
+            if !notifier.submit(&mut cx, &submission, integration) {
+                self.end_delivery(now, submission.flight, None);
+            }
+        }
+    }
+
+    /// Polls the notifier and executes its reports until none is left.
+    pub(super) fn pump(&mut self, now: Now) {
+        while !self.regrouper.is_active() {
+            let Parts { mut cx, notifier, ids, .. } = self.parts(now);
+            let report = notifier.poll(&mut cx, ids);
+            self.publish_log(now);
+            match report {
+                None => return,
+                Some(Report::Effect(effect)) => self.carry_out(now, effect),
+                Some(Report::LookedUp(is_known)) => {
+                    self.report(now, &Observation::LookedUp { is_known })
+                }
+                Some(Report::Decided(id, decision)) => {
+                    self.report(now, &Observation::Decided(id, decision))
+                }
+                Some(Report::Delayed(id, wait)) => {
+                    self.report(now, &Observation::Delayed(id, wait));
+                }
+                Some(Report::Settled(key)) => self.report(now, &Observation::Settled(&key)),
+                Some(Report::Abandoned(abandoned)) => {
+                    self.report(now, &Observation::Abandoned(&abandoned))
+                }
+                Some(Report::GossipLease(lease)) => self.gossip_lease(now, &lease),
+            }
+        }
+    }
+
+    /// Hands the changes of the notification log to the journal and to the peers.
+    pub(super) fn publish_log(&mut self, now: Now) {
+        while let Some((key, change)) = self.nflog.poll() {
+            if let Some((delivery, write)) =
+                self.storage.note_log(now.instant, &self.nflog, &key, change)
+            {
+                self.notifier.deliveries_mut().set_intent_write(delivery, write);
+            }
+            if change == notification_log::Change::Shared && self.replication.is_enabled() {
+                self.replication.broadcast_entry(
+                    now.instant,
+                    self.nflog.entries(),
+                    &key,
+                    self.observers.metrics_mut(),
+                );
+                self.pump_cluster(now);
+            }
+        }
+    }
+
+    /// Announces a batch of the leases that are due.
+    pub(super) fn announce_leases(&mut self, now: Now) {
+        for _ in 0..self.tasks.timers() {
+            let Parts { cx, notifier, .. } = self.parts(now);
+            let Some(lease) = notifier.next_announcement(&cx) else { break };
+            lease.inspect(|lease| self.gossip_lease(now, lease));
+        }
+    }
+
+    fn gossip_lease(&mut self, now: Now, lease: &LeaseMessage) {
+        self.replication.broadcast_lease(now.instant, lease);
+        self.pump_cluster(now);
+    }
+
+    fn carry_out(&mut self, now: Now, effect: Effect) {
+        match effect {
+            Effect::Attempted(attempted) => {
+                self.report(now, &Observation::Attempted(&attempted));
+            }
+            Effect::Cancel(id) => {
+                self.report(now, &Observation::Canceled(id));
+                self.effects.push(Output::Cancel(id));
+            }
+            Effect::Decide(id) => ReceiverTests::decide(now, id, self.notifier.deliveries_mut()),
+            Effect::Finished(finished) if self.receiver_tests.has(finished.id) => {
+                let (is_shutting_down, deliveries) =
+                    (self.shutdown.has_begun(), self.notifier.deliveries_mut());
+                self.receiver_tests.on_finished(
+                    now,
+                    &finished,
+                    is_shutting_down,
+                    deliveries,
+                    &mut self.effects,
+                );
+            }
+            Effect::Finished(finished) => self.on_finished(now, &finished),
+            Effect::Mail(id, session, deadline) => {
+                self.effects.push(Output::Mail(id, session, deadline))
+            }
+            Effect::Print(event) => self.effects.log(event),
+            Effect::Read(id, path) => self.effects.push(Output::Read(id, path)),
+            Effect::Send(id, mut exchange, deadline) => {
+                self.observers.tracer_mut().trace_request(
+                    now,
+                    id,
+                    &mut exchange,
+                    self.notifier.deliveries(),
+                );
+                self.effects.push(Output::Send(id, exchange, deadline));
+            }
+            Effect::Work(id, work) => {
+                let write = self.notifier.deliveries_mut().take_intent_write(id);
+                self.storage.run_step(now.instant, write, id, work, &mut self.effects);
+            }
+        }
+    }
+
+    fn on_finished(&mut self, now: Now, finished: &Finished) {
+        let (plan, notification) = (&finished.plan, &finished.plan.notification);
+        let alerts = notification.alerts.len() as u64;
+        if matches!(finished.end, End::Delivered(_)) && finished.attempts > 0 {
+            if plan.errand == Errand::StandIn {
+                let replaced = self.notifier.replaced_receiver(&plan.log_key).cloned();
+                let instead = notification.receiver.clone();
+                replaced.into_iter().for_each(|receiver| {
+                    self.effects.log(Event::ReceiverReplaced {
+                        receiver,
+                        instead: instead.clone(),
+                        alerts,
+                    })
+                });
+            } else if self.state.groups().flight(plan.flight).is_none() {
+                // A reload may have removed the group that would resolve these alerts.
+                for copy in notification.alerts.iter().filter(|it| !it.resolved) {
+                    let id =
+                        self.state.alerts().find(copy.fingerprint, copy.alert.labels.as_bytes());
+                    id.into_iter().for_each(|id| self.place(now, id));
+                }
+            }
+        }
+        self.report(now, &Observation::Finished(finished));
+
+        match finished.failure() {
+            Some(err) if plan.flight == NO_FLUSH => {
+                self.effects.log(Event::NotifyFailed {
+                    group_key: notification.group_key.clone(),
+                    num_alerts: alerts,
+                    err,
+                });
+            }
+            error => self.end_delivery(now, plan.flight, error),
+        }
+    }
+
+    /// Records that one integration is done with a flush, which ends after the last one.
+    fn end_delivery(&mut self, now: Now, flight: FlightId, error: Option<String>) {
+        let state = self.state.lend(now);
+        if let Some(landed) = state.groups.delivered(now.instant, flight, error, state.alerts) {
+            self.on_flush_ended(now, Some(flight), &landed);
+        }
+    }
+
+    fn on_flush_ended(&mut self, now: Now, flight: Option<FlightId>, landed: &Landed) {
+        self.report(now, &Observation::FlushEnded(flight, landed));
+        self.state.release(&landed.left);
+        if landed.gone.is_none() {
+            self.note_group(now, landed.flight.group);
+        }
+    }
+}
+
+// Silences.
+impl Node {
+    pub(super) fn put_silence(&mut self, now: Now, call: CallId, draft: Draft) {
+        let result = self.set_silence(now, draft);
+        self.acknowledge_when_durable(Ack::Reply(
+            call,
+            Reply::SilencePut(result),
+            "the silence was applied",
+        ));
+    }
+
+    /// Imports silences. An unknown id belongs to another server, so its silence is created with a
+    /// new id.
+    pub(super) fn put_silences(
+        &mut self,
+        now: Now,
+        call: CallId,
+        drafts: Vec<Result<Draft, String>>,
+    ) {
+        let results = drafts.into_iter().map(|draft| {
+            let mut draft = draft?;
+            draft.id = draft.id.filter(|id| self.state.silences().table().get(id).is_some());
+            self.set_silence(now, draft).map_err(|error| error.to_string())
+        });
+        let reply = Reply::SilencesPut(results.collect());
+        self.acknowledge_when_durable(Ack::Reply(call, reply, "the silences were applied"));
+    }
+
+    fn set_silence(&mut self, now: Now, draft: Draft) -> Result<Id, SetError> {
+        let set = self.state.set_silence(now.wall, draft)?;
+        let change = match &set.change {
+            silence::Change::Created => SilenceChange::Create,
+            silence::Change::Replaced { old } => {
+                self.publish_silence(now, old, SilenceChange::Expire);
+                SilenceChange::Create
+            }
+            silence::Change::Updated => SilenceChange::Update,
+        };
+        self.publish_silence(now, &set.id, change);
+        Ok(set.id)
+    }
+
+    pub(super) fn expire_silence(&mut self, now: Now, call: CallId, id: &Id) {
+        let result = self.state.silences_mut().expire(now.wall, &id.0);
+        if result == Ok(true) {
+            self.publish_silence(now, id, SilenceChange::Expire);
+        }
+        let result = result.map(|_| ());
+        self.acknowledge_when_durable(Ack::Reply(
+            call,
+            Reply::SilenceExpired(result),
+            "the silence was expired",
+        ));
+    }
+
+    /// Journals, gossips and reports a silence that was changed on this node.
+    fn publish_silence(&mut self, now: Now, id: &Id, change: SilenceChange) {
+        self.track_silence(id);
+        self.storage.note_silence(now.instant, self.state.silences(), id);
+        self.replication.broadcast_silence(
+            now.instant,
+            self.state.silences(),
+            id,
+            self.observers.metrics_mut(),
+        );
+        self.pump_cluster(now);
+        self.report(now, &Observation::SilenceChanged(id, change));
+    }
+
+    /// Records when a silence that was written expires.
+    pub(super) fn track_silence(&mut self, id: &Id) {
+        self.state
+            .silences()
+            .table()
+            .get(&id.0)
+            .inspect(|silence| self.dispatcher.track_silence(silence));
+    }
+
+    /// Flushes the groups with alerts that were muted by silences that have now expired. If very
+    /// many expire at once, the deadline is "now" until all are done.
+    pub(super) fn unmute(&mut self, now: Now) {
+        let ended =
+            self.dispatcher.take_expired(now.wall, self.state.silences(), self.tasks.batch_size());
+        if !ended.is_empty() {
+            self.begin_task(now, Task::Unmute { ended, next: 0 });
+        }
+    }
+
+    /// Logs a restored or gossiped silence that mutes nothing here, because it applies only to
+    /// specific receivers.
+    pub(super) fn warn_if_ignored(&mut self, id: &Id) {
+        let table = self.state.silences().table();
+        if table.get(&id.0).is_some_and(|silence| silence.is_for_some_receivers()) {
+            let err = "the silence applies only to specific receivers".into();
+            self.effects.log(Event::SilenceUnheeded { id: id.0.clone(), err });
+        }
+    }
+}
+
+// The cluster.
+impl Node {
+    /// Calls the cluster, if there is one, and executes its effects.
+    pub(super) fn with_cluster(&mut self, now: Now, call: impl FnOnce(&mut Cluster, Instant)) {
+        if let Some(cluster) = self.replication.cluster_mut() {
+            call(cluster, now.instant);
+            self.pump_cluster(now);
+        }
+    }
+
+    /// Passes what has happened in the cluster to the components that it concerns.
+    pub(super) fn pump_cluster(&mut self, now: Now) {
+        while let Some(notice) =
+            self.replication.poll(self.observers.metrics_mut(), &mut self.effects)
+        {
+            match notice {
+                Notice::Records(records, source) => {
+                    _ = self.merge_some(now, records, source, usize::MAX)
+                }
+                Notice::StateWanted(wanted) => {
+                    self.effects.work(Work::EncodeState(Box::new(FullState {
+                        wanted,
+                        now: now.wall,
+                        retention: self.options.data_retention,
+                        silences: self.state.silences().table(),
+                        nflog: self.nflog().clone(),
+                    })));
+                }
+                Notice::MemberLeft => self.notifier.reconsider(now.instant),
+                // Alerts that peers notified in the meantime may already have resolved here.
+                Notice::Settled => self.begin_task(now, Task::Recall { next: 0, settles: true }),
+                Notice::Departed => self.on_departed(),
+                Notice::Log(event) => {
+                    self.record(now, |history, cx| history.record_member(cx, &event));
+                    self.effects.log(event);
+                }
+            }
+        }
+    }
+
+    /// Merges one batch of a peer's records and relays the new ones. Returns the remaining records.
+    pub(super) fn merge_some(
+        &mut self,
+        now: Now,
+        mut records: Records,
+        source: Source,
+        batch_size: usize,
+    ) -> Option<Records> {
+        for _ in 0..batch_size {
+            if let Some((key, entry)) = records.nflog.pop_front() {
+                self.merge_entry(now, key, entry, source);
+            } else if let Some(silence) = records.silences.pop_front() {
+                self.merge_silence(now, silence, source);
+            } else {
+                self.end_records(now, records);
+                return None;
+            }
+        }
+        Some(records)
+    }
+
+    fn merge_entry(&mut self, now: Now, key: nflog::Key, entry: nflog::Entry, source: Source) {
+        if self.nflog.get(&key) == Some(&entry) {
+            // A full exchange brings many known entries for each new one.
+            return;
+        }
+        let replaced_at = self.nflog.get(&key).map(|it| it.timestamp);
+        let copy = self.observers.history().is_some().then(|| entry.clone());
+        let (has_won, overlooked) = self.nflog.merge(now.wall, &key, entry);
+        if has_won {
+            if let Some(copy) = copy {
+                self.record(now, |history, cx| history.record_peer(cx, &key, copy, replaced_at));
+            }
+            self.notifier.on_peer_entry(now.instant, &key);
+            self.replication.relay_entry(now.instant, self.nflog.entries(), &key, source);
+            self.pump_cluster(now);
+        }
+        if let Some(earlier) = overlooked {
+            self.nflog.reconcile(
+                now.wall,
+                &key,
+                &earlier,
+                notifier::flush_time_max(self.state.config()),
+            );
+        }
+        self.publish_log(now);
+    }
+
+    fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) {
+        let id = silence.id.clone();
+        if self.state.silences_mut().merge(now.wall, silence) {
+            self.track_silence(&id);
+            self.storage.note_silence(now.instant, self.state.silences(), &id);
+            self.replication.relay_silence(now.instant, self.state.silences(), &id, source);
+            self.pump_cluster(now);
+            self.record(now, |history, cx| history.record_silence(cx, &id));
+            self.warn_if_ignored(&id);
+        }
+    }
+
+    /// Handles the leases and the decoding error, which follow the individually merged records.
+    fn end_records(&mut self, now: Now, records: Records) {
+        for lease in records.leases {
+            self.notifier.on_peer_lease(now.instant, lease, &self.nflog);
+        }
+        if let Some(err) = records.error {
+            self.with_cluster(now, |cluster, _| cluster.refuse_records(err));
+        }
+    }
+}

@@ -1,0 +1,595 @@
+//! The start of a node, its reloads, and the forks and replays that simulations run.
+//!
+//! History has the effects of posts, not each post, and the waits for peers and receivers, not
+//! their causes. A replay therefore changes a node in ways that no input can.
+
+use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use super::{
+    Input, Node, Regroup, Start,
+    dispatcher::{self, Dispatcher},
+    downtime::{Downtime, RUNNING_MARK, SHUTDOWN_MARK},
+    effects::Effects,
+    flow::Parts,
+    history,
+    notification_log::NotificationLog,
+    notifier::{Abandoned, Notifier},
+    observation::Observation,
+    observers::{self, Observers},
+    receiver_tests::ReceiverTests,
+    regroup::{Progress, Regrouper},
+    reload::{Loading, Reloads},
+    replication::Replication,
+    shutdown::Shutdown,
+    state::State,
+    storage::Storage,
+    tasks::{Task, Tasks},
+    what_if::WhatIfs,
+};
+use crate::{
+    alert::{Alert, AlertBatch},
+    call::Call,
+    cli::Options,
+    config::{Config, Receiver},
+    delivery::Deliveries,
+    event::{Event, Part},
+    group::{self, Flight, Groups},
+    history::{
+        detail::{self, AlertState, Timer},
+        script::{Failure, LONG, Restart},
+    },
+    id::{AlertId, CallId, GroupId},
+    metrics,
+    nflog::{Entry, Log},
+    notify::Integration,
+    persist::{self, GroupMark, GroupState, Saved},
+    rng::{Rng, Seed, Stream},
+    silence::{self, Silence},
+    time::{Now, Stamp, Timestamp},
+    view::View,
+};
+
+// Start.
+impl Node {
+    /// Creates a node. Drain [`poll`](Self::poll) before the first input.
+    pub fn new(now: Now, start: Start) -> Self {
+        let Start { options, external_url, hostname, config, gossip, saved, seed } = start;
+
+        let user_agent = format!("Alertmanager/{}", metrics::Build::this().compatible);
+        let rng = |stream| Rng::new(seed, stream);
+        let backoff = rng(Stream::Delivery);
+        let nonces = rng(Stream::Nonce);
+        let recorder = options.features.event_recorder;
+        let recorder = super::recorder::start(recorder, &hostname, &user_agent, rng(Stream::Event));
+        let mut deliveries = Deliveries::new(backoff, nonces, Arc::from(user_agent), hostname);
+        deliveries.set_environment(options.environment.clone());
+        deliveries.configure(config.template_set(), true);
+        let mut node = Self {
+            state: State::new(now, &options, config.clone(), seed),
+            nflog: NotificationLog::new(Log::new(options.data_retention), options.data_retention),
+            dispatcher: Dispatcher::new(external_url.clone(), options.dispatch_flush_on_unmute),
+            notifier: Notifier::new(now, &options, deliveries, external_url.clone()),
+            downtime: Downtime::new(now.wall, options.dispatch_warm_up),
+            replication: Replication::new(now, gossip, seed),
+            storage: Storage::new(now.instant, &options, &saved),
+            observers: Observers::new(now, &options, &saved, recorder, seed),
+            receiver_tests: ReceiverTests::new(external_url),
+            what_ifs: WhatIfs::default(),
+            reloads: Reloads::default(),
+            regrouper: Regrouper::default(),
+            tasks: Tasks::default(),
+            shutdown: Shutdown::default(),
+            effects: Effects::new(options.log_level),
+            options,
+            started_at: now.wall,
+            now,
+            has_backlog: false,
+        };
+
+        node.report(now, &Observation::Configured(&config));
+        node.notifier.configure_fallbacks(now.instant, &config);
+        node.observers.configure(now, &config, &node.options, &mut node.effects);
+        node.report(now, &Observation::Started);
+        let abandoned = node.restore(now, saved);
+        if node.replication.is_enabled() {
+            // No notification is sent until the cluster has settled.
+            node.notifier.await_cluster();
+            node.replication.join(now.instant, node.observers.metrics_mut());
+            node.pump_cluster(now);
+        }
+        node.write_observations(now, false);
+        // History records nothing until its first file is started.
+        abandoned.iter().for_each(|it| node.report(now, &Observation::Abandoned(it)));
+        node
+    }
+
+    /// Restores the saved state, and returns the owed alerts whose integration no longer exists.
+    fn restore(&mut self, now: Now, saved: Saved) -> Vec<Abandoned> {
+        self.observers.health_mut().restore(saved.health);
+        let counts = [
+            (Part::Silences, saved.silences.len()),
+            (Part::Nflog, saved.nflog.len()),
+            (Part::Alerts, saved.alerts.len()),
+        ];
+        // Alertmanager's files contain no alerts, so in that case a missing alert proves nothing.
+        let has_alerts = !saved.alerts.is_empty() || !saved.groups.is_empty();
+        self.state.silences_mut().restore(saved.silences, now.wall);
+        self.dispatcher.track_silences(now.wall, self.state.silences());
+        let ignored: Vec<silence::Id> = self
+            .state
+            .silences()
+            .table()
+            .iter()
+            .filter(|silence| silence.is_for_some_receivers())
+            .map(|silence| silence.id.clone())
+            .collect();
+        ignored.iter().for_each(|id| self.warn_if_ignored(id));
+        self.nflog.restore(saved.nflog, self.replication.has_peers());
+        let logged_at =
+            self.nflog().iter().map(|(_, entry)| entry.timestamp).max().unwrap_or_default();
+        let posted_at = saved.alerts.iter().map(|alert| alert.updated_at).max().unwrap_or_default();
+        let restored = self.state.lend(now).alerts.restore(saved.alerts, now.wall);
+        // Earlier releases did not record when they stopped running.
+        let running = saved.groups.iter().find(|(mark, _)| *mark == RUNNING_MARK).map(|(_, it)| it);
+        running.inspect(|mark| Downtime::restore(self.state.lend(now).alerts, mark));
+        let stopped_at = running.map_or(logged_at, |it| it.next_flush).max(posted_at).min(now.wall);
+        // After a clean shutdown, those releases leave a checkpoint and no journal.
+        if running.is_some() || saved.is_replayed {
+            self.downtime.note_last_run(stopped_at, &saved.groups);
+        }
+        self.resume_alerts(now, stopped_at, stopped_at.max(logged_at));
+        // The inhibitor must have every source alert before the first group can flush.
+        restored.iter().for_each(|id| self.state.index_alert(*id));
+        // The groups are journaled later, once their next flush times are known.
+        let is_over = |id: &AlertId| {
+            self.state.alerts().get(*id).is_some_and(|entry| entry.alert.is_resolved(now.wall))
+        };
+        let (ended, firing): (Vec<AlertId>, Vec<AlertId>) = restored.into_iter().partition(is_over);
+        for id in firing {
+            self.state.place(now, id, &mut self.effects, |_, _| {});
+        }
+        // Alerts that are unknown here may be known to peers.
+        let checks_absent = has_alerts && self.options.cluster.peers.is_empty();
+        self.state.adopt_entries(now, &ended, &mut self.nflog, checks_absent, &mut self.effects);
+        self.publish_log(now);
+        let abandoned = self.move_owed(now, true);
+        self.state.resume_groups(now, saved.groups);
+        for (_, group) in self.state.groups().iter() {
+            self.storage.note_group(now, group, &self.state.config().tree);
+        }
+        for (part, entries) in counts.into_iter().filter(|(_, entries)| *entries > 0) {
+            let duration = Duration::ZERO;
+            self.effects.log(Event::Restored { part, entries: entries as u64, duration });
+        }
+        abandoned
+    }
+
+    /// Extends the alerts that were firing when the process stopped running, at a start or after a
+    /// pause. Log entries from after `log_known_until` are newer than those alerts. Returns whether
+    /// any end changed.
+    pub(super) fn resume_alerts(
+        &mut self,
+        now: Now,
+        stopped_at: Timestamp,
+        log_known_until: Timestamp,
+    ) -> bool {
+        self.notifier.resume(log_known_until);
+        let has_changed = self.downtime.resume(now.wall, stopped_at, self.state.lend(now).alerts);
+        if has_changed {
+            self.save_extension(now);
+        }
+        has_changed
+    }
+
+    /// Brings a checkpoint forward: the journal has the old ends of extended alerts, which would
+    /// count as expired at the next start.
+    pub(crate) fn save_extension(&mut self, now: Now) {
+        self.storage.hasten_checkpoint(now.instant + Duration::from_secs(1));
+    }
+}
+
+// Reloads.
+impl Node {
+    /// Continues a reload after one of its steps. `input` names the result, in case it is unexpected.
+    pub(super) fn on_loading(&mut self, now: Now, loading: Loading, input: (&str, u64)) {
+        let config = match loading {
+            Loading::Unexpected => return self.ignore(input.0, input.1),
+            Loading::Continues => return,
+            Loading::Failed(error) => return self.end_reload(Err(error)),
+            Loading::Loaded(config) => config,
+        };
+        if self.reloads.is_dry_run() {
+            let view = self.view();
+            self.reloads.begin_dry_run(view, config, &self.options, &mut self.effects);
+        } else if Regrouper::is_needed(&self.state, &self.nflog, &config, self.tasks.batch_size()) {
+            let (options, has_peers) = (self.options.clone(), self.replication.has_peers());
+            let job = Regroup::new(
+                self.view(),
+                &self.state,
+                &self.nflog,
+                options,
+                config.into(),
+                has_peers,
+            );
+            self.regrouper.begin(job, &mut self.effects);
+        } else {
+            self.apply(now, config.into());
+            self.end_reload(Ok(()));
+        }
+    }
+
+    pub(super) fn end_reload(&mut self, result: Result<(), String>) {
+        if let Err(err) = &result
+            && !self.reloads.is_dry_run()
+        {
+            self.report(self.now, &Observation::ReloadFailed(err));
+        }
+        self.reloads.finish(result, self.state.config(), &self.options, &mut self.effects);
+    }
+
+    /// Applies a configuration in one step.
+    pub(crate) fn apply(&mut self, now: Now, config: Arc<Config>) {
+        let old = self.state.replace_config(config);
+        self.state.rebuild_inhibitor(&old);
+        // Most reloads do not change the grouping, and then need no synchronous scan of the state.
+        let before = (!self.state.config().tree.groups_as(&old.tree)).then(|| {
+            let before = self.state.group_states(now, &old);
+            self.state.regroup(now, &old, &mut self.nflog);
+            before
+        });
+        self.configure_components(now, &old);
+        if let Some(before) = before {
+            let has_peers = self.replication.has_peers();
+            self.state.inherit(now, &old, &mut self.nflog, has_peers, &mut self.effects);
+            self.publish_log(now);
+            self.continue_notifications(now, &old, true);
+            for id in self.state.groups_not_in(now, &before) {
+                self.note_group(now, id);
+            }
+        } else if self.state.config().hash != old.hash {
+            self.continue_notifications(now, &old, false);
+        }
+        self.announce_config(now);
+    }
+
+    /// Applies the active configuration to all components except alerts and groups.
+    fn configure_components(&mut self, now: Now, old: &Config) {
+        // Integrations keep their cached state if the receivers are unchanged.
+        let keeps_memory = self.state.config().receivers == old.receivers;
+        self.notifier.deliveries_mut().configure(self.state.config().template_set(), keeps_memory);
+        self.notifier.configure_fallbacks(now.instant, self.state.config());
+        self.observers.configure(now, self.state.config(), &self.options, &mut self.effects);
+        self.record(now, |history, cx| history.record_config(cx));
+    }
+
+    /// Moves owed alerts to the groups that they have now, if they `may_have_moved`, and returns
+    /// those whose integration was removed.
+    fn move_owed(&mut self, now: Now, may_have_moved: bool) -> Vec<Abandoned> {
+        let Parts { cx, notifier, .. } = self.parts(now);
+        let has_digest = |key: &_| notifier.replaced_receiver(key).is_some();
+        let (owed, abandoned) = cx.log.move_owed(&cx.state, may_have_moved, has_digest);
+        owed.into_iter().for_each(|id| self.place(now, id));
+        self.publish_log(now);
+        let reason = "its integration was removed";
+        abandoned.into_iter().map(|(key, alerts)| Abandoned { key, alerts, reason }).collect()
+    }
+
+    /// Continues the notifications under the new configuration, and flushes the groups for which it
+    /// changes something.
+    fn continue_notifications(&mut self, now: Now, old: &Config, is_regrouped: bool) {
+        let Parts { mut cx, notifier, .. } = self.parts(now);
+        notifier.reconfigure(&mut cx);
+        cx.log.follow_integrations(now.wall, old, cx.state.config);
+        self.move_owed(now, is_regrouped)
+            .iter()
+            .for_each(|it| self.report(now, &Observation::Abandoned(it)));
+        self.pump(now);
+        let before: BTreeMap<&str, &Receiver> =
+            old.receivers.iter().map(|it| (&*it.name, it)).collect();
+        let is_changed = |new: &&Receiver| {
+            before.get(&*new.name).is_none_or(|old| old.integrations != new.integrations)
+        };
+        let changed = self
+            .state
+            .config()
+            .receivers
+            .iter()
+            .filter(is_changed)
+            .map(|it| it.name.clone())
+            .collect();
+        self.record(now, |history, cx| history.record_reload(cx, &changed));
+        // New groups have their resolved alerts back already.
+        self.begin_task(now, Task::Reconfigure { changed, next: 0, recalls: !is_regrouped });
+    }
+
+    /// Reports the active configuration to the observers.
+    fn announce_config(&mut self, now: Now) {
+        let config = self.state.config().clone();
+        self.report(now, &Observation::Configured(&config));
+    }
+
+    /// Runs the next batch of the regrouping in progress, and resumes notifications after the last.
+    pub(super) fn regroup_some(&mut self, now: Now) {
+        let (state, log, fx) = (&mut self.state, &mut self.nflog, &mut self.effects);
+        match self.regrouper.run_batch(now, state, log, &self.tasks, fx) {
+            Progress::Nothing => {}
+            Progress::Switched(old) => {
+                self.configure_components(now, &old);
+                self.announce_config(now);
+            }
+            Progress::Logged => self.publish_log(now),
+            Progress::Rescheduled(ids) => ids.into_iter().for_each(|id| self.note_group(now, id)),
+            Progress::AlertsRemain => {
+                if self.place_postponed(now, self.tasks.expensive_batch_size()) {
+                    self.end_regrouping(now);
+                }
+            }
+        }
+    }
+
+    /// Adds one batch of the postponed alerts to their groups. Returns whether none are left.
+    fn place_postponed(&mut self, now: Now, count: usize) -> bool {
+        let ([new, returned], is_last) = self.regrouper.take_alerts(count);
+        new.into_iter().for_each(|id| self.place(now, id));
+        returned.into_iter().for_each(|id| self.complete(now, id));
+        is_last
+    }
+
+    /// Ends the regrouping and resumes notifications.
+    fn end_regrouping(&mut self, now: Now) {
+        let (result, postponed) = self.regrouper.end();
+        if let Some(result) = &result {
+            self.continue_notifications(now, &result.old, result.is_regrouped);
+        }
+        postponed.into_iter().for_each(|input| self.take(now, input));
+        if let Some(result) = result {
+            self.end_reload(Ok(()));
+            self.effects.free(result);
+        }
+    }
+
+    /// Resumes notifications without waiting for the worker, and keeps the old configuration. If
+    /// the new one is already active, the regrouping is completed instead.
+    pub(super) fn abort_regrouping(&mut self, now: Now) {
+        while self.regrouper.has_switched() {
+            self.regroup_some(now);
+        }
+        self.place_postponed(now, usize::MAX);
+        self.end_regrouping(now);
+    }
+}
+
+// Forks, which continue from a view to forecast notifications.
+impl Node {
+    /// Creates a node from a view, without a cluster or deliveries in flight. `config` must match
+    /// the view's configuration in everything that affects notification decisions.
+    pub(crate) fn fork(view: &View, options: Arc<Options>, config: Arc<Config>) -> Self {
+        let start = Start {
+            options,
+            config,
+            external_url: Arc::default(),
+            hostname: Arc::default(),
+            gossip: None,
+            saved: Saved::default(),
+            seed: Seed::from_number(0),
+        };
+        let mut node = Self::new(view.at, start);
+        node.state.continue_from(view, Groups::default());
+        node.nflog = NotificationLog::new(view.nflog.clone(), node.options.data_retention);
+        node.dispatcher.track_silences(view.at.wall, node.state.silences());
+        node
+    }
+
+    /// Copies the owed alerts of the view's node to a fork.
+    pub(crate) fn adopt_pending(&mut self, view: &View) {
+        self.nflog.adopt_pending(view.trail.outlook.pending.clone());
+    }
+
+    /// Sends at once, in a fork, the notifications that were in progress for a group: those with
+    /// owed alerts, and the repeats that were due at its last `tick`.
+    pub(crate) fn resume_flush(&mut self, now: Now, id: GroupId, tick: Timestamp) {
+        let config = self.state.config().clone();
+        let Parts { mut cx, dispatcher, notifier, .. } = self.parts(now);
+        // A flush that was due may have removed the group, or still be in progress.
+        if cx.state.groups.get(id).is_none_or(|group| group.flight.is_some()) {
+            return;
+        }
+        let flush = dispatcher::select(&mut cx.state, cx.log, &config, id, now.wall);
+        let mut submission = dispatcher.notification(&mut cx.state, id, &flush, &mut Vec::new());
+        let (route, group_key) = (flush.route, &submission.notification.group_key);
+        let was_due = |integration: &&Arc<Integration>| {
+            let key = integration.log_key(group_key, &route.receiver);
+            let repeats =
+                |it: &Entry| !it.firing.is_empty() && it.timestamp + route.repeat_interval < tick;
+            cx.log.pending(&key).is_some() || cx.log.get(&key).is_some_and(repeats)
+        };
+        let integrations = config.receiver(&route.receiver).map_or(&[][..], |it| &it.integrations);
+        // Until the cluster has settled, every integration's delivery is open and undecided.
+        let awaits_cluster = !notifier.is_settled();
+        let due: Vec<_> = integrations.iter().filter(|it| awaits_cluster || was_due(it)).collect();
+        if due.is_empty() || flush.alerts.is_empty() {
+            return;
+        }
+        // The alerts that had resolved by the tick leave the group when the flush succeeds.
+        let members = cx.state.members(id).iter().map(|&id| (id, &cx.state.alert(id).alert));
+        let resolved = members.filter(|(_, it)| it.is_resolved(tick) && it.updated_at <= tick);
+        let flight = Flight {
+            group: id,
+            pending: due.len() as u32,
+            errors: Vec::new(),
+            alerts: flush.alerts.len(),
+            resolved: resolved.map(|(id, it)| (id, it.updated_at)).collect(),
+            held: false,
+            overdue: false,
+        };
+        submission.flight = cx.state.groups.take_off(flight);
+        for integration in due {
+            notifier.resubmit(&mut cx, &submission, integration);
+        }
+        self.pump(now);
+    }
+
+    /// Schedules an immediate flush of every group.
+    pub(crate) fn flush_all(&mut self, now: Now) {
+        self.state.flush_receivers(now, |_| true);
+    }
+
+    /// Returns how another configuration would change the groups.
+    pub(crate) fn compare_groups(&self, config: &Config) -> group::Change {
+        self.state.compare_groups(config)
+    }
+}
+
+// Replays of history.
+impl Node {
+    /// Completes the start of a replay's node.
+    pub(crate) fn replay_start(&mut self, now: Now, restart: &Restart) {
+        if restart.awaits_cluster {
+            self.notifier.await_cluster();
+        }
+        if restart.is_start {
+            return;
+        }
+        // The process was running, so the effects of a restart are undone.
+        let Some((running, states)) = &restart.running else {
+            let timer = |&(mark, GroupState { next_flush, flushes })| Timer {
+                mark,
+                next_flush,
+                extra_flush: None,
+                flushes,
+                is_flushing: false,
+                resolved: Vec::new(),
+                other_phase: None,
+                muted_by: Vec::new(),
+            };
+            let timers: Vec<Timer> = restart.saved.groups.iter().map(timer).collect();
+            return self.continue_groups(now, &timers, &[]);
+        };
+        self.started_at = running.started_at;
+        self.notifier.continue_warm_up(running.started_at);
+        self.downtime.set_unrecorded_since(running.crashed_after);
+        let rounds = running.next_rounds.map(|at| now.instant + at.since(now.wall));
+        self.storage.schedule_mut().set_next_rounds(rounds);
+        let retention = self.options.data_retention;
+        self.nflog = NotificationLog::new(Log::new(retention), retention);
+        self.nflog.restore(restart.saved.nflog.clone(), false);
+        self.continue_groups(now, &running.timers, states);
+    }
+
+    fn continue_groups(&mut self, now: Now, timers: &[Timer], states: &[AlertState]) {
+        // The node must not extend the recorded alerts once more.
+        self.downtime.wake_up(now.wall);
+        for (id, tick) in self.state.continue_groups(now, timers, states) {
+            self.resume_flush(now, id, tick);
+        }
+    }
+
+    /// Returns the state that this node would start from after a recorded restart: the alerts
+    /// and silences that the server read then, with this node's notifications and timers.
+    pub(crate) fn replay_restart(&self, now: Now, restart: &Restart) -> Saved {
+        let mut saved = restart.saved.clone();
+        if restart.is_complete && saved.groups.is_empty() && saved.alerts.is_empty() {
+            // The disk is new.
+            return saved;
+        }
+        let own = persist::decode(&self.state_to_save(now, 0).encode()).unwrap_or_default();
+        // Garbage collection follows this node's groups, not those of the recorded server.
+        saved.alerts.retain(|it| !it.is_resolved(self.now.wall) || self.has_alert(it));
+        // Of two alerts with the same labels the first one counts.
+        saved.alerts.extend(own.alerts.into_iter().filter(|alert| alert.is_resolved(restart.wall)));
+        saved.nflog = own.nflog;
+        let is_mark = |mark: &GroupMark| [RUNNING_MARK, SHUTDOWN_MARK].contains(mark);
+        saved.groups.retain(|(mark, _)| is_mark(mark));
+        saved.groups.extend(own.groups.into_iter().filter(|(mark, _)| !is_mark(mark)));
+        saved
+    }
+
+    pub(crate) fn alert_count(&self) -> usize {
+        self.state.alerts().len()
+    }
+
+    pub(crate) fn has_alert(&self, alert: &Alert) -> bool {
+        self.state.find_alert(alert).is_some()
+    }
+
+    /// Posts an alert with the given times. If it fires, it then has its recorded start and no end.
+    pub(crate) fn replay_post(
+        &mut self,
+        now: Now,
+        alert: &Alert,
+        times: (Option<Stamp>, Option<Stamp>),
+    ) {
+        self.handle(now, Input::Call(CallId(1), Call::PostAlerts(AlertBatch::of(alert, times))));
+        if alert.ends_at.at.since(now.wall) > LONG / 2 {
+            self.state.set_times(now, alert);
+        }
+    }
+
+    /// Puts a resolved alert that was posted into its groups.
+    pub(crate) fn replay_rejoin(&mut self, now: Now, alert: &Alert) {
+        self.state.find_alert(alert).into_iter().for_each(|id| self.rejoin(now, id));
+    }
+
+    pub(crate) fn replay_expiry(&mut self, now: Now, alert: &Alert) {
+        self.state.expire_alert(now, alert);
+    }
+
+    pub(crate) fn replay_annotations(&mut self, alert: &Alert) {
+        self.state.annotate_alert(alert);
+    }
+
+    /// Gives alerts the ends that they got after a start or a pause.
+    pub(crate) fn replay_extension(&mut self, now: Now, alerts: &[AlertState]) {
+        // The node must not extend them once more.
+        self.downtime.wake_up(now.wall);
+        self.state.extend_alerts(now, alerts);
+    }
+
+    /// Merges a complete silence as it is, without journaling or gossiping it.
+    pub(crate) fn take_silence(&mut self, now: Now, silence: Silence) {
+        let id = silence.id.clone();
+        if self.state.silences_mut().merge(now.wall, silence) {
+            self.track_silence(&id);
+            self.record(now, |history, cx| history.record_silence(cx, &id));
+        }
+    }
+
+    /// Flushes the groups of the receivers whose integrations a reload changed. If it changed only
+    /// masked secrets, the replay has not reloaded yet.
+    pub(crate) fn replay_reload(&mut self, now: Now, changed: &[Arc<str>], is_masked: bool) {
+        if is_masked {
+            self.continue_notifications(now, &self.state.config().clone(), false);
+        }
+        self.state.flush_receivers(now, |receiver| changed.contains(receiver));
+    }
+
+    /// Ends the wait for the cluster.
+    pub(crate) fn replay_settled(&mut self, now: Now) {
+        self.begin_task(now, Task::Recall { next: 0, settles: true });
+    }
+
+    /// Retries the notifications of a failure that is over. The real backoff was random.
+    pub(crate) fn replay_recovery(&mut self, now: Now, failure: &Failure) {
+        let Some(receiver) = self.state.config().receiver(&failure.receiver) else { return };
+        let mut integrations = receiver.integrations.iter();
+        let Some(found) = integrations.find(|it| *observers::name(it) == *failure.integration)
+        else {
+            return;
+        };
+        let group_key = failure.group_key.as_deref().unwrap_or_default();
+        let key = found.log_key(&group_key.into(), &receiver.name);
+        self.notifier.retry_now(&key, failure.group_key.is_none());
+        self.pump(now);
+    }
+
+    /// Writes all pending history notes now.
+    pub(crate) fn flush_history(&mut self, now: Now) {
+        self.write_observations(now, true);
+    }
+
+    /// Returns the state with which a file of this running process would begin now.
+    pub(crate) fn history_state(&mut self, now: Now) -> Option<detail::State> {
+        history::running_state(&self.observing(now).0)
+    }
+}

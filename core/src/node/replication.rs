@@ -1,0 +1,206 @@
+//! Replication: broadcasts and relays records to the cluster, and executes its I/O.
+
+use alloc::{boxed::Box, string::ToString as _, vec::Vec};
+
+use super::{
+    Output, Records, Work,
+    effects::Effects,
+    exchange::{NFLOG, SILENCES, encode_entry, encode_silence},
+    notifier::{LEASES, LeaseMessage},
+};
+use crate::{
+    cluster::{self, Cluster, Effect, Source, Wanted},
+    event::Event,
+    limits::GOSSIP_INLINE_BYTES_MAX,
+    metrics::Metrics,
+    nflog::{self, Log},
+    rng::{Rng, Seed, Stream},
+    silence::{self, Silences},
+    time::{Deadline, Instant, Now},
+};
+
+/// The node's membership in a cluster. After each change, call [`poll`](Self::poll) until it
+/// returns `None`.
+#[derive(Debug)]
+pub(super) struct Replication {
+    /// `None` if clustering is off.
+    cluster: Option<Cluster>,
+}
+
+/// Something in the cluster that concerns other components.
+pub(super) enum Notice {
+    /// A peer sent a few records.
+    Records(Records, Source),
+    /// A peer requests the full state.
+    StateWanted(Wanted),
+    MemberLeft,
+    /// The wait for the state of the peers is over.
+    Settled,
+    /// This node has left.
+    Departed,
+    Log(Event),
+}
+
+impl Replication {
+    pub(super) fn new(now: Now, settings: Option<cluster::Settings>, seed: Seed) -> Self {
+        Self { cluster: settings.map(|it| Cluster::new(now, it, Rng::new(seed, Stream::Cluster))) }
+    }
+
+    pub(super) const fn cluster(&self) -> Option<&Cluster> {
+        self.cluster.as_ref()
+    }
+
+    pub(super) const fn cluster_mut(&mut self) -> Option<&mut Cluster> {
+        self.cluster.as_mut()
+    }
+
+    pub(super) const fn is_enabled(&self) -> bool {
+        self.cluster.is_some()
+    }
+
+    /// Returns whether there are peers, or will be.
+    pub(super) fn has_peers(&self) -> bool {
+        self.cluster.as_ref().is_some_and(Cluster::has_company)
+    }
+
+    /// Returns whether no other member is alive now.
+    pub(super) fn is_alone(&self) -> bool {
+        self.cluster.as_ref().is_none_or(|cluster| cluster.member_count() <= 1)
+    }
+
+    pub(super) fn deadline(&self) -> Option<Deadline> {
+        self.cluster.as_ref().and_then(Cluster::deadline)
+    }
+
+    /// Starts to join the cluster.
+    pub(super) fn join(&mut self, now: Instant, metrics: &mut Metrics) {
+        let Some(cluster) = &mut self.cluster else { return };
+        metrics.set_cluster_enabled(true);
+        for key in [NFLOG, SILENCES] {
+            metrics.gossip.add_state(key);
+            cluster.add_state(key);
+        }
+        cluster.set_inline_max(GOSSIP_INLINE_BYTES_MAX);
+        cluster.join(now);
+    }
+
+    /// Gossips a notification log entry.
+    pub(super) fn broadcast_entry(
+        &mut self,
+        now: Instant,
+        log: &Log,
+        key: &nflog::Key,
+        metrics: &mut Metrics,
+    ) {
+        let Some(cluster) = &mut self.cluster else { return };
+        let Some(bytes) = encode_entry(log, key) else { return };
+        if cluster.member_count() > 1 {
+            metrics.nflog.record_propagated();
+        }
+        cluster.broadcast(now, NFLOG, key.to_string().as_bytes(), bytes);
+    }
+
+    /// Gossips the current version of a silence.
+    pub(super) fn broadcast_silence(
+        &mut self,
+        now: Instant,
+        silences: &Silences,
+        id: &silence::Id,
+        metrics: &mut Metrics,
+    ) {
+        let Some(cluster) = &mut self.cluster else { return };
+        let Some(bytes) = encode_silence(silences, id) else { return };
+        if cluster.member_count() > 1 {
+            metrics.silences.store.record_propagated();
+        }
+        cluster.broadcast(now, SILENCES, id.0.as_bytes(), bytes);
+    }
+
+    pub(super) fn broadcast_lease(&mut self, now: Instant, lease: &LeaseMessage) {
+        let Some(cluster) = &mut self.cluster else { return };
+        let bytes = postcard::to_allocvec(lease).expect("plain data encodes");
+        cluster.broadcast(now, LEASES, lease.key().to_string().as_bytes(), bytes);
+    }
+
+    /// Relays a log entry that was new to this node.
+    pub(super) fn relay_entry(
+        &mut self,
+        now: Instant,
+        log: &Log,
+        key: &nflog::Key,
+        source: Source,
+    ) {
+        self.relay(now, NFLOG, key.to_string().as_bytes(), source, || encode_entry(log, key));
+    }
+
+    /// Relays a silence that was new to this node.
+    pub(super) fn relay_silence(
+        &mut self,
+        now: Instant,
+        silences: &Silences,
+        id: &silence::Id,
+        source: Source,
+    ) {
+        self.relay(now, SILENCES, id.0.as_bytes(), source, || encode_silence(silences, id));
+    }
+
+    fn relay(
+        &mut self,
+        now: Instant,
+        key: &'static str,
+        record: &[u8],
+        source: Source,
+        encode: impl FnOnce() -> Option<Vec<u8>>,
+    ) {
+        let Some(cluster) = &mut self.cluster else { return };
+        if source == Source::Stream {
+            // Every member gets such a record without this node, so it only supersedes the version
+            // that is queued here.
+            cluster.supersede(now, key, record);
+        } else if let Some(bytes) = encode() {
+            cluster.relay(now, key, record, bytes, source);
+        }
+    }
+
+    /// Executes the effects of the cluster, up to the next one that concerns other components.
+    pub(super) fn poll(&mut self, metrics: &mut Metrics, fx: &mut Effects) -> Option<Notice> {
+        let cluster = self.cluster.as_mut()?;
+        while let Some(effect) = cluster.poll() {
+            match effect {
+                Effect::Datagram { to, bytes } => fx.push(Output::Datagram { to, bytes }),
+                Effect::Stream(id, command) => fx.push(Output::Stream(id, command)),
+                Effect::Resolve(id, host) => fx.push(Output::Resolve(id, host)),
+                // A small message is decoded inline, and a large one on a worker.
+                Effect::Merge { key, data, source } if data.len() <= GOSSIP_INLINE_BYTES_MAX => {
+                    return Some(Notice::Records(Records::decode(&key, &data), source));
+                }
+                Effect::Merge { key, data, source } => {
+                    let id = fx.work(Work::DecodeRecords { key, data, source });
+                    if source == Source::FullState {
+                        cluster.begin_merge(id);
+                    }
+                }
+                Effect::WantState(stream) => {
+                    if let Some(wanted) = cluster.wanted(stream) {
+                        return Some(Notice::StateWanted(wanted));
+                    }
+                }
+                Effect::Joined(_) | Effect::Updated(_) => {}
+                Effect::Left(_) => return Some(Notice::MemberLeft),
+                Effect::Settled => return Some(Notice::Settled),
+                Effect::Departed(_) => return Some(Notice::Departed),
+                Effect::Pinged { peer, rtt } => {
+                    metrics.gossip.record_ping(&peer, rtt.as_secs_f64())
+                }
+                Effect::Delivered { key, took } => {
+                    metrics.gossip.record_delivered(key, took.as_secs_f64())
+                }
+                Effect::Log(event) => return Some(Notice::Log(event)),
+            }
+        }
+        if let Some((id, unread)) = cluster.next_unread(&mut fx.ids().work) {
+            fx.push(Output::Work(id, Work::ReadStream(Box::new(unread))));
+        }
+        None
+    }
+}

@@ -1,0 +1,262 @@
+//! Tests of single components. None of them builds a node.
+
+use alloc::{sync::Arc, vec, vec::Vec};
+use core::time::Duration;
+
+use super::CONFIG;
+use crate::{
+    alert::{self, AlertBatch, Upserted},
+    call::{Drill, NoDrill, Reply, WhatIfAsk},
+    cli::Options,
+    config::Config,
+    delivery::Deliveries,
+    event::{Event, Level},
+    id::{AlertId, CallId, ReadId},
+    label::{Labels, Matcher, Matchers, Op},
+    limits::{DRILLS_MAX, SHUTDOWN_GRACE},
+    metrics::Metrics,
+    nflog::{Key, Log},
+    node::{
+        Output, Work,
+        dispatcher::Dispatcher,
+        effects::Effects,
+        history::History,
+        load_config,
+        notification_log::NotificationLog,
+        receiver_tests::ReceiverTests,
+        regroup::Regrouper,
+        reload::{Loading, Reloads},
+        replication::Replication,
+        shutdown::{Shutdown, Step},
+        state::State,
+        storage::{Ack, Storage},
+        tasks::{Task, Tasks},
+        what_if::WhatIfs,
+    },
+    persist::Saved,
+    rng::{Rng, Seed, Stream},
+    silence::{self, Draft},
+    time::{Instant, Now, Timestamp},
+};
+
+fn at(seconds: u64) -> Now {
+    let elapsed = Duration::from_secs(seconds);
+    let wall = Timestamp::from_parts(1_800_000_000, 0) + elapsed;
+    Now { instant: Instant::from_nanos(0) + elapsed, wall }
+}
+
+fn config(text: &str) -> Arc<Config> {
+    Arc::new(load_config(text.as_bytes(), &Options::default()).expect("valid"))
+}
+
+fn state() -> State {
+    State::new(at(0), &Options::default(), config(CONFIG), Seed::from_number(0))
+}
+
+fn log() -> NotificationLog {
+    let retention = Duration::from_secs(60);
+    NotificationLog::new(Log::new(retention), retention)
+}
+
+fn drain(fx: &mut Effects) -> Vec<Output> {
+    core::iter::from_fn(|| fx.pop()).collect()
+}
+
+/// Posts a new alert. Returns its id and the number of groups that it created.
+fn post(state: &mut State, name: &str, job: &str) -> (AlertId, usize) {
+    let (mut batch, now) = (AlertBatch::new(), at(0));
+    let labels = Labels::from_pairs([("alertname", name), ("job", job)]);
+    batch.push_labels(&labels, &Labels::empty(), "", (None, None));
+    let times = alert::times(None, None, Duration::from_secs(300), now.wall).expect("valid");
+    let posted = batch.iter().next().expect("one alert");
+    let Ok(Upserted::New(id)) = state.upsert(now.wall, None, &posted, times) else {
+        panic!("the alert is new");
+    };
+    state.index_alert(id);
+    let mut created = 0;
+    state.place(now, id, &mut Effects::new(Level::Error), |_, _| created += 1);
+    (id, created)
+}
+
+/// Creates a silence that ends after a minute.
+fn silence(state: &mut State) -> silence::Id {
+    let matcher = Matcher::new("job", Op::Equal, "a").expect("valid");
+    let draft = Draft {
+        id: None,
+        matcher_sets: vec![Matchers::sorted(vec![matcher])],
+        starts_at: at(0).wall,
+        ends_at: at(60).wall,
+        created_by: "test".into(),
+        comment: "test".into(),
+        annotations: Default::default(),
+    };
+    state.set_silence(at(0).wall, draft).expect("valid").id
+}
+
+#[test]
+fn effects_drop_events_below_the_log_level() {
+    let mut fx = Effects::new(Level::Info);
+    fx.log(Event::GroupCreated { group_key: "a".into() });
+    fx.log(Event::WorkPanicked { err: "broken".into() });
+    assert!(matches!(drain(&mut fx)[..], [Output::Log(Event::WorkPanicked { .. })]));
+}
+
+#[test]
+fn state_groups_alerts_and_regroups_them_for_other_routes() {
+    let mut state = state();
+    let created = [("A", "x"), ("A", "y"), ("B", "x"), ("C", "x")];
+    assert_eq!(created.map(|(name, job)| post(&mut state, name, job).1), [1, 0, 1, 1]);
+    assert_eq!(state.pop_due(at(1).instant), None, "group_wait has not elapsed");
+
+    let old = state.replace_config(config(&CONFIG.replace("[alertname]", "[job]")));
+    assert_eq!(state.regroup(at(1), &old, &mut log()).len(), 3);
+    let mut sizes: Vec<usize> = state.groups().iter().map(|(_, it)| it.members.len()).collect();
+    sizes.sort_unstable();
+    assert_eq!(sizes, [1, 3]);
+}
+
+#[test]
+fn the_dispatcher_reports_a_silence_that_was_expired_early_once() {
+    let (mut state, mut dispatcher) = (state(), Dispatcher::new(Arc::default(), true));
+    let id = silence(&mut state);
+    dispatcher.track_silences(at(0).wall, state.silences());
+    assert_eq!(state.silences_mut().expire(at(10).wall, &id.0), Ok(true));
+    dispatcher.track_silences(at(0).wall, state.silences());
+    let mut expired = |now| dispatcher.take_expired(at(now).wall, state.silences(), 10).len();
+    assert_eq!([expired(9), expired(10), expired(60)], [0, 1, 0]);
+}
+
+#[test]
+fn the_log_keeps_an_expired_entry_with_open_alerts_while_its_group_exists() {
+    let mut log = log();
+    let key =
+        Key { group_key: "g".into(), receiver: "r".into(), integration: "log".into(), index: 0 };
+    log.mark_unconfirmed(at(0).wall, &key, &[7]);
+    log.sweep(at(100).wall, None, 10, |_| true);
+    assert!(log.may_be_firing(&key, 7) && log.swept_until() == Timestamp::ZERO);
+    log.sweep(at(100).wall, None, 10, |_| false);
+    assert!(!log.may_be_firing(&key, 7) && log.swept_until() >= at(0).wall);
+}
+
+#[test]
+fn storage_acknowledges_a_silence_only_after_its_append() {
+    for is_written in [true, false] {
+        let (mut state, mut fx, now) = (state(), Effects::new(Level::Error), at(0).instant);
+        let mut storage = Storage::new(now, &Options::default(), &Saved::default());
+        let id = silence(&mut state);
+        storage.note_silence(now, state.silences(), &id);
+        let ack = Ack::Reply(CallId(1), Reply::SilencePut(Ok(id)), "applied");
+        storage.acknowledge_when_durable(now, ack, &mut fx);
+        let append = storage.next_append(now, state.alerts()).expect("a change");
+        storage.release_acks(now, &mut fx);
+        assert!(fx.pop().is_none() && append.sync);
+        if is_written {
+            assert_eq!(storage.on_appended(now, append.id, Ok(())), Some(true));
+            storage.release_acks(now, &mut fx);
+            assert!(matches!(drain(&mut fx)[..], [Output::Reply(_, Reply::SilencePut(Ok(_)))]));
+        } else {
+            storage.fail(now, "full", &mut fx);
+            assert!(matches!(drain(&mut fx)[..], [Output::Reply(_, Reply::NotStored(_))]));
+        }
+    }
+}
+
+#[test]
+fn replication_contacts_its_peer_after_joining() {
+    let mut options = Options::default();
+    options.cluster.peers = vec!["127.0.0.1:2".into()];
+    let address = "127.0.0.1:1".parse().expect("an address");
+    let settings = crate::node::gossip_settings(&options, address).expect("valid");
+    for (settings, is_enabled) in [(Some(settings), true), (None, false)] {
+        let mut replication = Replication::new(at(0), settings, Seed::from_number(0));
+        let (mut metrics, mut fx) = (Metrics::new(options.detail()), Effects::new(Level::Error));
+        replication.join(at(0).instant, &mut metrics);
+        while replication.poll(&mut metrics, &mut fx).is_some() {}
+        assert_eq!(drain(&mut fx).iter().any(|it| matches!(it, Output::Stream(..))), is_enabled);
+        assert!(replication.is_alone() && replication.has_peers() == is_enabled);
+    }
+}
+
+#[test]
+fn requests_during_a_reload_share_the_next_one() {
+    let options = Arc::new(Options { config_file: Some("c.yml".into()), ..Options::default() });
+    let (mut reloads, mut fx) = (Reloads::default(), Effects::new(Level::Error));
+    (1..=3).for_each(|call| reloads.request(Some(CallId(call)), false, &options, &mut fx));
+    let [Output::Read(id, _)] = drain(&mut fx)[..] else { panic!("one read") };
+    let other = reloads.on_config_read(ReadId(id.0 + 1), Ok(Vec::new()), &options, &mut fx);
+    assert!(matches!(other, Loading::Unexpected));
+
+    reloads.finish(Ok(()), &config(CONFIG), &options, &mut fx);
+    assert!(matches!(drain(&mut fx)[..], [Output::Reply(CallId(1), _), Output::Read(..)]));
+    reloads.finish(Ok(()), &config(CONFIG), &options, &mut fx);
+    let outputs = drain(&mut fx);
+    assert!(matches!(outputs[..], [Output::Reply(CallId(2), _), Output::Reply(CallId(3), _)]));
+}
+
+#[test]
+fn only_a_large_change_of_grouping_needs_a_worker() {
+    let mut state = state();
+    post(&mut state, "A", "x");
+    post(&mut state, "B", "x");
+    let is_needed = |(from, to), batch_size| {
+        Regrouper::is_needed(&state, &log(), &config(&CONFIG.replace::<&str>(from, to)), batch_size)
+    };
+    assert!(is_needed(("[alertname]", "[job]"), 1) && is_needed(("=crit", "=high"), 1));
+    assert!(!is_needed(("[alertname]", "[job]"), 2) && !is_needed(("12s", "13s"), 1));
+}
+
+#[test]
+fn tasks_for_expired_silences_share_a_scan_that_has_not_begun() {
+    for (next, count) in [(0, 1), (5, 2)] {
+        let mut tasks = Tasks::default();
+        tasks.push(Task::Unmute { ended: Vec::new(), next });
+        tasks.push(Task::Unmute { ended: Vec::new(), next: 0 });
+        assert_eq!(core::iter::from_fn(|| tasks.pop()).count(), count);
+    }
+}
+
+#[test]
+fn a_shutdown_saves_after_notifications_and_drains_after_saving() {
+    let (mut shutdown, now) = (Shutdown::default(), at(0).instant);
+    assert!(shutdown.begin(now) && !shutdown.begin(now));
+    // This checkpoint had started earlier.
+    shutdown.on_saved();
+    assert!(shutdown.next(false).is_none() && matches!(shutdown.next(true), Some(Step::Save)));
+    assert!(!shutdown.is_grace_over(now) && shutdown.is_grace_over(now + SHUTDOWN_GRACE));
+    shutdown.on_saving();
+    assert!(shutdown.next(true).is_none());
+    shutdown.on_saved();
+    assert!(matches!(shutdown.next(false), Some(Step::Drain)));
+}
+
+#[test]
+fn receiver_tests_are_limited_and_need_a_known_receiver() {
+    let rng = || Rng::new(Seed::from_number(0), Stream::Delivery);
+    let mut deliveries = Deliveries::new(rng(), rng(), Arc::default(), Arc::default());
+    let (mut tests, config) = (ReceiverTests::new(Arc::default()), config(CONFIG));
+    let mut begin = |call: usize, receiver: &str| {
+        let request = Drill { receiver: receiver.into(), labels: Labels::empty() };
+        tests.begin(at(0), CallId(call as u64), &request, &config, &mut deliveries)
+    };
+    assert!(matches!(begin(0, "other"), Err(NoDrill::Unknown(_))));
+    assert!((0..DRILLS_MAX).all(|call| begin(call, "hook").is_ok()));
+    assert!(matches!(begin(DRILLS_MAX, "hook"), Err(NoDrill::Busy)));
+    assert_eq!(deliveries.len(), DRILLS_MAX);
+}
+
+#[test]
+fn cancelling_a_what_if_job_also_replies_to_the_call_that_started_it() {
+    let options = Arc::new(Options::default());
+    let saved = Saved { history: Some(Vec::new()), ..Saved::default() };
+    let history = History::new(at(0).instant, &options, &saved);
+    let (mut jobs, mut fx) = (WhatIfs::default(), Effects::new(Level::Error));
+    let begin = WhatIfAsk::Begin { config: CONFIG.into(), since: Duration::from_secs(60) };
+    jobs.on_request(at(0), CallId(1), begin, history.as_ref(), &options, &mut fx);
+    assert!(matches!(drain(&mut fx)[..], [Output::Work(_, Work::WhatIf(_))]));
+    jobs.on_request(at(0), CallId(2), WhatIfAsk::Cancel(1), history.as_ref(), &options, &mut fx);
+    let outputs = drain(&mut fx);
+    assert!(matches!(
+        outputs[..],
+        [Output::Reply(CallId(1), Reply::WhatIf(Err(_))), Output::Reply(CallId(2), _)]
+    ));
+}
