@@ -77,6 +77,20 @@ A reload with new grouping pauses notifications for its total time, which is 0.1
 alerts. A silence import is one step, of up to 24 µs per silence. The longest garbage collection
 steps are spent in glibc's allocator, and reach 14 ms on an AMD EPYC.
 
+## History
+
+A week of 5,000 alerts a day is 4 MB of history. The first command writes it, and a changed
+configuration. The times are CPU times of an optimized build without LTO.
+
+    cargo test --workspace --test processes -- --ignored a_week_of_history
+    campanactl report --history=target/tmp/week --since=2026-01-05T00:00:00Z --until=2026-01-12T00:00:00Z
+    campanactl what-if target/tmp/week.yml --history=target/tmp/week --since=2026-01-05T00:00:00Z
+
+| Command | Time |
+|---|--:|
+| `report` | @R@ s |
+| `what-if` | @W@ s |
+
 ## Small build
 
 The static x86-64 `campana-std` with the `small` profile is 10.7 MiB, and has 7.8 MiB of resident
