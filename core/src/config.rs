@@ -16,6 +16,8 @@ mod location;
 pub mod parts;
 pub mod raw;
 mod resolve;
+#[cfg(test)]
+mod scope_tests;
 mod share;
 mod templates;
 mod tls;

@@ -92,37 +92,30 @@ pub mod config;
 // Rank 5
 pub mod delivery;
 pub mod group;
-pub mod notify;
 pub mod route;
 // Rank 4
-pub mod client;
 // Rank 3
 pub mod alert;
-pub mod cluster;
 pub mod health;
 pub mod history;
 pub mod inhibit;
 pub mod interval;
 pub mod nflog;
 pub mod persist;
-pub mod schema;
 pub mod silence;
-pub mod template;
 pub mod trail;
-pub mod yaml;
 // Rank 2
-pub mod label;
 // Rank 1
-pub mod event;
 pub mod metrics;
 pub mod wire;
 // Rank 0
-pub mod cow;
-pub mod hash;
-pub mod id;
 pub mod limits;
-pub mod map;
-pub mod rng;
-pub mod time;
-pub mod timer;
-mod word;
+
+use campana_base::word;
+pub use campana_base::{cow, event, hash, id, map, rng, time, timer};
+pub use campana_client::{client, schema};
+pub use campana_gossip::cluster;
+pub use campana_integrations::notify;
+pub use campana_labels::label;
+pub use campana_template::template;
+pub use campana_yaml::yaml;

@@ -1,8 +1,18 @@
 //! All limits of campana, each with the reason for its value and the behaviour at the limit.
+//!
+//! Each crate below this one defines the limits that it enforces; they are re-exported here.
 
 mod events;
 
 use core::time::Duration;
+
+pub use campana_base::limits::*;
+pub use campana_client::limits::*;
+pub use campana_gossip::limits::*;
+pub use campana_integrations::limits::*;
+pub use campana_labels::limits::*;
+pub use campana_template::limits::*;
+pub use campana_yaml::limits::*;
 
 pub use self::events::*;
 
@@ -19,14 +29,6 @@ pub const REFUSAL_LOG_LINES_MAX: usize = 10;
 
 /// Maximum bytes of a logged rejection reason, and of the sender's name. The rest is truncated.
 pub const REFUSAL_LOG_BYTES_MAX: usize = 512;
-
-/// Maximum input length of the matcher parsers in bytes; longer input is an error. Far above
-/// hand-written matchers, and low enough that one request cannot keep the node busy parsing.
-pub const MATCHERS_BYTES: usize = REGEX_NAMES_BYTES_MAX + 4096;
-
-/// Maximum cardinality of a metric label whose values clients choose (alert names, group keys).
-/// Keeps a scrape below a few megabytes; further values are counted under one shared value.
-pub const METRIC_LABEL_VALUES_MAX: usize = 10_000;
 
 /// Maximum body size of `POST /api/v2/alerts` in bytes. Prometheus posts 64 to 256 alerts at once,
 /// a few hundred kilobytes. A larger body gets status 413.
@@ -69,69 +71,8 @@ pub const FILTERS_MAX: usize = 100;
 
 /// Maximum bytes of a configuration file. A file with 20,000 routes is under 3 MB.
 pub const CONFIG_BYTES_MAX: usize = 16 << 20;
-/// Maximum nesting depth of lists and maps in a configuration, with aliases expanded. A route takes
-/// two levels, and realistic routing trees are less than ten routes deep.
-pub const CONFIG_DEPTH_MAX: usize = 256;
-/// Maximum YAML nodes in a configuration as written. More than the largest real files have.
-pub const CONFIG_NODES_MAX: usize = 2_000_000;
-/// Maximum YAML nodes that aliases and merge keys may add to a configuration. Stops exponential
-/// expansion ("billion laughs").
-pub const CONFIG_ALIAS_NODES_MAX: usize = 250_000;
 /// Maximum errors shown for one configuration; the rest are only counted.
 pub const CONFIG_PROBLEMS_MAX: usize = 100;
-
-/// Maximum bytes of a regular expression, except for lists of names. Parsing this much takes tens
-/// of milliseconds. Longer expressions are rejected.
-pub const REGEX_BYTES_MAX: usize = 256 << 10;
-
-/// Maximum bytes of a regular expression that is a list of names (`a|b|…`): about 40,000 host
-/// names. Such a list needs no regex engine, and about as much memory as its source.
-pub const REGEX_NAMES_BYTES_MAX: usize = 2 << 20;
-
-/// Maximum bytes of an invalid regular expression that its error message shows.
-pub const REGEX_SHOWN_BYTES_MAX: usize = 1024;
-
-/// Maximum bytes of a value in a log line. Group keys contain the matchers of their routes, which
-/// may list thousands of hosts.
-pub const LOG_VALUE_BYTES_MAX: usize = 4096;
-
-/// Maximum nesting depth of a regular expression, as in Go. Deeper ones are rejected.
-pub const REGEX_DEPTH_MAX: u32 = 1000;
-
-/// Maximum nesting depth of a regular expression that needs the regex engine. Its compiler recurses
-/// per level: this depth takes 0.2 MB of stack, 1.6 MB unoptimized, and threads have 2 MB. Deeper
-/// expressions are rejected, although Go accepts them up to [`REGEX_DEPTH_MAX`].
-pub const REGEX_ENGINE_DEPTH_MAX: u32 = 128;
-
-/// Maximum repeat count in a regular expression, alone or as the product of nested ones, as in Go.
-pub const REGEX_REPEAT_MAX: u32 = 1000;
-
-/// Budget for the character classes of one regular expression, counted in ranges: about 700 times
-/// `\pL`, 4 MB. An expression that needs more is rejected.
-pub const REGEX_CLASS_RANGES_MAX: usize = 500_000;
-
-/// Maximum bytes of the automaton of one regular expression, enough for a few hundred thousand
-/// states. An expression that needs more is rejected.
-pub const REGEX_NFA_BYTES_MAX: usize = 10 << 20;
-
-/// Maximum number of literals that a regular expression is expanded to for direct comparison. With
-/// more it runs in the regex engine, whose cost does not grow with their number.
-pub const REGEX_WORDS_MAX: usize = 1024;
-
-/// Maximum total bytes of the literals of [`REGEX_WORDS_MAX`], for the same reason.
-pub const REGEX_WORD_BYTES_MAX: usize = 64 << 10;
-
-/// Maximum literals under which a regular expression is indexed. With more it is treated as a
-/// general pattern, since every literal costs an index entry.
-pub const REGEX_LITERALS_MAX: usize = 64;
-
-/// Maximum bytes of the literal prefix extracted from a regular expression. A longer prefix is
-/// truncated, which only makes an index slightly less selective.
-pub const REGEX_PREFIX_BYTES_MAX: usize = 256;
-
-/// Maximum bytes of a receiver's response that are kept for error messages and classification. The
-/// rest is read and discarded, so that the connection can be reused.
-pub const ANSWER_BYTES_MAX: usize = 64 * 1024;
 
 /// Maximum concurrent deliveries per integration; further ones are queued. Enough to hide a
 /// receiver's latency, few enough that a hanging receiver cannot take every connection.
@@ -150,20 +91,6 @@ pub const SENDS_MAX: usize = 256;
 /// Deliveries that kept their queue position between flushes in 0.2.
 #[deprecated(note = "the node does not use it")]
 pub const UNHEARD_MAX: usize = 100_000;
-
-/// Maximum bytes of a receiver's response in an error message; the rest is replaced by an ellipsis.
-/// Responses usually state the cause first, and the message is stored per delivery and logged.
-pub const ERROR_DETAIL_BYTES_MAX: usize = 1024;
-
-/// The largest `Retry-After` that is read from a response. Deliveries wait for a minute at most.
-pub const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
-
-/// Maximum alerts in one line of the `log` integration; the line gives the number of omitted ones.
-pub const LOG_ALERTS_MAX: usize = 10;
-
-/// Maximum bytes of one alert's labels in a line of the `log` integration; the rest is replaced by
-/// an ellipsis.
-pub const LOG_LABELS_BYTES_MAX: usize = 512;
 
 /// Maximum client inputs queued for the event loop; further clients wait for room. This is a few
 /// milliseconds of work, and memory for as many decoded requests.
@@ -255,17 +182,6 @@ pub const LARGE_BODIES_MAX: usize = 8;
 /// Maximum bytes read from a receiver's response; the connection is closed if it sends more.
 pub const ANSWER_DRAIN_MAX: usize = 256 * 1024;
 
-/// Maximum redirects followed for one request; one more is an error.
-pub const REDIRECTS_MAX: usize = 10;
-
-/// How long the GET that follows a 303 may take. It only looks for a login page, so the request
-/// counts as delivered after this time.
-pub(crate) const SEE_OTHER_WAIT: Duration = Duration::from_secs(5);
-
-/// Maximum bytes of a proxy's response to `CONNECT`, of which only the status line matters. A
-/// longer one counts as a refusal.
-pub const PROXY_HEAD_BYTES_MAX: usize = 16 * 1024;
-
 /// Timeout for connecting to one address of a receiver, and for the TLS handshake.
 pub const CONNECT_WAIT: Duration = Duration::from_secs(10);
 
@@ -297,14 +213,6 @@ pub const INPUTS_PER_TURN_MAX: usize = 16;
 /// Maximum light work items that the event loop runs inline per turn. At 10 to 20 microseconds
 /// each, they delay inputs by about a millisecond at most.
 pub const LIGHT_WORK_PER_TURN_MAX: usize = 64;
-
-/// Maximum alerts in a notification that counts as light work, which the event loop runs inline.
-pub const LIGHT_ALERTS_MAX: usize = 16;
-/// Maximum bytes of labels and annotations in a light notification; see [`LIGHT_ALERTS_MAX`].
-pub const LIGHT_ALERT_BYTES_MAX: usize = 16 << 10;
-
-/// Maximum bytes of a receiver's response that the event loop processes inline.
-pub const LIGHT_ANSWER_BYTES_MAX: usize = 16 << 10;
 
 /// Batch size of an incremental task, such as alert garbage collection. At two microseconds per
 /// removed alert, a batch takes half a millisecond; remaining work makes the deadline "now".
@@ -404,158 +312,9 @@ pub const THREADED_CONNECTIONS_MAX: usize = 256;
 /// until their deadline. Only a bug could reach the limit; further operations are then queued.
 pub const SENDERS_MAX: usize = 4096;
 
-// Gossip. Anyone who can reach the cluster port can send arbitrary data. These limits keep one
-// packet or stream from costing more memory than the largest legitimate one. A packet or stream
-// that exceeds one is dropped.
-
-/// Maximum bytes of an outgoing packet without its checksum, as in Alertmanager; fits the usual
-/// Ethernet MTU of 1500.
-pub const GOSSIP_PACKET_BYTES: usize = 1400;
-
-/// Maximum decompressed bytes of one received packet, summed over all compression layers. Peers
-/// send at most [`GOSSIP_PACKET_BYTES`], so this only stops decompression bombs.
-pub const GOSSIP_UNPACKED_BYTES_MAX: usize = 256 << 10;
-
-/// Maximum nesting of compound and compressed messages in one packet. Peers use two layers.
-pub const GOSSIP_NESTING_MAX: u32 = 4;
-
-/// Maximum bytes of a member's name. More than any host name.
-pub const GOSSIP_NAME_BYTES_MAX: usize = 1024;
-
-/// Maximum bytes of a member's metadata, as in memberlist.
-pub const GOSSIP_META_BYTES_MAX: usize = 512;
-
-/// Maximum bytes of one structure on a stream, such as a member or a header; fits the longest name
-/// and metadata plus unknown fields.
-pub const GOSSIP_STRUCT_BYTES_MAX: usize = 8 << 10;
-
-/// Maximum bytes of an error message on a stream; a longer one is rejected.
-pub const GOSSIP_ERROR_BYTES_MAX: usize = 4 << 10;
-
-/// Maximum members in one state exchange. Far above any Alertmanager cluster; memberlist itself
-/// allows a million.
-pub const GOSSIP_NODES_MAX: usize = 10_000;
-
-/// Maximum bytes of application state that a peer may send in one exchange, and of one user message
-/// on a stream. Alertmanager versions other than 0.34 send their whole state at once, and 200,000
-/// silences take this much. A larger state is rejected, and this node reports an incomplete sync.
-pub const GOSSIP_STATE_BYTES_MAX: usize = 256 << 20;
-
-/// Maximum bytes of records that this node sends in one exchange to a peer that expects the whole
-/// state at once; the rest follows in chunks. Alertmanager 0.34 rejects more than 20 MiB.
-pub const GOSSIP_STATE_SENT_MAX: usize = 16 << 20;
-
-/// Bytes of records per chunk of a state transfer, between members that request chunks one by one.
-/// Large enough to outweigh the cost of the request, and small enough for a slow link.
-pub const GOSSIP_PIECE_BYTES: usize = 2 << 20;
-
-/// Chunk bytes per record of the state, if that gives larger chunks, up to
-/// [`GOSSIP_PIECE_BYTES_MAX`]. Chunks grow with the state because both sides scan all their records
-/// for each chunk.
-pub const GOSSIP_PIECE_BYTES_PER_RECORD: usize = 8;
-
-/// Maximum bytes of records per chunk: at 10 Mbit/s it arrives within the usual stream timeout.
-pub const GOSSIP_PIECE_BYTES_MAX: usize = 8 << 20;
-
-/// Maximum digests by which members compare their records, 8 bytes each. Beyond a million records
-/// each digest covers more of them, so more are transferred per missing record.
-pub const GOSSIP_SUMS_MAX: usize = 1 << 16;
-
-/// Maximum total time that a joining node waits for its peers' state, even while the transfer makes
-/// progress, before it notifies without it. A gigabyte takes two minutes on a typical network.
-pub const GOSSIP_STATE_WAIT_MAX: Duration = Duration::from_secs(600);
-
-/// Names whose two addresses are probed at once. Further announcements are ignored; the member
-/// repeats its own with the next full exchange.
-pub(crate) const GOSSIP_ADDRESS_CHECKS_MAX: usize = 16;
-
-/// Maximum members that receive a chunked state transfer concurrently; others are queued.
-pub const GOSSIP_FEEDS_MAX: usize = 4;
-
-/// Maximum decompressed bytes of a stream: the state plus the member list.
-pub const GOSSIP_STREAM_BYTES_MAX: usize = GOSSIP_STATE_BYTES_MAX + (4 << 20);
-
-/// Bytes that a stream may decompress to regardless of its compressed size. Above this, the ratio
-/// is limited to [`GOSSIP_UNPACKED_FACTOR_MAX`], which makes decompression bombs costly to send.
-pub const GOSSIP_UNPACKED_FREE_BYTES: usize = 24 << 20;
-
-/// Maximum compression ratio of a stream above [`GOSSIP_UNPACKED_FREE_BYTES`]. Records compress far
-/// less, even with identical strings, since each has a unique key.
-pub const GOSSIP_UNPACKED_FACTOR_MAX: usize = 64;
-
-/// Maximum bytes of a compressed stream. Compression can expand its input by half.
-pub const GOSSIP_PACKED_BYTES_MAX: usize = GOSSIP_STREAM_BYTES_MAX / 2 * 3;
-
-/// Maximum total bytes buffered for incomplete streams from peers: two of the largest. A stream
-/// that would exceed the limit is closed.
-pub const GOSSIP_HELD_BYTES_MAX: usize = 2 * GOSSIP_PACKED_BYTES_MAX;
-
-/// Maximum bytes of one frame of the TLS transport. A frame holds one packet; the rest is names.
-pub const GOSSIP_FRAME_BYTES_MAX: usize = 128 << 10;
-
-/// Maximum bytes of one record in a peer's state or a state file, as in Alertmanager; a larger one
-/// is rejected.
-pub const MESH_RECORD_BYTES_MAX: usize = 4 << 20;
-
 /// Maximum matchers, annotations and similar items in one record: an empty one takes two bytes on
 /// the wire and many times that in memory.
 pub const MESH_ITEMS_MAX: usize = 50_000;
-
-/// Maximum members of the gossip cluster, including dead ones that are not yet removed: as many as
-/// fit in one full exchange. Further unknown members are ignored.
-pub const GOSSIP_MEMBERS_MAX: usize = GOSSIP_NODES_MAX;
-
-/// Maximum failed peers that are kept for reconnection; beyond that, the one that failed first is
-/// dropped. Bounds the state left behind by unknown nodes that keep joining and leaving.
-pub const GOSSIP_FAILED_PEERS_MAX: usize = 1024;
-
-/// Maximum concurrent indirect pings relayed for other members. Further requests are dropped, and
-/// the requester counts the missing nack against its own health. Healthy members request at most
-/// three per second each.
-pub const GOSSIP_RELAYS_MAX: usize = 4096;
-
-/// Maximum cluster size at which each record is sent directly to every member, which covers most
-/// Alertmanager clusters. In larger ones, a few random members get it and pass it on.
-pub const GOSSIP_TELLS_ALL_MAX: usize = 8;
-
-/// Maximum records queued for gossip packets. The queue is pruned to this size every 15 minutes, as
-/// in Alertmanager; other members' records beyond it are not relayed, and arrive by full exchange.
-pub const GOSSIP_QUEUE_MAX: usize = 4096;
-
-/// Maximum records of a full exchange that are relayed; other members get the rest through their
-/// own exchanges. Keeps a joining node from rebroadcasting its whole state.
-pub const GOSSIP_FULL_STATE_RELAYS_MAX: usize = 128;
-
-/// Maximum bytes of records queued per key for sending by stream; beyond that, the oldest are
-/// dropped and arrive by full exchange. A storm of 50,000 notifications fits.
-pub const GOSSIP_BULK_BYTES_MAX: usize = 16 << 20;
-
-/// Maximum bytes of records per stream; the rest waits for the next one. Far below the limit of any
-/// peer (20 MiB), and large enough for a storm of 5,000 notifications.
-pub const GOSSIP_BULK_MESSAGE_BYTES: usize = 1 << 20;
-
-/// Maximum concurrent outbound record streams; further members are queued.
-pub const GOSSIP_BULK_STREAMS_MAX: usize = 64;
-
-/// Maximum concurrent outbound full exchanges; further peers are queued.
-pub const GOSSIP_DIALS_MAX: usize = 16;
-
-/// Maximum concurrent inbound gossip streams; further ones are closed immediately.
-pub const GOSSIP_STREAMS_MAX: usize = 512;
-
-/// Maximum concurrent inbound full exchanges, as in memberlist; further ones are closed.
-pub const GOSSIP_ANSWERS_MAX: usize = 128;
-
-/// Maximum gossip log topics that are remembered to suppress repeated lines for some minutes.
-/// Further topics are only counted.
-pub const GOSSIP_NAMES_TOLD_MAX: usize = 256;
-
-/// Maximum TLS connections for gossip packets in each direction, as in Alertmanager. With more
-/// peers, the least recently written connection is closed.
-pub const GOSSIP_PIPES_MAX: usize = 1024;
-
-/// Maximum packets queued while a TLS connection opens; further ones are dropped, as with UDP.
-pub const GOSSIP_PIPE_PACKETS_MAX: usize = 64;
 
 /// Maximum packets and stream chunks from peers that are queued for the event loop. Further packets
 /// are dropped, and further chunks wait. The separate queue keeps clients from starving peers'
@@ -621,57 +380,6 @@ pub const CLAIM_LIFE_MAX: Duration = Duration::from_secs(120);
 /// value.
 pub const LEAVE_WAIT: Duration = Duration::from_secs(10);
 
-// Templates. Users write them, and a mistake in one must not stop the process. Exceeding a limit
-// fails the rendering or the load with an error that names the limit.
-
-/// Maximum bytes of one template source. The default templates total 30 kilobytes.
-pub const TEMPLATE_BYTES_MAX: usize = 4 << 20;
-
-/// Maximum nesting of blocks and parentheses in a template source, `else if` counting as one level.
-/// The parser is recursive.
-pub const TEMPLATE_NESTING_MAX: usize = 200;
-
-/// Maximum nesting of templates, blocks and parentheses during execution, which is recursive. Go's
-/// limit of 100000 relies on growable stacks.
-pub const TEMPLATE_DEPTH_MAX: usize = 400;
-
-/// Maximum steps of one rendering. A notification of 10000 alerts with 50 labels each takes about
-/// two million.
-pub const TEMPLATE_STEPS_MAX: u64 = 10_000_000;
-
-/// Maximum steps for one route label, which is rendered on the event loop: a few milliseconds. A
-/// label that needs more is omitted.
-pub const ROUTE_LABEL_STEPS_MAX: u64 = 20_000;
-
-/// Maximum bytes of one route label. A longer label is omitted.
-pub const ROUTE_LABEL_BYTES_MAX: usize = 16 * 1024;
-
-/// Maximum depth of references between route labels. A deeper label is omitted.
-pub const ROUTE_LABEL_DEPTH_MAX: usize = 8;
-
-/// Maximum bytes of one rendering, and of any intermediate string. The largest payload of any
-/// integration is an email of a few megabytes.
-pub const TEMPLATE_OUTPUT_MAX: usize = 16 << 20;
-
-/// Maximum static errors reported per template string; the next load reports the remaining ones.
-pub const TEMPLATE_FLAWS_MAX: usize = 10;
-
-/// Maximum bytes of the fallback message that replaces a failed template. It is meant to be read at
-/// a glance; the rest is truncated.
-pub const FACTS_BYTES_MAX: usize = 4000;
-/// As [`FACTS_BYTES_MAX`], for the fallback of a secondary field such as a footer.
-pub const FACTS_ASIDE_BYTES_MAX: usize = 200;
-
-/// Maximum alerts listed in a fallback message; an ellipsis replaces the others.
-pub const FACTS_ALERTS_MAX: usize = 10;
-
-/// Maximum bytes of one alert's summary in a fallback message; the rest is truncated.
-pub const FACTS_SAYING_BYTES_MAX: usize = 300;
-
-/// Maximum nesting of the lists and maps that a template builds. Printing and dropping them
-/// recurses.
-pub const TEMPLATE_VALUE_DEPTH_MAX: u16 = 100;
-
 /// Maximum concurrent receiver tests.
 pub const DRILLS_MAX: usize = 16;
 /// Timeout of each notification of a receiver test.
@@ -679,26 +387,9 @@ pub const DRILL_TIME: Duration = Duration::from_secs(10);
 
 /// The same as [`REFUSED_LOGIN_PAUSE_MAX`]: the pause does not grow.
 pub const REFUSED_LOGIN_PAUSE_MIN: Duration = REFUSED_LOGIN_PAUSE_MAX;
-/// The pause after a mail server refused a login. Servers lock accounts after some wrong passwords,
-/// and a longer pause would delay mail once the account works again.
-pub const REFUSED_LOGIN_PAUSE_MAX: Duration = Duration::from_secs(60);
-
-/// How long an attempt waits for another one that tests the login of the same mail account or
-/// fetches its access token. Then it proceeds, so that a hanging connection does not block it.
-pub(crate) const ACCOUNT_WAIT_MAX: Duration = Duration::from_secs(5);
-/// As [`ACCOUNT_WAIT_MAX`], for a request with a refresh token. It is longer, since a server may
-/// revoke a refresh token that is used twice.
-pub(crate) const REFRESH_WAIT_MAX: Duration = Duration::from_secs(30);
-/// How long a rotated refresh token is kept without another rotation. It outlives its receiver, so
-/// that a configuration can be rolled back.
-pub(crate) const REFRESH_TOKEN_RETENTION: Duration = Duration::from_secs(5 * 365 * 24 * 3600);
 /// Cached tokens and login results of all accounts. Beyond it the cache is emptied, and only the
 /// newest refresh tokens are kept, up to half this number.
 pub(crate) const ACCOUNT_ENTRIES_MAX: usize = 8192;
-
-/// Maximum requests per attempt. The longest sequence, SNS with instance credentials and two roles,
-/// has eight.
-pub const ATTEMPT_REQUESTS_MAX: usize = 12;
 
 /// Maximum entries in each list of groups or notifications in the response to a reload dry run.
 pub const REHEARSAL_ITEMS_MAX: usize = 1000;
@@ -730,28 +421,6 @@ pub const HTTP2_WINDOW_BYTES: u32 = 256 << 10;
 /// Maximum sockets that a service manager may pass by socket activation.
 pub const HANDED_SOCKETS_MAX: u32 = 64;
 
-// Mail servers.
-
-/// Maximum bytes of one SMTP reply, including all its lines; a longer one ends the session. The
-/// longest legitimate replies, lists of extensions, have a few hundred bytes.
-pub const SMTP_REPLY_BYTES_MAX: usize = 32 << 10;
-
-/// Timeout for the reply to an SMTP command: the minimum that RFC 5321 recommends. The
-/// notification's own deadline usually expires first.
-pub const SMTP_REPLY_WAIT: Duration = Duration::from_secs(300);
-
-/// Timeout for a mail server to accept a message: the minimum that RFC 5321 recommends.
-pub const SMTP_ACCEPT_WAIT: Duration = Duration::from_secs(600);
-
-/// Timeout for the reply to `QUIT` after a message was accepted; the result does not depend on it.
-pub const SMTP_FAREWELL_WAIT: Duration = Duration::from_secs(2);
-
-/// Maximum addresses in one recipient list; more are an error. Most mail servers accept a hundred.
-pub const MAIL_ADDRESSES_MAX: usize = 1000;
-
-/// Maximum nesting of comments in a mail address. The parser only counts levels, but legitimate
-/// addresses do not nest comments.
-pub const MAIL_COMMENTS_MAX: usize = 50;
 /// Maximum records in the decision log, which explanations are based on: about 150 bytes each.
 pub const TRAIL_RECORDS_MAX: usize = 4096;
 
@@ -822,16 +491,6 @@ pub const SPAN_TRIES_MAX: u32 = 5;
 
 /// How long a shutdown waits for pending spans to be exported. Alertmanager's value.
 pub const SPAN_DRAIN: Duration = Duration::from_secs(5);
-
-/// Maximum bytes received during one gRPC call, whose response is empty on success; more aborts the
-/// call.
-pub const GRPC_ANSWER_MAX: usize = 1 << 20;
-
-/// Maximum header bytes of a gRPC response; more aborts the call.
-pub const GRPC_HEADERS_MAX: usize = 32 << 10;
-
-/// Read timeout of a gRPC call. The call's own deadline is shorter.
-pub const GRPC_WAIT: Duration = Duration::from_secs(120);
 
 /// Consecutive failures that opened the circuit breaker of 0.2.
 #[deprecated(note = "the node does not use it")]

@@ -8,7 +8,6 @@ mod build;
 mod collect;
 mod gossip;
 mod journal;
-mod kinds;
 mod notifications;
 mod process;
 mod recorder;
@@ -19,12 +18,13 @@ mod traffic;
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
 
+pub use campana_base::metrics::{Counter, FailureReason, Gauge, Histogram, SECONDS, Summary};
+
 pub use self::{
     build::Build,
     gossip::Gossip,
     journal::Journal,
-    kinds::{Counter, Gauge, Histogram, SECONDS, Summary},
-    notifications::{FailureReason, INTEGRATIONS, Notifications, Suppressed},
+    notifications::{INTEGRATIONS, Notifications, Suppressed},
     process::Process,
     recorder::Recorder,
     text::{Family, Kind, Label, Page},

@@ -1,14 +1,9 @@
 //! Wire and file formats that campana shares with peers and other software.
 
-pub mod gossip;
-pub mod http2;
-pub mod json;
-pub mod memberlist;
 pub mod mesh;
-pub mod msgpack;
-pub mod protobuf;
-pub mod punycode;
-pub mod text;
 
+pub use campana_base::wire::{json, protobuf, text};
+pub use campana_client::wire::{http2, punycode};
 #[cfg(test)]
-pub(crate) mod vectors;
+pub(crate) use campana_gossip::wire::vectors;
+pub use campana_gossip::wire::{gossip, memberlist, msgpack};

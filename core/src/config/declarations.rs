@@ -2,24 +2,9 @@
 
 use super::raw::{recorder::EventRecorder, tracing::Tracing};
 use crate::{
-    client::{
-        HttpConfig, Secret,
-        http::{OAuth2, TlsConfig},
-        secret::{SecretUrl, TemplateUrl},
-    },
-    notify::{Global, Kind, jira::JiraText},
-    schema::{Declarations, Describe as _, type_names},
+    notify::{Global, Kind},
+    schema::{Declarations, Describe as _},
 };
-
-type_names! {
-    Secret => "secret",
-    SecretUrl => "secret_url",
-    TemplateUrl => "secret_url",
-    HttpConfig => "http_config",
-    OAuth2 => "oauth2",
-    TlsConfig => "tls_config",
-    JiraText => "jira_text",
-}
 
 /// Returns the keys, types and defaults of `global`, `tracing`, `event_recorder`, the integrations
 /// and the structs inside of them. Sections with a reader of their own, such as `route` and

@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::fmt::Write as _;
 
-use super::kinds::{Counter, Histogram, Summary};
+use super::{Counter, Histogram, Summary};
 
 /// The kind of a family, as its `# TYPE` line says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use alloc::{collections::BTreeMap, string::String};
 
 use super::{
-    kinds::{Counter, Histogram, SECONDS},
+    Counter, Histogram, SECONDS,
     text::{Kind, Page},
 };
 

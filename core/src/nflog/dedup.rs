@@ -3,51 +3,11 @@
 use alloc::{collections::BTreeMap, string::String};
 use core::{fmt, time::Duration};
 
+pub use campana_integrations::nflog::Reason;
 use serde::{Deserialize, Serialize};
 
 use super::{Entry, Value};
 use crate::time::Timestamp;
-
-/// Why a notification is sent. Templates and the webhook's body show the text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum Reason {
-    /// The integration was never notified of the group, or its last notification had no firing
-    /// alerts.
-    FirstNotification,
-    /// An alert fires that did not fire in the last notification.
-    NewAlertsAdded,
-    /// Nothing fires any more.
-    AllAlertsResolved,
-    /// Some alerts were resolved while others are still firing.
-    SomeAlertsResolved,
-    /// Nothing changed, but `repeat_interval` has passed.
-    RepeatIntervalElapsed,
-    /// No reason: nothing is to be sent.
-    None,
-    /// Not decided by the log, as for a test notification.
-    Unknown,
-}
-
-impl Reason {
-    /// Returns Alertmanager's text for the reason.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::FirstNotification => "first notification",
-            Self::NewAlertsAdded => "new alerts added",
-            Self::AllAlertsResolved => "all alerts resolved",
-            Self::SomeAlertsResolved => "some alerts resolved",
-            Self::RepeatIntervalElapsed => "repeat interval elapsed",
-            Self::None => "none",
-            Self::Unknown => "unknown",
-        }
-    }
-}
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
-    }
-}
 
 /// Why nothing is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -1,76 +1,12 @@
 //! Log entries, and the rules for writing, merging and expiring them.
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
-use core::{cmp::Ordering, fmt, time::Duration};
+use core::time::Duration;
 
+pub use campana_integrations::nflog::{Key, Value};
 use serde::{Deserialize, Serialize};
 
-use crate::{
-    cow::Sorted,
-    label::{read_shared, share},
-    time::Timestamp,
-};
-
-/// Identifies an entry: one integration of one receiver, for one aggregation group.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Key {
-    /// The group's key, as `{}/{team="a"}:{alertname="B"}`.
-    #[serde(deserialize_with = "read_shared")]
-    pub group_key: Arc<str>,
-    /// The receiver's name.
-    #[serde(deserialize_with = "read_shared")]
-    pub receiver: Arc<str>,
-    /// The integration's kind, as `webhook`.
-    #[serde(deserialize_with = "read_shared")]
-    pub integration: Arc<str>,
-    /// The position among the receiver's integrations of that kind.
-    pub index: u32,
-}
-
-/// `<group key>:<receiver>/<integration>/<index>`, the form peers and files use.
-impl fmt::Display for Key {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}/{}/{}", self.group_key, self.receiver, self.integration, self.index)
-    }
-}
-
-/// A value that an integration stores for its next notification, such as a message ID.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Value {
-    /// A string.
-    Str(String),
-    /// An integer.
-    Int(i64),
-    /// A floating-point number.
-    Double(f64),
-}
-
-/// Ordered by kind, then value; floats by their total order, so that every entry equals itself.
-impl Ord for Value {
-    fn cmp(&self, other: &Self) -> Ordering {
-        match (self, other) {
-            (Self::Str(a), Self::Str(b)) => a.cmp(b),
-            (Self::Int(a), Self::Int(b)) => a.cmp(b),
-            (Self::Double(a), Self::Double(b)) => a.total_cmp(b),
-            (Self::Str(_), _) | (Self::Int(_), Self::Double(_)) => Ordering::Less,
-            (Self::Double(_), _) | (Self::Int(_), Self::Str(_)) => Ordering::Greater,
-        }
-    }
-}
-
-impl PartialOrd for Value {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl PartialEq for Value {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other) == Ordering::Equal
-    }
-}
-
-impl Eq for Value {}
+use crate::{cow::Sorted, label::share, time::Timestamp};
 
 /// The last notification of a group to an integration.
 ///

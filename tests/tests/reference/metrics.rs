@@ -55,6 +55,9 @@ fn the_metrics_page_is_current() {
 
     let mut declared = BTreeSet::new();
     find_declared(&root().join("core/src"), &mut declared);
+    for entry in fs::read_dir(root().join("core")).expect("the folder can be read") {
+        find_declared(&entry.expect("an entry").path().join("src"), &mut declared);
+    }
     assert!(declared.len() > 80, "the search found only {declared:?}");
     declared.retain(|name| !plain.keys().any(|known| known.starts_with(name)));
     assert!(declared.is_empty(), "give these a series in `scrape_samples`: {declared:?}");

@@ -18,8 +18,7 @@ const LIST: &str = "core/src/cli.rs";
 #[test]
 fn runtimes_pass_exactly_the_variables_that_core_reads() {
     let mut read = BTreeMap::new();
-    for source in sources().iter().filter(|it| it.path.starts_with("core/src/") && it.path != LIST)
-    {
+    for source in sources().iter().filter(|it| it.core_path().is_some() && it.path != LIST) {
         read.extend(variables(source).into_iter().map(|name| (name, source.path.clone())));
     }
     let missing = read.iter().filter(|(name, _)| !ENVIRONMENT.contains(&name.as_str()));

@@ -1,4 +1,7 @@
 //! The layers of core: which modules use which.
+//!
+//! The order spans `campana-core` and the crates below it. Modules of the same name in several
+//! crates, such as `limits` and `wire`, count as one.
 
 use std::collections::BTreeMap;
 
@@ -43,8 +46,8 @@ fn modules_of_core_use_lower_layers_only() {
         })
         .collect();
     let mut problems = Vec::new();
-    for source in sources().iter().filter(|source| source.path.starts_with("core/src/")) {
-        let user = module(&source.path);
+    for source in &sources() {
+        let Some(user) = source.core_path().map(module) else { continue };
         if user == "lib" {
             continue;
         }
@@ -74,13 +77,13 @@ fn modules_of_core_use_lower_layers_only() {
     report("a module of core uses lower ranks, and its own rank downwards", &problems);
 }
 
-/// The module right below the crate that a file belongs to.
+/// Returns the top-level module of a path below `src/`.
 fn module(path: &str) -> &str {
-    let inside = path.trim_start_matches("core/src/").trim_end_matches(".rs");
+    let inside = path.trim_end_matches(".rs");
     inside.split('/').next().unwrap_or(inside)
 }
 
-/// Finds every module that a file names from the root of its crate, and where.
+/// Finds every module that a file names from the root of its own or another crate, and where.
 fn used_modules(source: &Source) -> Vec<(String, usize)> {
     let code = &source.product;
     let mut used = Vec::new();
@@ -89,8 +92,14 @@ fn used_modules(source: &Source) -> Vec<(String, usize)> {
             heads(rest, at + 7, &mut used);
         }
     }
+    for (at, _) in code.match_indices("campana_") {
+        let path = code[at..].trim_start_matches(|c: char| c.is_ascii_lowercase() || c == '_');
+        if let Some(rest) = path.strip_prefix("::") {
+            heads(rest, code.len() - rest.len(), &mut used);
+        }
+    }
     // A file of depth n reaches the root with n times `super`.
-    let depth = source.path.matches('/').count() - 1;
+    let depth = source.core_path().expect("a file of core").split('/').count();
     for (at, path) in super_paths(code) {
         let supers = path.matches("super::").count();
         if supers >= depth {
@@ -118,7 +127,7 @@ fn heads(rest: &str, at: usize, used: &mut Vec<(String, usize)>) {
     if !rest.starts_with('{') {
         let name: String =
             rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_').collect();
-        // The root has modules only; `pub(in crate::…)` and macros do not occur.
+        // An item that the root re-exports has no rank, so it must be named by its module.
         if !name.is_empty() {
             used.push((name, at));
         }
@@ -160,7 +169,8 @@ fn a_file_belongs_to_one_package() {
 #[test]
 fn used_modules_are_found_in_every_form() {
     let code = "use crate::{a::X,\n b::{c, d::E}, f as g};\nfn h() { crate::i::j() }\n\
-                use super::k;\nuse super::super::l::m;\npub(crate) fn n() {}";
+                use super::k;\nuse super::super::l::m;\npub(crate) fn n() {}\n\
+                use campana_base::{o, p::Q};";
     let source = |path: &str| Source {
         path: path.into(),
         text: code.into(),
@@ -171,6 +181,8 @@ fn used_modules_are_found_in_every_form() {
         let used = used_modules(&source(path));
         used.iter().map(|(name, at)| format!("{name}:{}", line_of(code, *at))).collect::<Vec<_>>()
     };
-    assert_eq!(names("core/src/x.rs"), ["a:1", "b:2", "f:2", "i:3", "k:4", "l:5"]);
-    assert_eq!(names("core/src/x/y.rs"), ["a:1", "b:2", "f:2", "i:3", "l:5"]);
+    assert_eq!(names("core/src/x.rs"), ["a:1", "b:2", "f:2", "i:3", "o:7", "p:7", "k:4", "l:5"]);
+    assert_eq!(names("core/src/x/y.rs"), ["a:1", "b:2", "f:2", "i:3", "o:7", "p:7", "l:5"]);
+    assert_eq!(names("core/base/src/x.rs"), names("core/src/x.rs"));
+    assert_eq!(names("core/base/src/x/y.rs"), names("core/src/x/y.rs"));
 }

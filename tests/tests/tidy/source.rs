@@ -20,6 +20,14 @@ pub(crate) struct Source {
     pub(crate) product: String,
 }
 
+impl Source {
+    /// Returns the path below `src/` if the file belongs to `campana-core` or a crate below it.
+    pub(crate) fn core_path(&self) -> Option<&str> {
+        let rest = self.path.strip_prefix("core/")?;
+        rest.strip_prefix("src/").or_else(|| rest.split_once('/')?.1.strip_prefix("src/"))
+    }
+}
+
 /// The root of the repository.
 pub(crate) fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the package has a folder").to_owned()

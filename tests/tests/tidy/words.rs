@@ -23,22 +23,21 @@ fn places<'a>(source: &'a Source, word: &'a str) -> impl Iterator<Item = String>
     found.map(move |at| format!("{}:{}: {word}", source.path, line_of(code, at)))
 }
 
-fn is_product(path: &str) -> bool {
+fn is_product(source: &Source) -> bool {
     let folders = [
-        "core/src/",
         "runtime-smol/src/",
         "runtime-std/src/",
         "runtime-std/ctl/",
         "runtime-std/host/",
         "sim/src/",
     ];
-    folders.iter().any(|folder| path.starts_with(folder))
+    source.core_path().is_some() || folders.iter().any(|folder| source.path.starts_with(folder))
 }
 
 #[test]
 fn core_does_without_std() {
     let mut problems = Vec::new();
-    for source in sources().iter().filter(|source| source.path.starts_with("core/src/")) {
+    for source in sources().iter().filter(|source| source.core_path().is_some()) {
         for at in words(&source.product, "std") {
             let place = format!("{}:{}", source.path, line_of(&source.product, at));
             problems.push(format!("{place}: std; use core or alloc, or let the runtime do it"));
@@ -46,18 +45,19 @@ fn core_does_without_std() {
         for word in ["println!", "print!"] {
             problems.extend(places(source, word).map(|place| format!("{place}; log an event")));
         }
+        if source.core_path() == Some("lib.rs") {
+            let required = ["#![no_std]", "#![forbid(unsafe_code)]"];
+            let missing = required.iter().filter(|line| !source.code.contains(**line));
+            problems.extend(missing.map(|line| format!("{}: must say {line}", source.path)));
+        }
     }
     report("core has no I/O, clock, entropy or threads", &problems);
-    let lib = super::source::read("core/src/lib.rs");
-    for line in ["#![no_std]", "#![forbid(unsafe_code)]"] {
-        assert!(lib.contains(line), "core/src/lib.rs must say {line}");
-    }
 }
 
 #[test]
 fn product_code_is_finished() {
     let mut problems = Vec::new();
-    for source in sources().iter().filter(|source| is_product(&source.path)) {
+    for source in sources().iter().filter(|source| is_product(source)) {
         for (word, advice) in UNFINISHED {
             problems.extend(places(source, word).map(|place| format!("{place}; {advice}")));
         }

@@ -1,0 +1,5 @@
+//! General-purpose encodings.
+
+pub mod json;
+pub mod protobuf;
+pub mod text;

@@ -1,0 +1,483 @@
+//! HTTP redirects: the next request, and which headers and body it keeps.
+
+mod login;
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::time::Duration;
+
+use super::{
+    Answer, Exchange, Secret, SendError, SendErrorKind,
+    url::{self, host},
+};
+use crate::limits::{REDIRECTS_MAX, SEE_OTHER_WAIT};
+
+/// The header that [`Redirects`] adds to the result of a request that was accepted with 303.
+const SEE_OTHER: &str = "campana-see-other";
+
+/// Headers that carry credentials, which are sent only to the original host and its subdomains.
+const CREDENTIAL_HEADERS: [&str; 6] = [
+    "authorization",
+    "cookie",
+    "cookie2",
+    "proxy-authorization",
+    "proxy-authenticate",
+    "www-authenticate",
+];
+
+/// Headers that describe a body.
+const BODY_HEADERS: [&str; 4] =
+    ["content-encoding", "content-language", "content-location", "content-type"];
+
+/// Google Apps Script processes the POST, then redirects to another host for the response.
+const APPS_SCRIPT_HOSTS: (&str, &str) = ("script.google.com", "script.googleusercontent.com");
+
+/// A request and the redirects that follow it. A runtime sends [`request`](Self::request) and
+/// passes the result to [`advance`](Self::advance), until that returns the final result.
+///
+/// A 303 means that the server has processed the request, so sending it again would duplicate it.
+/// Whatever happens to the following GET, the result is a success, unless it shows that the server
+/// wanted a login instead.
+#[derive(Debug)]
+pub struct Redirects {
+    first: Exchange,
+    current: Option<Exchange>,
+    count: usize,
+    /// Whether a request other than a GET got a 303.
+    is_accepted: bool,
+    /// Whether a redirect led to a URL that is typical of login pages.
+    has_login_url: bool,
+}
+
+impl Redirects {
+    /// Starts with a request that is signed and compressed already.
+    pub const fn new(first: Exchange) -> Self {
+        Self { first, current: None, count: 0, is_accepted: false, has_login_url: false }
+    }
+
+    /// Returns the request to send next.
+    pub fn request(&self) -> &Exchange {
+        self.current.as_ref().unwrap_or(&self.first)
+    }
+
+    /// Returns a shorter time limit for the next request, if it has one. `rest` is the time until
+    /// the attempt's deadline, before which an accepted request has to be reported.
+    pub fn time_limit(&self, rest: impl FnOnce() -> Option<Duration>) -> Option<Duration> {
+        self.is_accepted.then(|| rest().map_or(SEE_OTHER_WAIT, |it| SEE_OTHER_WAIT.min(it / 2)))
+    }
+
+    /// Takes the result of the last request. Returns the final result, or `None` if there is
+    /// another request to send.
+    pub fn advance(
+        &mut self,
+        result: Result<Answer, SendError>,
+    ) -> Option<Result<Answer, SendError>> {
+        let response = match result {
+            Ok(response) => response,
+            Err(error) => return Some(self.conclude(Err(error))),
+        };
+        let request = self.request();
+        if self.count > 0 && is_login_form(&response) {
+            return Some(Err(login_error(request)));
+        }
+        let Some(next) = request.follow(&self.first, &response) else {
+            return Some(self.conclude(Ok(response)));
+        };
+        self.is_accepted |= response.status == 303 && !request.is_query();
+        let error = match next {
+            Ok(next) if self.count < REDIRECTS_MAX => {
+                self.count += 1;
+                self.has_login_url |= next.has_login_url(&self.first);
+                self.current = Some(next);
+                return None;
+            }
+            Ok(_) => failure(format!("stopped after {REDIRECTS_MAX} redirects")),
+            Err(error) => error,
+        };
+        Some(self.conclude(Err(error)))
+    }
+
+    /// Derives the final result from that of the last request.
+    fn conclude(&self, result: Result<Answer, SendError>) -> Result<Answer, SendError> {
+        let body = match result {
+            Ok(response) if is_success(&response) => {
+                if self.has_login_url && login::is_html(&response.body) {
+                    return Err(login_error(self.request()));
+                }
+                return Ok(if self.is_accepted { response.with_see_other() } else { response });
+            }
+            Ok(Answer { status: 401 | 403, .. }) => return result,
+            _ if !self.is_accepted => return result,
+            _ if self.has_login_url => return Err(login_error(self.request())),
+            Ok(response) => {
+                format!("303 See Other; its target returned status {}", response.status)
+            }
+            Err(_) => "303 See Other; its target could not be read".to_string(),
+        };
+        Ok(Answer { status: 200, headers: Vec::new(), body: body.into_bytes() }.with_see_other())
+    }
+}
+
+impl Answer {
+    /// Returns whether the request was accepted with a 303. The body is then that of another page,
+    /// and need not have the format of the service.
+    #[doc(hidden)]
+    pub fn is_see_other(&self) -> bool {
+        self.header(SEE_OTHER).is_some()
+    }
+
+    /// Returns whether the request was accepted with a 303, and the body is not a JSON object with
+    /// the service's own verdict in `field`.
+    #[doc(hidden)]
+    pub fn is_see_other_without(&self, field: &str) -> bool {
+        let json = || serde_json::from_slice::<serde_json::Value>(&self.body).unwrap_or_default();
+        self.is_see_other() && json()[field].is_null()
+    }
+
+    fn with_see_other(mut self) -> Self {
+        self.headers.push((SEE_OTHER.to_string(), String::new()));
+        self
+    }
+}
+
+impl Exchange {
+    /// Returns the request that follows a response to this one, or `None` if the response is final:
+    /// it is not a redirect, it has no `Location`, or redirects are disabled.
+    ///
+    /// A 303 is followed with GET. 307 and 308 repeat the request. So do 301 and 302 on the same
+    /// host, as for a server that moved to TLS: a GET would lose the body. Credentials are sent
+    /// only to the host of `first`, the request that began the chain, and to its subdomains.
+    ///
+    /// [`Redirects`] also handles the failure of a request that follows a 303.
+    ///
+    /// # Errors
+    /// The target is not an HTTP URL, a 301 or 302 leads to another host, or an earlier redirect
+    /// has led to a login form.
+    pub fn redirected(&self, first: &Self, response: &Answer) -> Option<Result<Self, SendError>> {
+        let is_redirected = self.url != first.url || self.method != first.method;
+        let is_login_page =
+            || is_success(response) && self.has_login_url(first) && login::is_html(&response.body);
+        if is_redirected && (is_login_form(response) || is_login_page()) {
+            return Some(Err(login_error(self)));
+        }
+        self.follow(first, response)
+    }
+
+    fn is_query(&self) -> bool {
+        matches!(self.method, "GET" | "HEAD")
+    }
+
+    /// Returns whether the URL is typical of a login page, and its last segment differs from that
+    /// of the configured URL.
+    fn has_login_url(&self, first: &Self) -> bool {
+        let name = login::page_name(self.url.expose());
+        name.is_some() && name != login::page_name(first.url.expose())
+    }
+
+    fn follow(&self, first: &Self, response: &Answer) -> Option<Result<Self, SendError>> {
+        if !self.http.follow_redirects || !matches!(response.status, 301 | 302 | 303 | 307 | 308) {
+            return None;
+        }
+        let location = response.header("location").filter(|location| !location.is_empty())?;
+        let url = resolve(self.url.expose(), location)
+            .and_then(|url| url::usable(&url).map_err(String::from));
+        let url = match url {
+            Ok(url) => url,
+            Err(why) => return Some(Err(failure(format!("failed to follow a redirect: {why}")))),
+        };
+        let mut next = self.clone();
+        let mut dropped = Vec::new();
+        let (from, to) = (host(self.url.expose()), host(&url));
+        let drops_body =
+            response.status == 303 || self.is_query() || (from, to) == APPS_SCRIPT_HOSTS;
+        if response.status < 307 && drops_body {
+            next.body = Vec::new().into();
+            if next.method != "HEAD" {
+                next.method = "GET";
+            }
+            dropped.extend(BODY_HEADERS);
+        } else if response.status < 307 && !from.eq_ignore_ascii_case(to) {
+            let message = format!(
+                "status {} redirects to {to}, possibly a login page, so nothing was delivered; \
+                 check the URL and the credentials",
+                response.status
+            );
+            return Some(Err(failure(message)));
+        }
+        if !trusts(host(first.url.expose()), host(&url)) {
+            dropped.extend(CREDENTIAL_HEADERS);
+        }
+        next.headers.retain(|(name, _)| !dropped.iter().any(|d| name.eq_ignore_ascii_case(d)));
+        next.url = Secret::new(url);
+        Some(Ok(next))
+    }
+}
+
+fn is_success(response: &Answer) -> bool {
+    (200..300).contains(&response.status)
+}
+
+fn is_login_form(response: &Answer) -> bool {
+    is_success(response) && login::has_login_form(&response.body)
+}
+
+fn login_error(request: &Exchange) -> SendError {
+    let host = host(request.url.expose());
+    failure(format!(
+        "redirected to a login page of {host}, so nothing was delivered; check the URL and the \
+         credentials"
+    ))
+}
+
+const fn failure(message: String) -> SendError {
+    SendError { kind: SendErrorKind::Connection, message }
+}
+
+/// Resolves `location` against the absolute URL `base`.
+fn resolve(base: &str, location: &str) -> Result<String, String> {
+    let has_scheme = location.split(['/', '?', '#']).next().is_some_and(|s| s.contains(':'));
+    if has_scheme {
+        return Ok(location.to_string());
+    }
+    let (scheme, rest) = base.split_once("://").ok_or("the URL has no scheme")?;
+    if location.starts_with("//") {
+        return Ok(format!("{scheme}:{location}"));
+    }
+    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
+    let path = path.split(['?', '#']).next().unwrap_or_default();
+    let path = match location.as_bytes().first() {
+        Some(b'/') => remove_dot_segments(location),
+        Some(b'?' | b'#') | None => format!("{path}{location}"),
+        Some(_) => remove_dot_segments(&format!(
+            "{}/{location}",
+            path.rsplit_once('/').map_or("", |p| p.0)
+        )),
+    };
+    Ok(format!("{scheme}://{authority}{path}"))
+}
+
+/// Removes `.` and `..` from a path, which may have a query.
+fn remove_dot_segments(path: &str) -> String {
+    let (path, query) = path.split_at(path.find(['?', '#']).unwrap_or(path.len()));
+    let mut kept: Vec<&str> = Vec::new();
+    for segment in path.split('/').skip(1) {
+        match segment {
+            "." => {}
+            ".." => drop(kept.pop()),
+            segment => kept.push(segment),
+        }
+    }
+    if path.ends_with("/.") || path.ends_with("/..") {
+        kept.push("");
+    }
+    format!("/{}{query}", kept.join("/"))
+}
+
+/// Returns whether `other` may receive the credentials for `origin`: it is the same host or a
+/// subdomain.
+fn trusts(origin: &str, other: &str) -> bool {
+    let origin = origin.to_ascii_lowercase();
+    let other = other.to_ascii_lowercase();
+    let is_subdomain = other.strip_suffix(&*origin).is_some_and(|rest| rest.ends_with('.'));
+    // An IP address has no subdomains.
+    let is_name = !origin.starts_with('[') && origin.bytes().any(|b| b.is_ascii_alphabetic());
+    origin == other || (is_subdomain && is_name)
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::sync::Arc;
+
+    use super::*;
+    use crate::client::HttpConfig;
+
+    fn exchange(url: &str) -> Exchange {
+        let header = |name: &str| (Arc::from(name), Secret::new("v"));
+        Exchange {
+            method: "POST",
+            url: Secret::new(url),
+            headers: ["Content-Type", "User-Agent", "Authorization", "X-Own"].map(header).into(),
+            body: Arc::from(&b"body"[..]),
+            timeout: None,
+            http: Arc::new(HttpConfig::default()),
+            proxies: Arc::default(),
+            reads_answer: false,
+            signing: None,
+            gzip: false,
+        }
+    }
+
+    fn response(status: u16, location: &str) -> Answer {
+        let headers = [("location".to_string(), location.to_string())].into();
+        Answer { status, headers, body: Vec::new() }
+    }
+
+    fn names(exchange: &Exchange) -> Vec<&str> {
+        exchange.headers.iter().map(|(name, _)| &**name).collect()
+    }
+
+    #[test]
+    fn a_redirect_becomes_a_request() {
+        let first = exchange("https://h/a");
+        let get_request = Exchange { method: "GET", ..first.clone() };
+        for status in [301, 302, 303] {
+            let next =
+                get_request.redirected(&get_request, &response(status, "/b?c")).expect("followed");
+            let next = next.expect("a target");
+            assert_eq!(
+                (next.method, next.url.expose(), &*next.body),
+                ("GET", "https://h/b?c", &b""[..])
+            );
+            assert_eq!(names(&next), ["User-Agent", "Authorization", "X-Own"]);
+        }
+        for status in [301, 302] {
+            let next = first.redirected(&first, &response(status, "https://H:444/b"));
+            let next = next.expect("followed").expect("a target");
+            assert_eq!((next.method, &*next.body), ("POST", &b"body"[..]));
+            assert_eq!(names(&next), names(&first));
+        }
+        for status in [307, 308] {
+            let next = first.redirected(&first, &response(status, "http://x/")).expect("followed");
+            let next = next.expect("a target");
+            assert_eq!(
+                (next.method, next.url.expose(), &*next.body),
+                ("POST", "http://x/", &b"body"[..])
+            );
+            assert_eq!(names(&next), ["Content-Type", "User-Agent", "X-Own"]);
+            // Dropped credentials are not restored on a redirect back to the original host.
+            let back = next.redirected(&first, &response(307, "https://h/")).expect("followed");
+            assert_eq!(names(&back.expect("a target")), ["Content-Type", "User-Agent", "X-Own"]);
+        }
+    }
+
+    #[test]
+    fn a_301_or_302_to_another_host_is_not_a_delivery() {
+        let first = exchange("https://h/a");
+        for (status, location) in [301, 302].map(|status| (status, "https://login.example/?next=a"))
+        {
+            let error = first.redirected(&first, &response(status, location)).expect("followed");
+            let error = error.expect_err("nothing was delivered");
+            assert_eq!(error.kind, SendErrorKind::Connection);
+            assert!(error.message.contains("nothing was delivered"), "{error}");
+            assert!(!error.message.contains("next=a"), "{error}");
+        }
+        let script = exchange("https://script.google.com/macros/s/x/exec");
+        let response = response(302, "https://script.googleusercontent.com/macros/echo?y");
+        let next = script.redirected(&script, &response).expect("followed").expect("a target");
+        assert_eq!((next.method, &*next.body), ("GET", &b""[..]));
+    }
+
+    fn page(status: u16, body: &str) -> Result<Answer, SendError> {
+        Ok(Answer { status, headers: Vec::new(), body: body.into() })
+    }
+
+    /// Returns the final result of a POST. Only the last of `results` may end the chain.
+    fn chain(results: &[Result<Answer, SendError>]) -> Result<Answer, SendError> {
+        let mut redirects = Redirects::new(exchange("https://h/a"));
+        let (last, before) = results.split_last().expect("a result");
+        for result in before {
+            assert_eq!(redirects.advance(result.clone()), None);
+        }
+        redirects.advance(last.clone()).expect("the end")
+    }
+
+    #[test]
+    fn see_other_is_followed_with_get_within_a_time_limit() {
+        let mut redirects = Redirects::new(exchange("https://h/a"));
+        assert_eq!(redirects.time_limit(|| None), None);
+        assert_eq!(redirects.advance(Ok(response(303, "https://x/1"))), None);
+        let next = redirects.request();
+        assert_eq!((next.method, &*next.body), ("GET", &b""[..]));
+        assert_eq!(names(next), ["User-Agent", "X-Own"]);
+        assert_eq!(redirects.time_limit(|| None), Some(SEE_OTHER_WAIT));
+        let rest = Duration::from_secs(2);
+        assert_eq!(redirects.time_limit(|| Some(rest)), Some(rest / 2));
+    }
+
+    #[test]
+    fn only_a_login_undoes_a_see_other() {
+        let see = |location| Ok(response(303, location));
+        let down = || Err(failure("connection refused".into()));
+        for last in [page(200, "done"), page(404, ""), page(503, ""), down(), see("app://x")] {
+            let result = chain(&[see("/1"), last]).expect("accepted");
+            assert!(result.status == 200 && result.is_see_other());
+        }
+        assert!(chain(&[see("app://x")]).expect("accepted").is_see_other());
+        for status in [401, 403] {
+            assert_eq!(chain(&[see("/1"), page(status, "")]), page(status, ""));
+        }
+        for results in [
+            &[see("/1"), page(200, "<form>Please sign in</form>")][..],
+            &[see("https://sso/login"), down()],
+            &[see("/oauth2/authorize?x"), Ok(response(302, "/start")), page(200, "<html>")],
+        ] {
+            let error = chain(results).expect_err("a login");
+            assert!(error.message.contains("login page"), "{error}");
+        }
+        let hook = exchange("http://h/hooks/sso");
+        assert!(!exchange("https://h/hooks/sso/").has_login_url(&hook));
+        assert!(exchange("https://h/login").has_login_url(&hook));
+        // Other redirects do not imply acceptance, and a page without a redirect is not inspected.
+        assert_eq!(chain(&[Ok(response(307, "/1")), down()]), down());
+        assert_eq!(chain(&[Ok(response(307, "/1")), page(404, "")]), page(404, ""));
+        assert_eq!(chain(&[page(200, "<form>Sign in")]), page(200, "<form>Sign in"));
+    }
+
+    #[test]
+    fn the_result_in_a_json_body_counts_after_a_see_other() {
+        let after = |body| chain(&[Ok(response(303, "/1")), page(200, body)]).expect("accepted");
+        assert!(after("thanks").is_see_other_without("ok"));
+        assert!(after(r#"{"id":1}"#).is_see_other_without("ok"));
+        assert!(!after(r#"{"ok":false}"#).is_see_other_without("ok"));
+        assert!(!page(200, "thanks").expect("a page").is_see_other_without("ok"));
+    }
+
+    #[test]
+    fn single_steps_recognize_a_login_too() {
+        let first = exchange("https://h/a");
+        let form = page(200, "<form><input type=password>").expect("a page");
+        assert!(first.redirected(&first, &form).is_none());
+        for status in [302, 303, 307] {
+            let next = first.redirected(&first, &response(status, "/b")).expect("followed");
+            assert!(next.expect("a target").redirected(&first, &form).expect("a login").is_err());
+        }
+    }
+
+    #[test]
+    fn final_responses_are_not_followed() {
+        let first = exchange("https://h/a");
+        assert!(first.redirected(&first, &response(200, "/b")).is_none());
+        assert!(first.redirected(&first, &response(304, "/b")).is_none());
+        assert!(first.redirected(&first, &response(302, "")).is_none());
+        assert!(first.redirected(&first, &response(302, "ftp://x/")).expect("followed").is_err());
+        let http = HttpConfig { follow_redirects: false, ..HttpConfig::default() };
+        let stays = Exchange { http: Arc::new(http), ..first.clone() };
+        assert!(stays.redirected(&first, &response(302, "/b")).is_none());
+    }
+
+    #[test]
+    fn locations_are_resolved() {
+        let to = |location| resolve("http://h:1/a/b?q#f", location).expect("a URL");
+        assert_eq!(to("https://x/y"), "https://x/y");
+        assert_eq!(to("//x/y"), "http://x/y");
+        assert_eq!(to("/y/../z?r"), "http://h:1/z?r");
+        assert_eq!(to("c"), "http://h:1/a/c");
+        assert_eq!(to("../../.."), "http://h:1/");
+        assert_eq!(to("?r"), "http://h:1/a/b?r");
+        assert_eq!(resolve("http://h", "c").expect("a URL"), "http://h/c");
+    }
+
+    #[test]
+    fn credentials_are_limited_to_the_host_and_its_subdomains() {
+        let trusts = |a: &str, b: &str| trusts(host(a), host(b));
+        assert!(
+            trusts("http://a.b/", "https://u:p@A.b:1/x") && trusts("http://a.b", "http://x.a.b")
+        );
+        assert!(!trusts("http://a.b/", "http://xa.b/") && !trusts("http://x.a.b/", "http://a.b/"));
+        assert!(!trusts("http://1.2.3.4/", "http://9.1.2.3.4/"));
+        assert!(trusts("http://[::1]:1/", "http://[::1]:2/"));
+    }
+}

@@ -1,0 +1,109 @@
+//! Declarative settings: one field list defines a struct, its defaults, and how it is read from and
+//! printed as YAML.
+//!
+//! A [`Field`] is decoded in place over its default, as Go's YAML library fills structs: null
+//! clears a struct field. The macro `schema!` implements `Field` for such structs, so that they
+//! nest.
+
+mod any;
+mod describe;
+mod field;
+mod span;
+mod structure;
+pub mod url;
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::{cell::RefCell, fmt};
+
+pub use self::{
+    any::{Any, retype},
+    describe::{Declarations, DeclaredKey},
+    field::Field,
+    span::{GoSpan, Span, TextSpan, read_span},
+    url::{Smarthost, Url},
+};
+#[doc(hidden)]
+pub use self::{
+    describe::{Describe, type_names},
+    structure::schema,
+};
+use crate::{
+    label::Mode,
+    yaml::{At, Problem},
+};
+
+/// The context for decoding a document.
+pub struct Context<'a> {
+    /// How label names and matchers are parsed.
+    pub mode: Mode,
+    /// The base directory of relative paths.
+    pub directory: &'a str,
+    /// Warnings about suspicious but valid settings.
+    pub warnings: RefCell<Vec<Warning>>,
+    /// The subset of the warnings that imply missed notifications.
+    #[doc(hidden)]
+    pub untold: RefCell<Vec<Warning>>,
+}
+
+impl<'a> Context<'a> {
+    /// Creates a context without warnings.
+    pub const fn new(mode: Mode, directory: &'a str) -> Self {
+        let untold = RefCell::new(Vec::new());
+        Self { mode, directory, warnings: RefCell::new(Vec::new()), untold }
+    }
+
+    /// Records a warning.
+    pub fn warn(&self, at: &At<'_>, text: impl Into<String>) {
+        self.warnings.borrow_mut().push(Warning(at.problem(text)));
+    }
+
+    /// Records a warning about a setting that causes missed notifications.
+    pub fn warn_untold(&self, at: &At<'_>, text: impl Into<String>) {
+        let warning = Warning(at.problem(text));
+        self.untold.borrow_mut().push(warning.clone());
+        self.warnings.borrow_mut().push(warning);
+    }
+
+    /// Resolves a path relative to the configuration's directory.
+    pub fn join(&self, path: &str) -> String {
+        join(self.directory, path)
+    }
+}
+
+/// A suspicious but valid setting; displays as `LINE:COLUMN: path: text`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Warning(pub Problem);
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Joins a relative path to a directory and removes `.`, `..` and doubled slashes, without
+/// accessing the file system. Absolute and empty paths are unchanged.
+pub fn join(directory: &str, path: &str) -> String {
+    if path.is_empty() || path.starts_with('/') || directory.is_empty() {
+        return path.to_string();
+    }
+    let full = format!("{directory}/{path}");
+    let rooted = full.starts_with('/');
+    let mut parts: Vec<&str> = Vec::new();
+    for part in full.split('/') {
+        match part {
+            "" | "." => {}
+            ".." if parts.last().is_some_and(|last| *last != "..") => drop(parts.pop()),
+            ".." if rooted => {}
+            part => parts.push(part),
+        }
+    }
+    match (rooted, parts.join("/")) {
+        (true, path) => format!("/{path}"),
+        (false, path) if path.is_empty() => String::from("."),
+        (false, path) => path,
+    }
+}

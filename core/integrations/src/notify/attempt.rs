@@ -1,0 +1,376 @@
+//! The state machine of one delivery attempt. It reads the required files, then sends the
+//! integration's requests until there is an outcome.
+
+#[cfg(test)]
+mod oauth2_tests;
+#[cfg(test)]
+mod request_tests;
+
+use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
+
+use super::{
+    Integration, Job, Kind,
+    email::LoginState,
+    render::{Broken, Diagnostics, Role},
+    service::{Keep, Talk, Turn},
+};
+pub use crate::client::Fed;
+use crate::{
+    client::{
+        Answer, Conversation, Exchange, Outcome, Request,
+        conversation::Next,
+        files::Files,
+        hidden::shorten,
+        memory::{Exclusive, Memory},
+        outcome::fail,
+        smtp::{self, Session},
+    },
+    limits::{ATTEMPT_REQUESTS_MAX, ERROR_DETAIL_BYTES_MAX},
+    time::Timestamp,
+};
+
+/// The next action that an attempt needs.
+#[derive(Debug)]
+pub enum Step {
+    /// The attempt has finished. [`Attempt::kept`] has the state to save.
+    Done(Outcome),
+    /// The runtime prints the notification to the log; nothing is sent.
+    Print(crate::event::Event),
+    /// Read this file.
+    Read(Arc<str>),
+    /// Submit an email in this SMTP session.
+    Mail(Box<Session>),
+    /// Perform this HTTP exchange.
+    Send(Exchange),
+}
+
+/// One delivery attempt of one integration. It is plain data between steps.
+#[derive(Clone, Debug)]
+pub struct Attempt {
+    conversation: Conversation,
+    responses: Vec<Answer>,
+    keep: Keep,
+    /// Template failures to report; see [`Attempt::take_replaced`].
+    replaced: Option<Replaced>,
+    /// Whether template failures have already been recorded in this attempt.
+    has_reported_fallback: bool,
+    /// Warnings to report; see [`Attempt::take_remarks`].
+    warnings: Option<Remarks>,
+    /// All warnings of this attempt so far, for deduplication.
+    seen_warnings: Vec<String>,
+    /// The request that is sent instead of the integration's own; see [`Attempt::of`].
+    single_request: Option<Box<Request>>,
+    /// The memory as it was when its changes were last taken.
+    baseline: Arc<Memory>,
+    /// Set if the last step asks for a request that is serialized per account.
+    exclusive: Option<Exclusive>,
+    /// Whether a mail session is in progress.
+    is_mailing: bool,
+    /// Whether an access token that the mail server refused was replaced already.
+    has_replaced_token: bool,
+}
+
+/// Reports a message that is sent with fallback values because templates failed.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Replaced {
+    /// The receiver's name.
+    pub receiver: Arc<str>,
+    /// The integration that sends the message.
+    pub integration: Arc<Integration>,
+    /// The group's key.
+    pub group_key: Arc<str>,
+    /// The fields whose templates failed; never empty.
+    pub texts: Vec<Broken>,
+}
+
+/// Warnings for the operator about a notification, such as a setting that the service ignores or a
+/// recipient that it does not notify.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Remarks {
+    /// The receiver's name.
+    pub receiver: Arc<str>,
+    /// The integration that sends the notification.
+    pub integration: Arc<Integration>,
+    /// The group's key.
+    pub group_key: Arc<str>,
+    /// The warnings; never empty.
+    pub texts: Vec<String>,
+}
+
+impl Attempt {
+    /// Creates an attempt from the wall-clock time, a unique number, and the cache left by the
+    /// integration's earlier attempts.
+    pub fn new(now: Timestamp, nonce: u64, memory: Arc<Memory>) -> Self {
+        Self {
+            baseline: memory.clone(),
+            exclusive: None,
+            is_mailing: false,
+            has_replaced_token: false,
+            conversation: Conversation::new(now, nonce, memory, Files::default()),
+            responses: Vec::new(),
+            keep: Keep::default(),
+            replaced: None,
+            has_reported_fallback: false,
+            warnings: None,
+            seen_warnings: Vec::new(),
+            single_request: None,
+        }
+    }
+
+    /// Begins an attempt that sends one request with the `http_config` of the job's integration.
+    /// The integration's other settings are ignored. Any status but 2xx is a permanent failure.
+    #[deprecated(since = "0.2.0", note = "use `client::Conversation`")]
+    pub fn of(now: Timestamp, nonce: u64, memory: Arc<Memory>, request: Request) -> Self {
+        Self { single_request: Some(Box::new(request)), ..Self::new(now, nonce, memory) }
+    }
+
+    /// Handles an input and returns the next action. Pure, and meant to run off the event loop.
+    pub fn step(&mut self, job: &Job, fed: Fed) -> Step {
+        if let Some(request) = self.single_request.clone() {
+            return self.step_single_request(job, fed, request);
+        }
+        if matches!(fed, Fed::Start) {
+            let integration = &job.integration;
+            let optional = integration.kind.optional_files(&job.environment);
+            let own = integration.kind.files();
+            self.conversation.files = Files::new(own, &integration.http).with_optional(optional);
+        }
+        if let Fed::Sent(Err(error)) = &fed {
+            let diagnostics = Diagnostics::default();
+            if let Some(memory) =
+                job.integration.kind.learn(&self.context(job, &diagnostics), error)
+            {
+                self.conversation.remember(memory);
+            }
+        }
+        let next = if self.learn_from_login(job, &fed) {
+            Next::Turn(None)
+        } else {
+            self.conversation.feed(&job.sender(), fed)
+        };
+        let step = match next {
+            Next::Turn(response) => {
+                self.responses.extend(response);
+                self.turn(job)
+            }
+            next => next.into(),
+        };
+        self.is_mailing = matches!(step, Step::Mail(_));
+        self.exclusive = match step {
+            Step::Mail(_) => self
+                .login(job)
+                .and_then(|it| it.exclusive(&self.conversation.memory, self.conversation.now)),
+            Step::Send(_) => self.conversation.exclusive(&job.sender()),
+            Step::Done(_) | Step::Print(_) | Step::Read(_) => None,
+        };
+        if matches!(step, Step::Done(_)) && self.keep.memory.is_none() {
+            self.keep.memory = self.conversation.learned().cloned();
+        }
+        step
+    }
+
+    /// Returns the state to save after the attempt.
+    pub const fn kept(&self) -> &Keep {
+        &self.keep
+    }
+
+    /// Returns the status and the start of the last response, with secrets redacted.
+    pub fn last_answer(&self) -> Option<String> {
+        let response = self.responses.last()?;
+        let body = String::from_utf8_lossy(&response.body);
+        let body = shorten(self.conversation.hidden.hide(body.trim()), ERROR_DETAIL_BYTES_MAX);
+        Some(format!("{} {body}", response.status).trim_end().into())
+    }
+
+    /// Returns the fields that were replaced by fallback values, once per attempt.
+    pub fn take_replaced(&mut self) -> Option<Replaced> {
+        self.replaced.take()
+    }
+
+    /// Returns new warnings for the operator. Each is returned once per attempt.
+    pub fn take_remarks(&mut self) -> Option<Remarks> {
+        self.warnings.take()
+    }
+
+    /// Returns the wall clock of the attempt.
+    #[doc(hidden)]
+    pub const fn now(&self) -> Timestamp {
+        self.conversation.now
+    }
+
+    /// Returns the memory, with the changes of this attempt.
+    #[doc(hidden)]
+    pub fn memory(&self) -> &Memory {
+        &self.conversation.memory
+    }
+
+    /// Returns the memory as it was at the last call, if it has changed since.
+    #[doc(hidden)]
+    pub fn take_baseline(&mut self) -> Option<Arc<Memory>> {
+        let baseline = core::mem::replace(&mut self.baseline, self.conversation.memory.clone());
+        (!Arc::ptr_eq(&baseline, &self.baseline)).then_some(baseline)
+    }
+
+    /// Returns how the request of the last step is serialized, if it is.
+    #[doc(hidden)]
+    pub const fn exclusive(&self) -> Option<&Exclusive> {
+        self.exclusive.as_ref()
+    }
+
+    /// Discards the request of the last step, which was not sent. The next step, with
+    /// [`Fed::Start`], decides again with these account entries and the responses so far.
+    #[doc(hidden)]
+    pub fn resume(&mut self, now: Timestamp, accounts: &Memory) {
+        // The integration's own entries stay: the responses so far are interpreted by them.
+        self.conversation.memory = Arc::new(self.conversation.memory.with_shared(accounts));
+        self.baseline = self.conversation.memory.clone();
+        self.conversation.now = now;
+        self.conversation.token = None;
+    }
+
+    fn login(&self, job: &Job) -> Option<LoginState> {
+        let Kind::Email(config) = &job.integration.kind else { return None };
+        LoginState::of(config, &self.conversation.files)
+    }
+
+    /// Records the login result of a mail session. Returns whether the session is to be repeated
+    /// with a new access token, since a token can be revoked before it expires.
+    fn learn_from_login(&mut self, job: &Job, fed: &Fed) -> bool {
+        let is_accepted = match fed {
+            Fed::Sent(Ok(_)) if self.is_mailing => true,
+            Fed::Sent(Err(error)) if self.is_mailing && smtp::is_login_refused(error) => false,
+            _ => return false,
+        };
+        if !is_accepted && self.conversation.token.is_some() {
+            self.conversation.forget_token(&job.sender());
+            if !core::mem::replace(&mut self.has_replaced_token, true) {
+                return true;
+            }
+        }
+        if let Some(login) = self.login(job) {
+            let conversation = &mut self.conversation;
+            conversation.remember(login.record(
+                is_accepted,
+                &conversation.memory,
+                conversation.now,
+            ));
+        }
+        false
+    }
+
+    /// Advances an attempt that was created by [`Attempt::of`].
+    fn step_single_request(&mut self, job: &Job, fed: Fed, request: Box<Request>) -> Step {
+        if matches!(fed, Fed::Start) {
+            self.conversation.files = Files::new([], &job.integration.http);
+        }
+        let step = match self.conversation.feed(&job.sender(), fed) {
+            Next::Turn(None) => self.conversation.send(&job.sender(), request).into(),
+            Next::Turn(Some(response)) => {
+                let status = response.status;
+                self.responses.push(response);
+                Step::Done(match status {
+                    200..300 => Outcome::Delivered,
+                    _ => fail(format!("{} returned HTTP {status}", job.integration.name)),
+                })
+            }
+            next => next.into(),
+        };
+        if matches!(step, Step::Done(_)) {
+            self.keep.memory = self.conversation.learned().cloned();
+        }
+        step
+    }
+
+    /// Records the warnings of a step, except those that an earlier step has already produced.
+    fn record_warnings(&mut self, job: &Job, diagnostics: &Diagnostics) {
+        let mut texts = diagnostics.warnings.take();
+        texts.retain(|text| !self.seen_warnings.contains(text));
+        if texts.is_empty() {
+            return;
+        }
+        self.seen_warnings.extend(texts.iter().cloned());
+        // One step can call the integration twice, if a token is cached.
+        texts.splice(..0, self.warnings.take().into_iter().flat_map(|earlier| earlier.texts));
+        self.warnings = Some(Remarks {
+            receiver: job.notification.receiver.clone(),
+            integration: job.integration.clone(),
+            group_key: job.notification.group_key.clone(),
+            texts,
+        });
+    }
+
+    /// Records the template failures of the first step that has any. Later steps render the same
+    /// message again.
+    fn record_fallbacks(&mut self, job: &Job, diagnostics: Diagnostics) {
+        let failed = diagnostics.failed.into_inner();
+        // If a required template failed, no message is sent.
+        let is_unsendable = failed.iter().any(|failed| failed.role == Role::Needed);
+        if failed.is_empty() || is_unsendable || self.has_reported_fallback {
+            return;
+        }
+        self.has_reported_fallback = true;
+        self.replaced = Some(Replaced {
+            receiver: job.notification.receiver.clone(),
+            integration: job.integration.clone(),
+            group_key: job.notification.group_key.clone(),
+            texts: failed.into_iter().map(|failed| failed.broken).collect(),
+        });
+    }
+
+    fn context<'a>(&'a self, job: &'a Job, diagnostics: &'a Diagnostics) -> Talk<'a> {
+        Talk {
+            job,
+            now: self.conversation.now,
+            nonce: self.conversation.nonce,
+            answers: &self.responses,
+            memory: &self.conversation.memory,
+            token: self.conversation.token.as_ref(),
+            files: &self.conversation.files,
+            hidden: &self.conversation.hidden,
+            diagnostics,
+        }
+    }
+
+    fn turn(&mut self, job: &Job) -> Step {
+        let diagnostics = Diagnostics::default();
+        let turn = job.integration.kind.turn(&self.context(job, &diagnostics));
+        self.record_warnings(job, &diagnostics);
+        self.record_fallbacks(job, diagnostics);
+        let request = match turn {
+            Err(outcome) => return Step::Done(outcome),
+            Ok(Turn::Done(outcome, keep)) => {
+                self.keep = keep;
+                return Step::Done(outcome);
+            }
+            Ok(Turn::Print(event)) => return Step::Print(event),
+            Ok(Turn::Mail(session)) => return Step::Mail(session),
+            Ok(Turn::Token) => {
+                return match self.conversation.fetch_token(&job.sender()) {
+                    Next::Turn(_) if self.conversation.token.is_some() => self.turn(job),
+                    next => next.into(),
+                };
+            }
+            Ok(Turn::Send(request)) => request,
+            Ok(Turn::SendKeeping(request, memory)) => {
+                self.keep.memory = Some(memory);
+                request
+            }
+        };
+        if self.responses.len() >= ATTEMPT_REQUESTS_MAX {
+            let text = "internal error: the delivery attempt exceeded its step limit";
+            return Step::Done(fail(text));
+        }
+        self.conversation.send(&job.sender(), request).into()
+    }
+}
+
+impl From<Next> for Step {
+    fn from(next: Next) -> Self {
+        match next {
+            Next::Read(path) => Self::Read(path),
+            Next::Send(exchange) => Self::Send(exchange),
+            Next::Done(outcome) => Self::Done(outcome),
+            Next::Turn(_) => Self::Done(fail("internal error: there is no request to send")),
+        }
+    }
+}

@@ -1,0 +1,53 @@
+//! Finds out whether an integration can render and address a notification, without sending it.
+
+use alloc::string::String;
+
+use super::{
+    Job, Kind,
+    render::{Diagnostics, TEMPLATE_ERROR},
+    service::{Talk, Turn},
+};
+use crate::client::{
+    Answer, Outcome, files::Files, hidden::Hidden, memory::Memory, secret::MASK, url::Target,
+};
+
+/// Returns the error with which every attempt of a job fails before it reaches the service.
+/// Secrets that are masked or come from files are assumed to be valid.
+#[doc(hidden)]
+pub fn failure(job: &Job) -> Option<String> {
+    let integration = &job.integration;
+    // Jira searches first, and renders the issue when the search has found nothing.
+    let no_issues = [Answer { status: 200, body: b"{}".into(), ..Answer::default() }];
+    let is_jira = matches!(integration.kind, Kind::Jira(_));
+    let turn = |answers: &[Answer]| {
+        integration.kind.turn(&Talk {
+            job,
+            now: job.notification.tick,
+            nonce: 0,
+            answers,
+            token: None,
+            memory: &Memory::default(),
+            files: &Files::made_up(integration.kind.files(), &integration.http),
+            hidden: &Hidden::default(),
+            diagnostics: &Diagnostics { skips_optional: true, ..Diagnostics::default() },
+        })
+    };
+    let error = error_of(turn(&[])).or_else(|| is_jira.then(|| error_of(turn(&no_issues)))?)?;
+    // The region and credentials of SNS may come from the server's environment.
+    let needs_environment = matches!(integration.kind, Kind::Sns(_));
+    (!needs_environment || error.starts_with(TEMPLATE_ERROR)).then_some(error)
+}
+
+fn error_of(turn: Result<Turn, Outcome>) -> Option<String> {
+    match turn {
+        Err(Outcome::Fail { error, .. }) | Ok(Turn::Done(Outcome::Fail { error, .. }, _)) => {
+            Some(error)
+        }
+        Ok(Turn::Send(request) | Turn::SendKeeping(request, _))
+            if !request.url.expose().contains(MASK) =>
+        {
+            Target::parse(request.url.expose()).err().map(String::from)
+        }
+        _ => None,
+    }
+}

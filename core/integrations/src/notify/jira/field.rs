@@ -1,0 +1,73 @@
+//! An issue field that later notifications may leave unchanged.
+
+use alloc::{
+    borrow::ToOwned as _,
+    string::{String, ToString as _},
+};
+
+use crate::{
+    notify::render::Render,
+    schema::{Context, Field},
+    template::truncate_chars,
+    yaml::{Abort, At, Out, Value, emit::Fields},
+};
+
+/// An issue field: a template, optionally with `enable_update`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct JiraText {
+    /// The template.
+    pub template: String,
+    /// Whether the field is updated in an existing issue; unset means true.
+    pub enable_update: Option<bool>,
+}
+
+impl JiraText {
+    /// Creates a field that is updated in existing issues.
+    pub fn new(template: &str) -> Self {
+        Self { template: template.to_string(), enable_update: None }
+    }
+
+    /// Returns whether the field is updated in an existing issue.
+    pub fn is_updated(&self) -> bool {
+        self.enable_update.unwrap_or(true)
+    }
+
+    /// Renders the field, truncated to `max` characters.
+    pub fn render(&self, render: &mut Render<'_>, max: usize) -> String {
+        truncate_chars(&render.text(&self.template), max).0.into_owned()
+    }
+}
+
+crate::schema::type_names! {
+    JiraText => "jira_text",
+}
+
+impl Field for JiraText {
+    fn read(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+        if !matches!(at.node.value, Value::Map(_)) {
+            if let Some(text) = at.text() {
+                text.clone_into(&mut self.template);
+            }
+            return Ok(());
+        }
+        at.fields(&["template", "enable_update"], |key, at| match key {
+            "template" => self.template.read(&at, context),
+            _ => self.enable_update.read(&at, context),
+        })
+    }
+
+    fn print(&self) -> Out {
+        let mut fields = Fields::default();
+        if !self.template.is_empty() {
+            fields.put("template", self.template.print());
+        }
+        if self.enable_update.is_some() {
+            fields.put("enable_update", self.enable_update.print());
+        }
+        fields.done()
+    }
+
+    fn is_zero(&self) -> bool {
+        self.template.is_empty() && self.enable_update.is_none()
+    }
+}

@@ -1,0 +1,250 @@
+//! The interface that every integration implements: settings, and a sequence of requests.
+//!
+//! An integration is a pure function. Given the notification, the files that it asked for and the
+//! responses so far, it returns the next request or the outcome. An attempt with several requests
+//! therefore needs no state of its own, and each step can be tested separately.
+
+use alloc::{boxed::Box, collections::BTreeMap, format, string::String, vec::Vec};
+use core::{fmt, time::Duration};
+
+use serde_json::Value as Json;
+use sha2::{Digest as _, Sha256};
+
+use super::{
+    Job,
+    data::Data,
+    global::Global,
+    render::{Diagnostics, Render},
+};
+pub use crate::client::{
+    Request,
+    outcome::{fail, retry},
+};
+use crate::{
+    client::{
+        Answer, Cause, Environment, HttpConfig, Outcome, Secret, SendError,
+        files::Files,
+        hidden::{Hidden, shorten},
+        memory::Memory,
+        request,
+        smtp::Session,
+    },
+    limits::ERROR_DETAIL_BYTES_MAX,
+    nflog,
+    schema::Field,
+    time::Timestamp,
+};
+
+/// The key in [`Keep::store`] of the mail recipients that still need a notification which others
+/// have received: their addresses, one per line. An attempt that finds it sends only to them.
+#[doc(hidden)]
+pub const DEFERRED: &str = "campana/deferred";
+
+/// A kind of integration: its settings from `NAME_configs`, and the requests that it makes.
+pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
+    /// The name of the kind in metrics and the notification log.
+    const NAME: &'static str;
+
+    /// Adjusts the HTTP client settings, after [`inherit`](Self::inherit).
+    fn adjust_http(&self, _http: &mut HttpConfig) {}
+
+    /// Fills in unset settings from `global`, and validates the result. If `http_config` is still
+    /// unset afterwards, the caller fills it in.
+    ///
+    /// # Errors
+    /// A setting is missing, or settings conflict.
+    fn inherit(&mut self, _global: &Global) -> Result<(), String> {
+        Ok(())
+    }
+
+    /// Returns the files to read before each attempt: the key in the configuration and the path.
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        Vec::new()
+    }
+
+    /// Returns the files to read before each attempt if they exist.
+    fn optional_files(&self, _environment: &Environment) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Returns the cache for later attempts, if a transport error changes it. [`turn`](Self::turn)
+    /// does not see such errors.
+    fn learn(&self, _talk: &Talk<'_>, _error: &SendError) -> Option<Memory> {
+        None
+    }
+
+    /// Returns whether [`turn`](Self::turn) takes only microseconds for a few alerts: it renders no
+    /// template and makes only one request.
+    fn is_light(&self) -> bool {
+        false
+    }
+
+    /// Returns the next request, or the outcome. Pure: the same responses give the same result.
+    ///
+    /// # Errors
+    /// The outcome, if there is no state to save. This allows the use of `?`.
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome>;
+}
+
+/// The next action of an integration.
+#[derive(Debug)]
+pub enum Turn {
+    /// The attempt has finished.
+    Done(Outcome, Keep),
+    /// Print the notification to the log; nothing is sent.
+    Print(crate::event::Event),
+    /// Submit an email. The response is the result of the SMTP session.
+    Mail(Box<Session>),
+    /// Fetch an access token with the `oauth2` settings of the HTTP client. The next step finds it
+    /// in [`Talk::token`].
+    Token,
+    /// The next request.
+    Send(Box<Request>),
+    /// The next request, and the cache for the next attempt even if there is no response.
+    SendKeeping(Box<Request>, Memory),
+}
+
+impl From<Outcome> for Turn {
+    fn from(outcome: Outcome) -> Self {
+        Self::Done(outcome, Keep::default())
+    }
+}
+
+impl From<Request> for Turn {
+    fn from(request: Request) -> Self {
+        Self::Send(Box::new(request))
+    }
+}
+
+/// The state that an attempt saves. `None` keeps the previous value.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Keep {
+    /// What the next notification of the same group to the same integration sees in
+    /// [`Talk::stored`]; replicated with the notification log.
+    pub store: Option<BTreeMap<String, nflog::Value>>,
+    /// The integration's cache for its next attempt, in [`Talk::memory`]; lost on restart.
+    pub memory: Option<Memory>,
+}
+
+/// The context of an attempt, from which an integration computes its next action.
+pub struct Talk<'a> {
+    /// The notification, the integration and the environment.
+    pub job: &'a Job,
+    /// The wall clock when the attempt began.
+    pub now: Timestamp,
+    /// A number unique to this attempt.
+    pub nonce: u64,
+    /// The responses to the requests so far.
+    pub answers: &'a [Answer],
+    /// The cache left by earlier attempts of this integration.
+    pub memory: &'a Memory,
+    /// The token that was asked for by [`Turn::Token`].
+    pub token: Option<&'a Secret>,
+    pub(super) files: &'a Files,
+    pub(super) hidden: &'a Hidden,
+    /// The collected template failures and warnings.
+    pub(super) diagnostics: &'a Diagnostics,
+}
+
+impl<'a> Talk<'a> {
+    /// Returns the content of a file listed by [`Service::files`], with whitespace trimmed.
+    ///
+    /// # Panics
+    /// If the file was not listed.
+    pub fn file(&self, path: &str) -> &'a str {
+        self.files.content(path)
+    }
+
+    /// Returns the content of a file listed by [`Service::optional_files`]; empty if it is missing.
+    pub fn optional_file(&self, path: &str) -> &'a str {
+        self.files.find(path).unwrap_or_default()
+    }
+
+    /// Returns the inline value if it is set, else the file's content.
+    pub fn inline_or_file(&self, inline: &'a Secret, file: &str) -> &'a str {
+        if inline.is_empty() && !file.is_empty() { self.file(file) } else { inline.expose() }
+    }
+
+    /// Returns a template renderer for the notification's data, with at most `max_alerts` alerts (0
+    /// means all).
+    pub fn render(&self, max_alerts: u64) -> Render<'a> {
+        let data = Data::new(self.job, max_alerts);
+        let render = Render::new(data, &self.job.templates, self.now);
+        render.with_diagnostics(self.diagnostics).constrained(self.job.integration.name)
+    }
+
+    /// Returns whether any alert of the notification fires.
+    pub fn is_firing(&self) -> bool {
+        self.job.told().any(|entry| !entry.resolved)
+    }
+
+    /// Returns the hexadecimal hash of the group's key, by which other systems know the group.
+    pub fn key_hash(&self) -> String {
+        crate::hash::sha256_hex(&self.job.notification.group_key)
+    }
+
+    /// Returns a value that the group's last notification stored.
+    pub fn stored(&self, key: &str) -> Option<&'a nflog::Value> {
+        self.job.stored.get(key)
+    }
+
+    /// Logs a warning for the operator about the notification being sent.
+    pub fn remark(&self, text: impl Into<String>) {
+        self.diagnostics.add_warning(text.into());
+    }
+
+    /// Returns a digest that is unique to the notification and the same for all of its attempts, so
+    /// that a service can detect a duplicate after a lost response.
+    pub fn digest(&self) -> [u8; 32] {
+        let notification = &self.job.notification;
+        Sha256::new()
+            .chain_update(notification.group_key.as_bytes())
+            .chain_update([0])
+            .chain_update(notification.receiver.as_bytes())
+            .chain_update([0])
+            .chain_update(self.job.integration.index.to_le_bytes())
+            .chain_update(notification.flush.to_le_bytes())
+            .chain_update(notification.tick.as_nanos().to_le_bytes())
+            .finalize()
+            .into()
+    }
+
+    /// Classifies a response: 2xx is success; 5xx, 429 and `also_retry` are retried; the rest are
+    /// permanent failures. `detail` is the part of the body to include in the error message.
+    pub fn judge(&self, response: &Answer, also_retry: &[u16], detail: &str) -> Outcome {
+        request::judge(self.now, response, self.hidden, also_retry, detail)
+    }
+
+    /// As [`judge`](Self::judge), with the whole body as the detail.
+    pub fn judge_body(&self, response: &Answer, also_retry: &[u16]) -> Outcome {
+        self.judge(response, also_retry, &String::from_utf8_lossy(&response.body))
+    }
+
+    /// As [`judge_body`](Self::judge_body), for a service whose JSON body has `failure` in the
+    /// field `key` if it did not accept the notification, whatever the status.
+    pub(super) fn judge_json(&self, response: &Answer, key: &str, failure: &Json) -> Outcome {
+        let outcome = self.judge_body(response, &[]);
+        let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
+        if outcome != Outcome::Delivered || json[key] != *failure {
+            return outcome;
+        }
+        let body = self.hide(&String::from_utf8_lossy(&response.body));
+        let error = format!("error response: {}", shorten(body, ERROR_DETAIL_BYTES_MAX));
+        Outcome::Fail { error, cause: Cause::ClientError }
+    }
+
+    /// Returns the wait that the `Retry-After` header of a response asks for.
+    pub(super) fn retry_after(&self, response: &Answer) -> Option<Duration> {
+        request::requested_wait(self.now, response)
+    }
+
+    /// Makes the outcome of a rate limit that the service reports in the body of a response.
+    pub(super) fn rate_limited(&self, response: &Answer, error: String) -> Outcome {
+        Outcome::Retry { error, cause: Cause::RateLimited, retry_after: self.retry_after(response) }
+    }
+
+    /// Redacts the request's secrets from `text`, for error messages.
+    pub fn hide(&self, text: &str) -> String {
+        self.hidden.hide(text)
+    }
+}
