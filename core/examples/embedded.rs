@@ -18,16 +18,10 @@ use std::{
 };
 
 use campana_core::{
-    alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    AlertBatch, Call, Done, Event, Input, Labels, Node, Options, Output, Saved, Seed, Start, Work,
     drive::{self, Execute},
-    event::Event,
     id::CallId,
-    label::Labels,
-    node::{Done, Input, Node, Output, Start, Work, load_config},
-    persist::Saved,
-    rng::Seed,
+    load_config,
     time::{Instant, Now, Timestamp},
 };
 

@@ -7,13 +7,10 @@
 use std::{env, fs, time::Duration};
 
 use campana_core::{
-    alert::AlertBatch,
-    api::Call,
-    cli::Options,
+    AlertBatch, Call, Input, Labels, Options,
     foresee::{Question, foresee},
     id::CallId,
-    label::Labels,
-    node::{Input, load_config},
+    load_config,
     time::{Stamp, Timestamp},
 };
 

@@ -5,15 +5,9 @@
 use std::sync::Arc;
 
 use campana_core::{
-    alert::AlertBatch,
-    api::Call,
-    cli::Options,
-    config,
+    AlertBatch, Call, Input, Labels, Node, Options, Output, Saved, Seed, Start, config,
     id::CallId,
-    label::Labels,
-    node::{Input, Node, Output, Start, load_config},
-    persist::Saved,
-    rng::Seed,
+    load_config,
     time::{Instant, Now, Timestamp},
 };
 

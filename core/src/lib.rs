@@ -1,121 +1,161 @@
-//! Every decision campana makes, as one deterministic state machine without I/O.
+//! An Alertmanager as a deterministic state machine without I/O.
 //!
-//! > A node is a value. You tell it what happened and what time it is; it tells you what to do and
-//! > when to come back.
+//! A [`Node`] stores, groups, silences, inhibits and routes alerts, sends notifications and
+//! replicates its state to peers. It uses no clock, entropy, socket, file or thread. A runtime
+//! passes it events and the current time, and executes the commands that it returns. [`drive`] has
+//! the event loop that both servers and the simulator share.
 //!
-//! This crate holds the whole alert manager except for its contact with the world: no clock, no
-//! randomness, no sockets, no files, no threads. Whoever runs a [`Node`](node::Node) brings those;
-//! see [`drive`] for the loop that both runtimes and the simulator share.
+//! # API
 //!
-//! # The contract
+//! | Task | Items |
+//! |---|---|
+//! | Create a node | [`Start`], [`Options`], [`Config`], [`load_config`], [`Saved`], [`Seed`] |
+//! | Run it | [`Node`], [`Input`], [`Output`], [`drive`], [`time`], [`id`] |
+//! | Run long computations on another thread | [`Work`], [`Done`] |
+//! | Post alerts and change silences | [`Call`], [`Reply`], [`AlertBatch`], [`label`] |
+//! | Execute outputs | [`Exchange`], [`Answer`], [`SendError`], [`Append`], [`Event`] |
+//! | Read the state | [`View`] |
+//! | Forecast notifications in virtual time | [`foresee`](mod@foresee) |
 //!
-//! Three verbs: [`handle`](node::Node::handle) takes one [`Input`](node::Input),
-//! [`poll`](node::Node::poll) gives the next [`Output`](node::Output), and
-//! [`deadline`](node::Node::deadline) says when to come back. Reading is separate:
-//! [`view`](node::Node::view) gives the state of the moment, to be looked at on any thread.
+//! The other public modules are hidden from this documentation. They serve campana's own programs,
+//! and their released paths keep compiling.
 //!
-//! 1. Make any number of `handle` calls, then drain `poll` until it returns `None`, then sleep
-//!    until the deadline or the next input, whichever comes first. No deadline means that only an
-//!    input can make the node act. A new node is drained before its first input.
-//! 2. Each id is answered at most once: a call by the node with a
-//!    [`Reply`](node::Output::Reply), everything else by whoever carries out the output. Answers
-//!    with an unknown or late id are ignored, counted, and told as an event.
-//! 3. A [`Timeout`](node::Input::Timeout) that comes early does nothing; one that comes late only
-//!    delays what was due.
-//! 4. `handle` does bounded work. What is left over makes the deadline "now"
-//!    ([`Reason::Backlog`](time::Reason::Backlog)), so that inputs get their turn in between.
-//! 5. The outputs of one drain may be carried out in any order and at the same time. A view taken
-//!    after a reply came out of `poll` shows what the reply promises.
-//! 6. The same seed, inputs and times give the same outputs, byte for byte.
-//! 7. The monotonic clock never goes back between two calls: the node panics when it does. The wall
-//!    clock may jump either way.
-//! 8. After [`Shutdown`](node::Input::Shutdown) the node ends what is under way, asks for its last
-//!    checkpoint, and says [`Stopped`](node::Output::Stopped), its last output.
+//! # Contract
 //!
-//! `handle` returns nothing: what is wrong with an input is answered by outputs, and a broken
-//! invariant of the node itself is a panic.
+//! [`Node::handle`] takes one [`Input`], [`Node::poll`] returns the next [`Output`], and
+//! [`Node::deadline`] returns the time of the next timeout. [`Node::view`] returns an immutable
+//! snapshot that any thread can read.
 //!
-//! # A node in 40 lines
+//! 1. Call `handle` any number of times, drain `poll` until it returns `None`, then sleep until the
+//!    deadline or the next input, whichever comes first. Without a deadline, only an input makes
+//!    the node act. Drain a new node before its first input.
+//! 2. Each ID gets at most one response. The node responds to a call with [`Output::Reply`], and
+//!    the runtime responds to an output with the matching input. A response with an unknown or late
+//!    ID is ignored, counted and logged.
+//! 3. An early [`Input::Timeout`] does nothing, and a late one only delays what was due.
+//! 4. `handle` does a bounded amount of work. If work remains, the deadline is the current time
+//!    ([`Reason::Backlog`](time::Reason::Backlog)), so that inputs are handled in between.
+//! 5. The outputs of one drain may be executed in any order, and concurrently. A view taken after
+//!    `poll` has returned a reply includes the change that the reply acknowledges.
+//! 6. The same seed, inputs and times produce the same outputs, byte for byte.
+//! 7. The monotonic clock must not go backwards between calls; the node panics if it does. The wall
+//!    clock may jump in either direction.
+//! 8. After [`Input::Shutdown`], the node ends the operations in progress, requests a final
+//!    checkpoint, and returns [`Output::Stopped`] as its last output.
 //!
-//! More examples are in `examples`: `embedded` is an alert manager inside of a program, and
-//! `forecast` says who will be told of an alert, when and why.
+//! `handle` returns nothing. The node reports an invalid input through its outputs, and panics if
+//! one of its own invariants is broken.
+//!
+//! # Example
+//!
+//! The `examples` directory also has `embedded`, which runs a node inside another program, and
+//! `forecast`, which shows the receivers that an alert will notify, when and why.
 //!
 #![doc = "```"]
 #![doc = include_str!("../examples/node.rs")]
 #![doc = "```"]
-//!
-//! # The modules, top-down
-//!
-//! A module uses those below it only; a test reads the sources and checks that.
-//!
-//! | rank | modules | |
-//! |---|---|---|
-//! | 10 | [`foresee`] | a node on virtual time: who is told what, when and why |
-//! | 9 | [`drive`], [`node`] | the loop policy; the switchboard, inputs and outputs |
-//! | 8 | [`api`], [`ui`], [`cli`] | requests in, answers out; the pages; the command line |
-//! | 7 | [`view`] | the immutable read side and its queries |
-//! | 6 | [`config`] | the configuration file: raw as typed, then resolved |
-//! | 5 | [`delivery`], [`group`], [`route`], [`notify`] | from an alert to a request |
-//! | 4 | [`client`] | how others are reached: HTTP, proxies, tokens, mail, gRPC |
-//! | 3 | [`trail`], [`health`], [`cluster`] | the decisions of late; how receivers are; gossip |
-//! | 3 | [`history`] | what happened and who was told, on disk |
-//! | 3 | [`persist`], [`inhibit`], [`silence`], [`alert`], [`nflog`], [`interval`] | the state |
-//! | 3 | [`schema`], [`yaml`], [`template`] | settings as tables, their text, texts to render |
-//! | 2 | [`label`] | label sets, matchers, regular expressions |
-//! | 1 | [`metrics`], [`event`], [`wire`] | what is told to operators; byte formats |
-//! | 0 | [`limits`], [`timer`], [`cow`], [`map`], [`hash`], [`rng`], [`id`], [`time`] | tools |
-//!
-//! State parts ([`alert`], [`silence`], [`inhibit`], [`interval`], [`nflog`], [`route`], [`group`])
-//! are data structures that return values and know no effects. The acting part ([`delivery`]) is a
-//! state machine of its own with a small set of effects, which the node maps to outputs. Parts hold
-//! no references to each other; the node owns them all.
-
 #![no_std]
 #![forbid(unsafe_code)]
 
 extern crate alloc;
 
-// Rank 10
-pub mod foresee;
-mod work;
-// Rank 9
+// The documented API.
+
 pub mod drive;
-pub mod node;
-// Rank 8
-pub mod api;
-pub mod cli;
-pub mod ui;
-// Rank 7
-pub mod view;
-// Rank 6
-pub mod config;
-// Rank 5
-pub mod delivery;
-pub mod group;
-pub mod route;
-// Rank 4
-// Rank 3
+pub mod foresee;
+
+#[doc(inline)]
+pub use campana_base::{id, time};
+#[doc(inline)]
+pub use campana_labels::label;
+
+#[doc(inline)]
+pub use self::{
+    alert::{Alert, AlertBatch},
+    api::{Call, Reply},
+    cli::Options,
+    client::{
+        Answer, Exchange, Secret, SendError, SendErrorKind, grpc::Call as GrpcCall,
+        smtp::Session as SmtpSession,
+    },
+    cluster::{Settings as GossipSettings, StreamCommand, StreamEvent},
+    config::{Config, ConfigError, Needs, TemplateFile},
+    event::Event,
+    label::Labels,
+    node::{Done, Input, Node, Output, Served, Start, Work, gossip_settings, load_config},
+    persist::{Append, Saved},
+    rng::Seed,
+    silence::Silence,
+    view::View,
+};
+
+// Public for campana's programs and for released paths. Clippy sees the modules unhidden, because
+// `missing_docs` skips hidden items.
+
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod alert;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod api;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod cli;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod config;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod delivery;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod group;
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod health;
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod history;
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod inhibit;
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod interval;
-pub mod nflog;
-pub mod persist;
-pub mod silence;
-pub mod trail;
-// Rank 2
-// Rank 1
-pub mod metrics;
-pub mod wire;
-// Rank 0
+#[cfg_attr(not(clippy), doc(hidden))]
 pub mod limits;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod metrics;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod nflog;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod node;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod persist;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod route;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod silence;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod trail;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod ui;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod view;
+#[cfg_attr(not(clippy), doc(hidden))]
+pub mod wire;
+
+#[doc(hidden)]
+pub use campana_base::{cow, event, hash, map, rng, timer};
+#[doc(hidden)]
+pub use campana_client::{client, schema};
+#[doc(hidden)]
+pub use campana_gossip::cluster;
+#[doc(hidden)]
+pub use campana_template::template;
+#[doc(hidden)]
+pub use campana_yaml::yaml;
+
+#[doc(hidden)]
+pub mod notify {
+    pub use campana_integrations::notify::*;
+
+    pub use crate::compat::*;
+}
+
+// Private.
+
+mod compat;
+mod work;
 
 use campana_base::word;
-pub use campana_base::{cow, event, hash, id, map, rng, time, timer};
-pub use campana_client::{client, schema};
-pub use campana_gossip::cluster;
-pub use campana_integrations::notify;
-pub use campana_labels::label;
-pub use campana_template::template;
-pub use campana_yaml::yaml;

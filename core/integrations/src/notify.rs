@@ -21,7 +21,6 @@ pub mod job;
 pub mod json;
 pub mod log;
 pub mod mattermost;
-mod moved;
 pub mod msteams;
 pub mod msteamsv2;
 pub mod opsgenie;
@@ -46,6 +45,5 @@ pub use self::{
     global::Global,
     integration::{Integration, Kind},
     job::{Job, Notification, Told},
-    moved::*,
     webhook::WebhookConfig,
 };

@@ -25,7 +25,7 @@ const RANKS: [&[&str]; 11] = [
         "health", "persist", "history", "cluster",
     ],
     &["client"],
-    &["notify", "route", "group", "delivery"],
+    &["notify", "compat", "route", "group", "delivery"],
     &["config"],
     &["view"],
     &["cli", "ui", "api"],

@@ -1,4 +1,5 @@
-//! Re-exports of [`client`](crate::client) items at their former paths, for compatibility.
+//! Released paths that new code does not use: the [`client`](crate::client) items that were in
+//! `notify`, which re-exports this module.
 
 pub use crate::client::{
     Answer, Cause, Environment, Exchange, Fed, HttpConfig, Outcome, Secret, SecretSource,
