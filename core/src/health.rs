@@ -11,7 +11,7 @@ use core::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{limits::FAILING_ATTEMPTS, metrics::Histogram, time::Timestamp, trail::Who};
+use crate::{instrument::Histogram, limits::FAILING_ATTEMPTS, time::Timestamp, trail::Who};
 
 /// One integration of a receiver.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -158,4 +158,4 @@ pub mod notify {
 mod compat;
 mod work;
 
-use campana_base::word;
+use campana_base::{instrument, word};

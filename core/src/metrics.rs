@@ -18,7 +18,7 @@ mod traffic;
 
 use alloc::{collections::BTreeMap, string::String, sync::Arc};
 
-pub use campana_base::metrics::{Counter, FailureReason, Gauge, Histogram, SECONDS, Summary};
+pub use campana_base::instrument::{Counter, FailureReason, Gauge, Histogram, SECONDS, Summary};
 
 pub use self::{
     build::Build,

@@ -12,7 +12,7 @@ pub mod limits;
 pub mod schema;
 pub mod wire;
 
-use campana_base::{hash, metrics, time};
+use campana_base::{hash, instrument, time};
 use campana_labels::label;
 use campana_template::template;
 // Public because the `schema!` macro names it.

@@ -11,4 +11,4 @@ pub mod cluster;
 pub mod limits;
 pub mod wire;
 
-use campana_base::{event, hash, id, map, metrics, rng, time, timer};
+use campana_base::{event, hash, id, instrument, map, rng, time, timer};

@@ -6,28 +6,10 @@ use super::{
     Counter, FailureReason, Histogram,
     text::{Kind, Label, Page},
 };
+use crate::notify::integration::METRIC_NAMES;
 
 /// The names of the integrations, as the label `integration` shows them.
-pub const INTEGRATIONS: [&str; 18] = [
-    "webhook",
-    "email",
-    "pagerduty",
-    "opsgenie",
-    "wechat",
-    "slack",
-    "victorops",
-    "pushover",
-    "sns",
-    "telegram",
-    "discord",
-    "webex",
-    "msteams",
-    "msteamsv2",
-    "jira",
-    "incidentio",
-    "rocketchat",
-    "mattermost",
-];
+pub const INTEGRATIONS: [&str; METRIC_NAMES.len()] = METRIC_NAMES;
 
 /// Why alerts were left out of a notification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

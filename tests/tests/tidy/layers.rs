@@ -18,14 +18,14 @@ use super::{
 /// delivery carries out notifications that a route asked for, the interface serves the pages.
 const RANKS: [&[&str]; 11] = [
     &["time", "id", "rng", "hash", "map", "cow", "timer", "word", "limits"],
-    &["wire", "event", "metrics"],
+    &["wire", "event", "instrument"],
     &["label"],
     &[
         "interval", "template", "yaml", "schema", "nflog", "alert", "silence", "inhibit", "trail",
         "health", "persist", "history", "cluster",
     ],
     &["client"],
-    &["notify", "compat", "route", "group", "delivery"],
+    &["notify", "compat", "metrics", "route", "group", "delivery"],
     &["config"],
     &["view"],
     &["cli", "ui", "api"],

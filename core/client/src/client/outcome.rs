@@ -3,7 +3,7 @@
 use alloc::string::{String, ToString as _};
 use core::fmt;
 
-pub use crate::metrics::FailureReason as Cause;
+pub use crate::instrument::FailureReason as Cause;
 
 /// How one attempt ended.
 #[derive(Clone, Debug, PartialEq, Eq)]

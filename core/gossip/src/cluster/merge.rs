@@ -17,8 +17,8 @@ use super::{
 };
 use crate::{
     event::Event,
+    instrument::Counter,
     limits::{GOSSIP_MEMBERS_MAX, METRIC_LABEL_VALUES_MAX},
-    metrics::Counter,
     time::Instant,
     wire::memberlist::{Alive, Dead, Message, NodeState, PushNode, Suspect, Vsn},
 };

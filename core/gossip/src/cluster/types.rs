@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     event::Event,
     id::{ResolveId, StreamId},
-    metrics::Counter,
+    instrument::Counter,
 };
 
 /// The cluster settings. The defaults in parentheses are those of Alertmanager's flags.

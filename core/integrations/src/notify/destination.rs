@@ -1,6 +1,6 @@
 //! Where notifications go: the endpoint and the rate limit scope of each integration.
 
-use alloc::{format, string::ToString as _, vec::Vec};
+use alloc::{format, string::String, vec::Vec};
 
 use super::{Job, Kind, data::Data, render::Render};
 use crate::{
@@ -18,7 +18,7 @@ impl Job {
     #[doc(hidden)]
     pub fn endpoint(&self, now: Timestamp) -> u64 {
         let mut id = Identity::new(self, now);
-        id.address();
+        self.integration.kind.address(&mut id);
         id.connection(&self.integration.http);
         match &self.integration.kind {
             Kind::Email(it) => {
@@ -39,9 +39,9 @@ impl Job {
     #[doc(hidden)]
     pub fn rate_limit_scope(&self, now: Timestamp) -> u64 {
         let mut id = Identity::new(self, now);
-        id.address();
+        self.integration.kind.address(&mut id);
         id.credentials(&self.integration.http);
-        id.target();
+        self.integration.kind.target(&mut id);
         id.finish()
     }
 }
@@ -50,7 +50,7 @@ impl Job {
 ///
 /// A setting that comes from a file is represented by the file's path, since files are read only
 /// during an attempt.
-struct Identity<'a> {
+pub struct Identity<'a> {
     job: &'a Job,
     render: Render<'a>,
     hash: u64,
@@ -65,92 +65,6 @@ impl<'a> Identity<'a> {
         };
         let render = Render::new(Data::new(job, max_alerts), &job.templates, now);
         Self { job, render, hash: xxh64_seeded(job.integration.name.as_bytes(), 0) }
-    }
-
-    /// Adds the URL or mail server.
-    fn address(&mut self) {
-        match &self.job.integration.kind {
-            Kind::Discord(it) => self.literal(&[it.webhook_url.0.expose(), &it.webhook_url_file]),
-            Kind::Email(it) => self.literal(&[&it.smarthost.host, &it.smarthost.port]),
-            Kind::Incidentio(it) => {
-                self.literal(&[it.url.as_ref().map_or("", |url| &url.0), &it.url_file]);
-            }
-            Kind::Jira(it) => self.literal(&[&it.api_url.0]),
-            Kind::Log(_) | Kind::Pushover(_) => {}
-            Kind::Mattermost(it) => {
-                self.literal(&[it.webhook_url.0.expose(), &it.webhook_url_file]);
-            }
-            Kind::MsTeams(it) => self.literal(&[it.webhook_url.0.expose(), &it.webhook_url_file]),
-            Kind::MsTeamsV2(it) => self.literal(&[it.webhook_url.0.expose(), &it.webhook_url_file]),
-            Kind::Opsgenie(it) => self.literal(&[&it.api_url.0]),
-            Kind::Pagerduty(it) => self.literal(&[it.events_url()]),
-            Kind::Rocketchat(it) => self.literal(&[&it.api_url.0]),
-            Kind::Slack(it) => self.literal(&[it.api_url.0.expose(), &it.api_url_file]),
-            Kind::Sns(it) => {
-                self.rendered(&[&it.api_url]);
-                self.literal(&[&it.sigv4.region]);
-            }
-            Kind::Telegram(it) => self.literal(&[&it.api_url.0]),
-            Kind::Victorops(it) => self.literal(&[&it.api_url.0]),
-            Kind::Webex(it) => self.literal(&[&it.api_url.0]),
-            Kind::Webhook(it) => {
-                self.rendered(&[it.url.0.expose()]);
-                self.literal(&[&it.url_file]);
-            }
-            Kind::Wechat(it) => self.literal(&[&it.api_url.0]),
-        }
-    }
-
-    /// Adds the account, chat, channel or key that has a rate limit of its own at the address.
-    fn target(&mut self) {
-        match &self.job.integration.kind {
-            Kind::Discord(_)
-            | Kind::Jira(_)
-            | Kind::Log(_)
-            | Kind::Mattermost(_)
-            | Kind::MsTeams(_)
-            | Kind::MsTeamsV2(_)
-            | Kind::Webex(_)
-            | Kind::Webhook(_) => {}
-            Kind::Email(it) => self.literal(&[&it.auth_username]),
-            Kind::Incidentio(it) => {
-                self.literal(&[it.alert_source_token.expose(), &it.alert_source_token_file]);
-            }
-            Kind::Opsgenie(it) => {
-                self.rendered(&[it.api_key.expose()]);
-                self.literal(&[&it.api_key_file]);
-            }
-            Kind::Pagerduty(it) => {
-                self.rendered(&[it.routing_key.expose(), it.service_key.expose()]);
-                self.literal(&[&it.routing_key_file, &it.service_key_file]);
-            }
-            Kind::Pushover(it) => {
-                self.rendered(&[it.token.expose()]);
-                self.literal(&[&it.token_file]);
-            }
-            Kind::Rocketchat(it) => self.literal(&[it.token_id.expose(), &it.token_id_file]),
-            Kind::Slack(it) => {
-                // Slack accepts a channel's name with and without the `#`.
-                let channel = self.render.text(&it.channel);
-                self.literal(&[channel.trim_start_matches('#')]);
-            }
-            Kind::Sns(it) => {
-                self.literal(&[&it.sigv4.access_key, &it.sigv4.profile, &it.sigv4.role_arn]);
-                self.rendered(&[&it.topic_arn, &it.target_arn, &it.phone_number]);
-            }
-            Kind::Telegram(it) => {
-                self.literal(&[it.bot_token.expose(), &it.bot_token_file]);
-                self.literal(&[&it.chat_id.to_string(), &it.chat_id_file]);
-            }
-            Kind::Victorops(it) => {
-                self.literal(&[it.api_key.expose(), &it.api_key_file]);
-                self.rendered(&[&it.routing_key]);
-            }
-            Kind::Wechat(it) => {
-                self.rendered(&[&it.corp_id, it.api_secret.expose()]);
-                self.literal(&[&it.api_secret_file]);
-            }
-        }
     }
 
     /// Adds the proxy, the TLS settings and the token server.
@@ -175,16 +89,23 @@ impl<'a> Identity<'a> {
         }
     }
 
-    fn literal(&mut self, parts: &[&str]) {
+    /// Adds settings as they are written.
+    pub(super) fn literal(&mut self, parts: &[&str]) {
         for part in parts {
             // The length keeps "ab" and "c" apart from "a" and "bc".
             self.hash = xxh64_seeded(part.as_bytes(), self.hash ^ part.len() as u64);
         }
     }
 
-    fn rendered(&mut self, templates: &[&str]) {
+    /// Renders a template without adding it.
+    pub(super) fn text(&mut self, template: &str) -> String {
+        self.render.text(template)
+    }
+
+    /// Adds settings that are templates, as rendered.
+    pub(super) fn rendered(&mut self, templates: &[&str]) {
         for template in templates {
-            let text = self.render.text(template);
+            let text = self.text(template);
             self.literal(&[&text]);
         }
     }

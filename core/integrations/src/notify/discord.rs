@@ -7,6 +7,7 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     json::{self, Object},
     pair::exactly_one,
@@ -63,6 +64,10 @@ impl Service for DiscordConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("webhook_url_file", &*self.webhook_url_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

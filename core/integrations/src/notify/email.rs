@@ -23,6 +23,7 @@ use sha2::{Digest as _, Sha256};
 
 pub(super) use self::login::LoginState;
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     render::Render,
@@ -466,6 +467,14 @@ impl Service for EmailConfig {
             ("auth_secret_file", &*self.auth_secret_file),
         ]
         .into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.smarthost.host, &self.smarthost.port]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.auth_username]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

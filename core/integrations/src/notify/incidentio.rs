@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 
 use super::{
     data::Data,
+    destination::Identity,
     json::Object,
     pair,
     service::{Service, Talk, Turn},
@@ -80,10 +81,19 @@ impl IncidentioConfig {
 
 impl Service for IncidentioConfig {
     const NAME: &'static str = "incidentio";
+    const PAGES: bool = true;
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("url_file", &*self.url_file), ("alert_source_token_file", &*self.alert_source_token_file)]
             .into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.url.as_ref().map_or("", |url| &url.0), &self.url_file]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.alert_source_token.expose(), &self.alert_source_token_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

@@ -3,12 +3,9 @@
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 
 use super::{
-    Notification, Told, discord, email,
-    global::Global,
-    incidentio, jira, log, mattermost, msteams, msteamsv2, opsgenie, pagerduty, pushover,
-    rocketchat,
+    destination::Identity,
     service::{Service, Talk, Turn},
-    slack, sns, telegram, victorops, webex, webhook, wechat,
+    *,
 };
 use crate::{
     client::{Environment, HttpConfig, Outcome, SendError, http::TlsConfig, memory::Memory},
@@ -51,18 +48,32 @@ impl Integration {
     }
 }
 
-/// Defines `Kind`; `no_http` marks the kinds without an `http_config`. The order is Alertmanager's
-/// for keys in a receiver, and for printing.
+/// Defines `Kind` and the registry. A row has the variant with its settings, its key in a receiver,
+/// its position in [`BUILD_ORDER`], and `no_http` if it has no `http_config`. The order of the rows
+/// is Alertmanager's for keys in a receiver, and for printing.
 macro_rules! kinds {
-    ($($kind:ident($config:ty), $list:literal, $doc:literal $(, $without:ident)?;)*) => {
+    ($(
+        $(#[$doc:meta])+
+        $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?;
+    )*) => {
         /// The kinds of integration, with their settings.
         #[derive(Clone, Debug, PartialEq)]
         pub enum Kind {
-            $( #[doc = $doc] $kind(Box<$config>), )*
+            $( $(#[$doc])+ $kind(Box<$config>), )*
         }
 
         /// The keys of a receiver that hold integrations, in Alertmanager's order.
         pub const LISTS: &[&str] = &[$($list),*];
+
+        const REGISTRY: [Row; LISTS.len()] = [$(
+            Row {
+                list: $list,
+                position: $position,
+                name: <$config as Service>::NAME,
+                pages: <$config as Service>::PAGES,
+                has_metrics: <$config as Service>::HAS_METRICS,
+            },
+        )*];
 
         impl Kind {
             /// Returns the name of the kind in metrics and the notification log.
@@ -193,6 +204,18 @@ macro_rules! kinds {
                 }
             }
 
+            pub(super) fn address(&self, id: &mut Identity<'_>) {
+                match self {
+                    $( Self::$kind(config) => config.identify_address(id), )*
+                }
+            }
+
+            pub(super) fn target(&self, id: &mut Identity<'_>) {
+                match self {
+                    $( Self::$kind(config) => config.identify_target(id), )*
+                }
+            }
+
             /// Returns the next request of an attempt, or its outcome.
             ///
             /// # Errors
@@ -218,46 +241,125 @@ macro_rules! kinds {
 }
 
 kinds! {
-    Discord(discord::DiscordConfig), "discord_configs", "Posts to a Discord channel.";
-    Email(email::EmailConfig), "email_configs", "Sends email through an SMTP server.", no_http;
-    Incidentio(incidentio::IncidentioConfig), "incidentio_configs", "Posts to incident.io.";
-    Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", "Manages a PagerDuty incident.";
-    Slack(slack::SlackConfig), "slack_configs", "Posts to a Slack channel.";
-    Webhook(webhook::WebhookConfig), "webhook_configs", "Posts JSON to a URL.";
-    Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", "Creates and closes an OpsGenie alert.";
-    Wechat(wechat::WechatConfig), "wechat_configs", "Sends a message on WeChat Work.";
-    Pushover(pushover::PushoverConfig), "pushover_configs", "Sends a message over Pushover.";
-    Victorops(victorops::VictoropsConfig), "victorops_configs", "Posts to VictorOps.";
-    Sns(sns::SnsConfig), "sns_configs", "Publishes to Amazon SNS.";
-    Telegram(telegram::TelegramConfig), "telegram_configs", "Sends to a Telegram chat.";
-    Webex(webex::WebexConfig), "webex_configs", "Posts to a Webex room.";
-    MsTeams(msteams::MsTeamsConfig), "msteams_configs", "Posts a card to Microsoft Teams.";
-    MsTeamsV2(msteamsv2::MsTeamsV2Config), "msteamsv2_configs", "Posts an adaptive card to Teams.";
-    Jira(jira::JiraConfig), "jira_configs", "Creates and updates a Jira issue.";
-    Rocketchat(rocketchat::RocketchatConfig), "rocketchat_configs", "Posts to a Rocket.Chat channel.";
-    Mattermost(mattermost::MattermostConfig), "mattermost_configs", "Posts to a Mattermost channel.";
-    Log(log::LogConfig), "log_configs", "Writes to campana's own log.", no_http;
+    /// Posts to a Discord channel.
+    Discord(discord::DiscordConfig), "discord_configs", 10;
+    /// Sends email through an SMTP server.
+    Email(email::EmailConfig), "email_configs", 1, no_http;
+    /// Posts to incident.io.
+    Incidentio(incidentio::IncidentioConfig), "incidentio_configs", 15;
+    /// Manages a PagerDuty incident.
+    Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", 2;
+    /// Posts to a Slack channel.
+    Slack(slack::SlackConfig), "slack_configs", 5;
+    /// Posts JSON to a URL.
+    Webhook(WebhookConfig), "webhook_configs", 0;
+    /// Creates and closes an OpsGenie alert.
+    Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", 3;
+    /// Sends a message on WeChat Work.
+    Wechat(wechat::WechatConfig), "wechat_configs", 4;
+    /// Sends a message over Pushover.
+    Pushover(pushover::PushoverConfig), "pushover_configs", 7;
+    /// Posts to VictorOps.
+    Victorops(victorops::VictoropsConfig), "victorops_configs", 6;
+    /// Publishes to Amazon SNS.
+    Sns(sns::SnsConfig), "sns_configs", 8;
+    /// Sends to a Telegram chat.
+    Telegram(telegram::TelegramConfig), "telegram_configs", 9;
+    /// Posts to a Webex room.
+    Webex(webex::WebexConfig), "webex_configs", 11;
+    /// Posts a card to Microsoft Teams.
+    MsTeams(msteams::MsTeamsConfig), "msteams_configs", 12;
+    /// Posts an adaptive card to Teams.
+    MsTeamsV2(msteamsv2::MsTeamsV2Config), "msteamsv2_configs", 13;
+    /// Creates and updates a Jira issue.
+    Jira(jira::JiraConfig), "jira_configs", 14;
+    /// Posts to a Rocket.Chat channel.
+    Rocketchat(rocketchat::RocketchatConfig), "rocketchat_configs", 16;
+    /// Posts to a Mattermost channel.
+    Mattermost(mattermost::MattermostConfig), "mattermost_configs", 17;
+    /// Writes to campana's own log.
+    Log(log::LogConfig), "log_configs", 18, no_http;
 }
 
+/// The properties of a kind that do not depend on its settings.
+#[derive(Clone, Copy)]
+struct Row {
+    list: &'static str,
+    position: usize,
+    name: &'static str,
+    pages: bool,
+    has_metrics: bool,
+}
+
+/// The registry, sorted by position. A position that is out of range or repeated does not compile.
+const SORTED: [Row; LISTS.len()] = {
+    let mut sorted = REGISTRY;
+    let mut is_taken = [false; LISTS.len()];
+    let mut index = 0;
+    while index < REGISTRY.len() {
+        let row = REGISTRY[index];
+        assert!(!is_taken[row.position], "two integrations have the same position");
+        is_taken[row.position] = true;
+        sorted[row.position] = row;
+        index += 1;
+    }
+    sorted
+};
+
 /// The order in which a receiver's integrations are built, which is also the delivery order.
-pub const BUILD_ORDER: [&str; 19] = [
-    "webhook_configs",
-    "email_configs",
-    "pagerduty_configs",
-    "opsgenie_configs",
-    "wechat_configs",
-    "slack_configs",
-    "victorops_configs",
-    "pushover_configs",
-    "sns_configs",
-    "telegram_configs",
-    "discord_configs",
-    "webex_configs",
-    "msteams_configs",
-    "msteamsv2_configs",
-    "jira_configs",
-    "incidentio_configs",
-    "rocketchat_configs",
-    "mattermost_configs",
-    "log_configs",
-];
+pub const BUILD_ORDER: [&str; LISTS.len()] = {
+    let mut lists = [""; LISTS.len()];
+    let mut index = 0;
+    while index < lists.len() {
+        lists[index] = SORTED[index].list;
+        index += 1;
+    }
+    lists
+};
+
+/// The number of kinds that have notification metrics.
+const WITH_METRICS: usize = {
+    let (mut index, mut count) = (0, 0);
+    while index < REGISTRY.len() {
+        count += REGISTRY[index].has_metrics as usize;
+        index += 1;
+    }
+    count
+};
+
+/// The names of the integrations, as the metric label `integration` shows them.
+#[doc(hidden)]
+pub const METRIC_NAMES: [&str; WITH_METRICS] = {
+    let mut names = [""; WITH_METRICS];
+    let (mut index, mut count) = (0, 0);
+    while index < SORTED.len() {
+        if SORTED[index].has_metrics {
+            names[count] = SORTED[index].name;
+            count += 1;
+        }
+        index += 1;
+    }
+    names
+};
+
+/// Returns the names of the integrations that page a person.
+#[doc(hidden)]
+pub fn pagers() -> impl Iterator<Item = &'static str> {
+    REGISTRY.iter().filter(|row| row.pages).map(|row| row.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_registry_has_alertmanagers_order() {
+        let names = "webhook email pagerduty opsgenie wechat slack victorops pushover sns telegram \
+                     discord webex msteams msteamsv2 jira incidentio rocketchat mattermost";
+        for (index, name) in names.split(' ').enumerate() {
+            assert_eq!(METRIC_NAMES[index], name);
+            assert_eq!(BUILD_ORDER[index].strip_suffix("_configs"), Some(name));
+        }
+        assert!(BUILD_ORDER.contains(&"log_configs") && !METRIC_NAMES.contains(&"log"));
+    }
+}

@@ -19,6 +19,7 @@ use serde_json::Value as Json;
 pub use self::field::JiraText;
 use self::issue::Issue;
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::{self, Object},
@@ -296,9 +297,14 @@ const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to 
 
 impl Service for JiraConfig {
     const NAME: &'static str = "jira";
+    const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.jira_api_url, "Jira Cloud")
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

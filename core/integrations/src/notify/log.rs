@@ -24,6 +24,7 @@ schema! {
 
 impl Service for LogConfig {
     const NAME: &'static str = "log";
+    const HAS_METRICS: bool = false;
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         Ok(Turn::Print(print(context.job)))

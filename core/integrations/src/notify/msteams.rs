@@ -6,6 +6,7 @@ use alloc::{
 };
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     json::Object,
     msteamsv2::{MESSAGE_BYTES_MAX, classify},
@@ -57,6 +58,10 @@ impl Service for MsTeamsConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("webhook_url_file", &*self.webhook_url_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

@@ -6,6 +6,7 @@ use alloc::{
 };
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::{self, Object},
@@ -72,6 +73,10 @@ impl Service for MsTeamsV2Config {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("webhook_url_file", &*self.webhook_url_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

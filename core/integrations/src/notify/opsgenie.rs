@@ -9,6 +9,7 @@ use alloc::{
 };
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::{self, Object},
@@ -190,6 +191,7 @@ impl OpsgenieConfig {
 
 impl Service for OpsgenieConfig {
     const NAME: &'static str = "opsgenie";
+    const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.opsgenie_api_url, "OpsGenie")?;
@@ -206,6 +208,15 @@ impl Service for OpsgenieConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("api_key_file", &*self.api_key_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.rendered(&[self.api_key.expose()]);
+        id.literal(&[&self.api_key_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

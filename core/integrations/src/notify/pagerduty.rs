@@ -13,6 +13,7 @@ use serde_json::{Map, Value as Json};
 
 pub use self::config::PagerdutyConfig;
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::{self, Object},
@@ -149,6 +150,7 @@ impl Texts {
 
 impl Service for PagerdutyConfig {
     const NAME: &'static str = "pagerduty";
+    const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.url.or_global(&global.pagerduty_url, "PagerDuty")
@@ -160,6 +162,15 @@ impl Service for PagerdutyConfig {
             ("routing_key_file", &*self.routing_key_file),
         ]
         .into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.events_url()]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.rendered(&[self.routing_key.expose(), self.service_key.expose()]);
+        id.literal(&[&self.routing_key_file, &self.service_key_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

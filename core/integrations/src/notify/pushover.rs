@@ -7,6 +7,7 @@ use alloc::{
 };
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     pair,
     service::{Keep, Service, Talk, Turn},
@@ -88,9 +89,15 @@ impl PushoverConfig {
 
 impl Service for PushoverConfig {
     const NAME: &'static str = "pushover";
+    const PAGES: bool = true;
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("user_key_file", &*self.user_key_file), ("token_file", &*self.token_file)].into()
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.rendered(&[self.token.expose()]);
+        id.literal(&[&self.token_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

@@ -10,6 +10,7 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::{self, Object},
@@ -199,6 +200,14 @@ impl Service for RocketchatConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("token_id_file", &*self.token_id_file), ("token_file", &*self.token_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.token_id.expose(), &self.token_id_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

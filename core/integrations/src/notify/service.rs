@@ -13,6 +13,7 @@ use sha2::{Digest as _, Sha256};
 use super::{
     Job,
     data::Data,
+    destination::Identity,
     global::Global,
     render::{Diagnostics, Render},
 };
@@ -44,6 +45,12 @@ pub const DEFERRED: &str = "campana/deferred";
 pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     /// The name of the kind in metrics and the notification log.
     const NAME: &'static str;
+
+    /// Whether its notifications page a person. The history page counts pages separately.
+    const PAGES: bool = false;
+
+    /// Whether the notification metrics have series for it.
+    const HAS_METRICS: bool = true;
 
     /// Adjusts the HTTP client settings, after [`inherit`](Self::inherit).
     fn adjust_http(&self, _http: &mut HttpConfig) {}
@@ -78,6 +85,15 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     fn is_light(&self) -> bool {
         false
     }
+
+    /// Adds the URL or mail server to `id`. Integrations of one kind with the same address and
+    /// connection settings share a circuit breaker.
+    #[doc(hidden)]
+    fn identify_address(&self, _id: &mut Identity<'_>) {}
+
+    /// Adds the account, chat, channel or key that has a rate limit of its own at the address.
+    #[doc(hidden)]
+    fn identify_target(&self, _id: &mut Identity<'_>) {}
 
     /// Returns the next request, or the outcome. Pure: the same responses give the same result.
     ///

@@ -14,6 +14,7 @@ use serde_json::Value as Json;
 pub use self::config::SlackConfig;
 use self::config::{POST_MESSAGE, SlackAction, SlackField};
 use super::{
+    destination::Identity,
     facts::{self, Form, Markup},
     global::Global,
     json::{self, Object},
@@ -281,6 +282,16 @@ impl Service for SlackConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("api_url_file", &*self.api_url_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.api_url.0.expose(), &self.api_url_file]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        // Slack accepts a channel's name with and without the `#`.
+        let channel = id.text(&self.channel);
+        id.literal(&[channel.trim_start_matches('#')]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

@@ -22,6 +22,7 @@ use self::{
     sign::{Canonical, Scope, authorize},
 };
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     render::Render,
     service::{Keep, Service, Talk, Turn},
@@ -353,6 +354,16 @@ impl Service for SnsConfig {
 
     fn optional_files(&self, environment: &Environment) -> Vec<String> {
         credentials::files(&self.sigv4, environment)
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.rendered(&[&self.api_url]);
+        id.literal(&[&self.sigv4.region]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.sigv4.access_key, &self.sigv4.profile, &self.sigv4.role_arn]);
+        id.rendered(&[&self.topic_arn, &self.target_arn, &self.phone_number]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

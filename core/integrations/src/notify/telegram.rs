@@ -11,6 +11,7 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::Object,
@@ -151,6 +152,15 @@ impl Service for TelegramConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("bot_token_file", &*self.bot_token_file), ("chat_id_file", &*self.chat_id_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.bot_token.expose(), &self.bot_token_file]);
+        id.literal(&[&self.chat_id.to_string(), &self.chat_id_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

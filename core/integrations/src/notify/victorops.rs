@@ -9,6 +9,7 @@ use alloc::{
 use core::fmt::Write as _;
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::Object,
@@ -86,6 +87,7 @@ impl VictoropsConfig {
 
 impl Service for VictoropsConfig {
     const NAME: &'static str = "victorops";
+    const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.victorops_api_url, "VictorOps")?;
@@ -102,6 +104,15 @@ impl Service for VictoropsConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("api_key_file", &*self.api_key_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.api_key.expose(), &self.api_key_file]);
+        id.rendered(&[&self.routing_key]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

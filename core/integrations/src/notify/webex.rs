@@ -3,6 +3,7 @@
 use alloc::string::{String, ToString as _};
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::Object,
@@ -48,6 +49,10 @@ impl Service for WebexConfig {
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.webex_api_url, "Webex")
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

@@ -11,6 +11,7 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
+    destination::Identity,
     facts::{Form, Markup},
     global::Global,
     json::Object,
@@ -250,6 +251,15 @@ impl Service for WechatConfig {
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("api_secret_file", &*self.api_secret_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.rendered(&[&self.corp_id, self.api_secret.expose()]);
+        id.literal(&[&self.api_secret_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {

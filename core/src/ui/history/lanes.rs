@@ -13,6 +13,7 @@ use crate::{
     history::{Asked, Past, Problem, Told, What},
     label::Labels,
     map::Map,
+    notify::integration::pagers,
     time::Timestamp,
     ui::{
         Context,
@@ -22,9 +23,6 @@ use crate::{
     },
     view::noise::{Clock, Report},
 };
-
-/// The integrations that page a person.
-const PAGERS: [&str; 6] = ["pagerduty", "opsgenie", "victorops", "pushover", "incidentio", "jira"];
 
 /// A notification is late if it is delivered more than this long after it became due.
 const LATE: Duration = Duration::from_secs(60);
@@ -152,14 +150,14 @@ impl<'a> Selection<'a> {
         let mut integrations = receivers.flat_map(|receiver| &receiver.integrations);
         let mut sums = Totals {
             alerts: self.episodes.iter().map(|it| it.alert).collect::<BTreeSet<u32>>().len(),
-            counts_pages: integrations.any(|it| PAGERS.contains(&it.name)),
+            counts_pages: integrations.any(|it| pagers().any(|kind| kind == it.name)),
             ..Totals::default()
         };
         for (at, sent) in self.notifications.iter().filter(|(_, sent)| sent.error.is_empty()) {
             sums.notifications += 1;
             sums.late += usize::from(sent.delay() > LATE);
             let integration = self.past.text(sent.integration);
-            let is_page = PAGERS.iter().any(|kind| integration.starts_with(kind))
+            let is_page = pagers().any(|kind| integration.starts_with(kind))
                 && self.past.told_alerts(sent).iter().any(|(_, is_resolved)| !is_resolved);
             let is_night = Clock::Offset(cx.offset).is_night(Timestamp::from_micros(*at));
             sums.at_night += usize::from(is_night && (is_page || !sums.counts_pages));

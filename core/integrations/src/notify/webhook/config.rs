@@ -6,6 +6,7 @@ use super::body;
 use crate::{
     client::{HttpConfig, Outcome, Request, outcome::fail, secret::TemplateUrl},
     notify::{
+        destination::Identity,
         json,
         pair::exactly_one,
         service::{Service, Talk, Turn},
@@ -50,6 +51,11 @@ impl Service for WebhookConfig {
 
     fn is_light(&self) -> bool {
         self.payload.is_none() && self.url_file.is_empty() && !self.url.0.expose().contains("{{")
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.rendered(&[self.url.0.expose()]);
+        id.literal(&[&self.url_file]);
     }
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
