@@ -1,6 +1,6 @@
 //! The server's command line: Alertmanager's flags and flag syntax, parsed into typed options.
 //!
-//! [`parse`] turns the arguments into [`Options`] or into text to print. It does no I/O: the caller
+//! `parse` turns the arguments into [`Options`] or into text to print. It does no I/O: the caller
 //! reads the files of `@file` arguments. Both runtimes use it, so they accept the same flags.
 
 mod activation;

@@ -1,7 +1,7 @@
 //! Persistence: checkpoints, the journal of changes since the last one, and their scheduling.
 //!
 //! A change is [`Record`]ed in the [`Journal`]. At the maintenance interval a [`Checkpoint`] saves
-//! the full state, and the journal starts a new file. [`recover`] combines the two. A checkpoint
+//! the full state, and the journal starts a new file. `recover` combines the two. A checkpoint
 //! takes these steps, and a crash after any of them loses nothing:
 //!
 //! 1. The snapshot is taken; from here on changes go to a new journal file, number n.
