@@ -1,0 +1,144 @@
+//! Where notifications go: the endpoint and the rate limit scope of each integration.
+
+use alloc::{format, string::String, vec::Vec};
+
+use super::{Job, Kind, data::Data, render::Render};
+use crate::{
+    client::{
+        HttpConfig, Secret, SecretSource,
+        http::{Auth, TextSource},
+    },
+    hash::xxh64_seeded,
+    time::Timestamp,
+};
+
+impl Job {
+    /// Identifies the endpoint that a circuit breaker may treat as one: the URL or mail server, and
+    /// the settings that decide whether a connection to it succeeds. Renders templates.
+    #[doc(hidden)]
+    pub fn endpoint(&self, now: Timestamp) -> u64 {
+        let mut id = Identity::new(self, now);
+        self.integration.kind.address(&mut id);
+        id.connection(&self.integration.http);
+        match &self.integration.kind {
+            Kind::Email(it) => {
+                let tls = (&it.tls_config, it.require_tls, it.force_implicit_tls);
+                id.literal(&[&format!("{tls:?}"), &it.hello, &it.auth_username]);
+            }
+            // Credentials may come from another server, which can be down on its own.
+            Kind::Sns(it) => {
+                id.literal(&[&it.sigv4.access_key, &it.sigv4.profile, &it.sigv4.role_arn]);
+            }
+            _ => {}
+        }
+        id.finish()
+    }
+
+    /// Identifies the scope to which the service applies a rate limit; docs/RECEIVERS.md has the
+    /// table. Renders templates.
+    #[doc(hidden)]
+    pub fn rate_limit_scope(&self, now: Timestamp) -> u64 {
+        let mut id = Identity::new(self, now);
+        self.integration.kind.address(&mut id);
+        id.credentials(&self.integration.http);
+        self.integration.kind.target(&mut id);
+        id.finish()
+    }
+}
+
+/// A hash of settings as rendered for one notification. No secret can be read from it.
+///
+/// A setting that comes from a file is represented by the file's path, since files are read only
+/// during an attempt.
+pub struct Identity<'a> {
+    job: &'a Job,
+    render: Render<'a>,
+    hash: u64,
+}
+
+impl<'a> Identity<'a> {
+    fn new(job: &'a Job, now: Timestamp) -> Self {
+        // A template sees the same alerts as in the attempt.
+        let max_alerts = match &job.integration.kind {
+            Kind::Webhook(it) => it.max_alerts,
+            _ => 0,
+        };
+        let render = Render::new(Data::new(job, max_alerts), &job.templates, now);
+        Self { job, render, hash: xxh64_seeded(job.integration.name.as_bytes(), 0) }
+    }
+
+    /// Adds the proxy, the TLS settings and the token server.
+    fn connection(&mut self, http: &HttpConfig) {
+        let proxy = &http.proxy;
+        self.literal(&[proxy.url.as_ref().map_or("", Secret::expose), &proxy.no_proxy]);
+        self.literal(&[&format!("{:?}", (proxy.from_environment, &http.tls))]);
+        if let Auth::OAuth2(it) = &http.auth {
+            self.literal(&[&it.token_url]);
+        }
+    }
+
+    /// Adds the credentials of `http_config`. Custom headers count, since they often carry an API
+    /// key or a tenant.
+    fn credentials(&mut self, http: &HttpConfig) {
+        self.literal(&account(&http.auth));
+        for (name, header) in &http.headers {
+            self.literal(&[name]);
+            let plain = header.values.iter().chain(&header.files).map(|value| &**value);
+            let values: Vec<_> = plain.chain(header.secrets.iter().map(Secret::expose)).collect();
+            self.literal(&values);
+        }
+    }
+
+    /// Adds settings as they are written.
+    pub(super) fn literal(&mut self, parts: &[&str]) {
+        for part in parts {
+            // The length keeps "ab" and "c" apart from "a" and "bc".
+            self.hash = xxh64_seeded(part.as_bytes(), self.hash ^ part.len() as u64);
+        }
+    }
+
+    /// Renders a template without adding it.
+    pub(super) fn text(&mut self, template: &str) -> String {
+        self.render.text(template)
+    }
+
+    /// Adds settings that are templates, as rendered.
+    pub(super) fn rendered(&mut self, templates: &[&str]) {
+        for template in templates {
+            let text = self.text(template);
+            self.literal(&[&text]);
+        }
+    }
+
+    /// Returns the hash. If a template failed the target is unknown, so the group shares nothing.
+    fn finish(mut self) -> u64 {
+        if self.render.error().is_some() {
+            self.literal(&[&self.job.notification.group_key]);
+        }
+        self.hash
+    }
+}
+
+fn secret(source: &Option<SecretSource>) -> &str {
+    match source {
+        Some(SecretSource::Inline(secret)) => secret.expose(),
+        Some(SecretSource::File(path)) => path,
+        None => "",
+    }
+}
+
+/// Returns the parts of the `Authorization` settings that identify the account.
+fn account(auth: &Auth) -> Vec<&str> {
+    match auth {
+        Auth::None => Vec::new(),
+        Auth::Basic { username, password } => {
+            let username = match username {
+                Some(TextSource::Inline(text) | TextSource::File(text)) => text,
+                None => "",
+            };
+            Vec::from([username, secret(password)])
+        }
+        Auth::Scheme { kind, credentials } => Vec::from([&**kind, secret(credentials)]),
+        Auth::OAuth2(it) => Vec::from([&*it.token_url, &it.client_id]),
+    }
+}

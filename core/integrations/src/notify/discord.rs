@@ -1,0 +1,121 @@
+//! Discord: posts an embed to a channel's webhook.
+
+use alloc::{
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::time::Duration;
+
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    json::{self, Object},
+    pair::exactly_one,
+    service::{Service, Talk, Turn},
+};
+use crate::{
+    client::{Cause, HttpConfig, Outcome, Request, secret::SecretUrl},
+    limits::RETRY_AFTER_MAX,
+    schema::{Context, Url, schema},
+    yaml::{Abort, At},
+};
+
+/// The size limits for a fallback message in the title, the description and the content.
+const TITLE_MAX: usize = 256;
+const DESCRIPTION_MAX: usize = 4096;
+const CONTENT_MAX: usize = 2000;
+/// The colours of the embed: firing, resolved.
+const COLORS: [i64; 2] = [0x99_2d_22, 0x2e_cc_71];
+
+schema! {
+    /// The settings in `discord_configs`.
+    pub struct DiscordConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The channel's webhook.
+        pub webhook_url: SecretUrl,
+        /// The file with that URL.
+        pub webhook_url_file: String,
+        /// The text above the embed; a template.
+        pub content: String,
+        /// The embed's title; a template.
+        pub title: String = r#"{{ template "discord.default.title" . }}"#.to_string(),
+        /// The embed's description; a template.
+        pub message: String = r#"{{ template "discord.default.message" . }}"#.to_string(),
+        /// The user name to post as; not a template.
+        pub username: String,
+        /// The URL of the avatar; not a template.
+        pub avatar_url: String,
+    }
+}
+
+impl DiscordConfig {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        let inline = !self.webhook_url.0.is_empty();
+        let file = !self.webhook_url_file.is_empty();
+        exactly_one(at, "webhook_url", inline, file)
+    }
+}
+
+impl Service for DiscordConfig {
+    const NAME: &'static str = "discord";
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("webhook_url_file", &*self.webhook_url_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            let mut outcome = context.judge_body(response, &[]);
+            if let Outcome::Retry { cause: Cause::RateLimited, retry_after, .. } = &mut outcome {
+                *retry_after = retry_after.or_else(|| wait_in_body(&response.body));
+            }
+            return Ok(outcome.into());
+        }
+        let mut render = context.render(0);
+        let form = Form::line(Markup::Plain, TITLE_MAX);
+        let title = render.told("title", &self.title, &form);
+        let form = Form::lines(Markup::Markdown, CONTENT_MAX);
+        let content = render.told("content", &self.content, &form);
+        let form = Form::lines(Markup::Markdown, DESCRIPTION_MAX);
+        let description = render.told("message", &self.message, &form);
+        render.finish()?;
+        let color = COLORS[usize::from(!context.is_firing())];
+        let embed = Object::new()
+            .text("title", &title)
+            .text("description", &description)
+            .number("color", color)
+            .done();
+        let mut body = Object::new();
+        // Discord refuses an empty embed.
+        let has_embed = !title.trim().is_empty() || !description.trim().is_empty();
+        body.text("content", &content).raw("embeds", &json::list(has_embed.then_some(embed)));
+        body.some_text("username", &render.repair("username", self.username.clone(), ""));
+        body.some_text("avatar_url", &render.repair("avatar_url", self.avatar_url.clone(), ""));
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        Ok(Request::post_json(with_wait_param(url), body.done()).into())
+    }
+}
+
+/// Adds `wait=true` to the URL, so that Discord responds only once it has stored the message.
+/// Otherwise it reports success for messages that it drops.
+fn with_wait_param(url: &str) -> String {
+    let query = url.split_once('?').map_or("", |(_, query)| query);
+    if query.split('&').any(|pair| pair.starts_with("wait=")) {
+        return url.to_string();
+    }
+    Url::new(url).extended("", &[("wait", "true")])
+}
+
+/// Reads `retry_after`, in seconds, from the body of a 429 response.
+fn wait_in_body(body: &[u8]) -> Option<Duration> {
+    let json: serde_json::Value = serde_json::from_slice(body).ok()?;
+    let wait = Duration::try_from_secs_f64(json["retry_after"].as_f64()?).ok()?;
+    Some(wait.min(RETRY_AFTER_MAX))
+}

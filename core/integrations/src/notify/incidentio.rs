@@ -1,0 +1,169 @@
+//! incident.io: posts a notification as JSON to an alert source.
+
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+
+use serde_json::Value as Json;
+
+use super::{
+    data::Data,
+    destination::Identity,
+    json::Object,
+    pair,
+    service::{Service, Talk, Turn},
+    webhook::body,
+};
+use crate::{
+    client::{HttpConfig, Outcome, Request, Secret, http::Auth},
+    label::Labels,
+    schema::{Context, GoSpan, Url, schema},
+    template::truncate_bytes,
+    yaml::{Abort, At},
+};
+
+/// The maximum size of a body in bytes, as documented by incident.io.
+const BODY_MAX: usize = 512 * 1024;
+/// The maximum size of an annotation or metadata value in a body that is otherwise too large.
+const VALUE_BYTES_MAX: usize = 4096;
+
+schema! {
+    /// The settings in `incidentio_configs`.
+    pub struct IncidentioConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The alert source.
+        pub url: Option<Url>; always,
+        /// The file with that URL.
+        pub url_file: String; always,
+        /// The token of the alert source.
+        pub alert_source_token: Secret,
+        /// The file with that token.
+        pub alert_source_token_file: String,
+        /// The maximum number of alerts in one notification; 0 means no limit.
+        pub max_alerts: u64; always,
+        /// The timeout of one attempt; with 0, only the notification's deadline applies.
+        pub timeout: GoSpan; always,
+        /// Metadata sent with the alerts; the values are templates.
+        pub metadata: BTreeMap<String, String>,
+    }
+}
+
+impl IncidentioConfig {
+    fn has_token(&self) -> bool {
+        !self.alert_source_token.is_empty() || !self.alert_source_token_file.is_empty()
+    }
+
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        pair::exactly_one(at, "url", self.url.is_some(), !self.url_file.is_empty())?;
+        let inline = &self.alert_source_token;
+        let file = &self.alert_source_token_file;
+        pair::at_most_one(at, "alert_source_token", !inline.is_empty(), !file.is_empty())?;
+        let Some(http) = &self.http_config else { return Ok(()) };
+        match (matches!(http.auth, Auth::Scheme { .. }), self.has_token()) {
+            (true, true) => Err(at.fail(
+                "cannot specify alert_source_token or alert_source_token_file when using \
+                 http_config.authorization",
+            )),
+            (false, false) => Err(at.fail(
+                "at least one of alert_source_token, alert_source_token_file or \
+                 http_config.authorization must be configured",
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Service for IncidentioConfig {
+    const NAME: &'static str = "incidentio";
+    const PAGES: bool = true;
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("url_file", &*self.url_file), ("alert_source_token_file", &*self.alert_source_token_file)]
+            .into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.url.as_ref().map_or("", |url| &url.0), &self.url_file]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.alert_source_token.expose(), &self.alert_source_token_file]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge(response, &[429], &detail(&response.body)).into());
+        }
+        let mut render = context.render(self.max_alerts);
+        let mut metadata = render.texts(&self.metadata);
+        render.finish()?;
+        let mut json = write_body(&render.data, &metadata);
+        if json.len() > BODY_MAX {
+            // As in Alertmanager: keep only the first alert, and leave the other fields unchanged.
+            render.data.alerts.truncate(1);
+            json = write_body(&render.data, &metadata);
+            render.warn(format!("the body must be at most {BODY_MAX} bytes; sent the first alert"));
+        }
+        if json.len() > BODY_MAX {
+            render.warn("the first alert is too large; truncated its annotations and the metadata");
+            metadata.values_mut().for_each(|value| *value = shorten(value));
+            let mut first = render.data.alerts[0].clone();
+            first.alert.annotations = shorten_all(&first.alert.annotations);
+            let mut data = render.data;
+            data.alerts = [&first].into();
+            data.common_annotations = shorten_all(&data.common_annotations);
+            json = write_body(&data, &metadata);
+        }
+        let url = match &self.url {
+            Some(url) => &*url.0,
+            None => context.file(&self.url_file),
+        };
+        let mut request = Request::post_json(url, json);
+        if self.has_token() {
+            let token =
+                context.inline_or_file(&self.alert_source_token, &self.alert_source_token_file);
+            request = request.header("Authorization", format!("Bearer {token}"));
+        }
+        request.timeout = self.timeout.limit();
+        Ok(request.into())
+    }
+}
+
+fn shorten(value: &str) -> String {
+    truncate_bytes(value, VALUE_BYTES_MAX).0.into_owned()
+}
+
+fn shorten_all(annotations: &Labels) -> Labels {
+    Labels::from_pairs(annotations.iter().map(|(name, value)| (name, shorten(value))))
+}
+
+/// Writes a webhook body with the metadata added.
+fn write_body(data: &Data<'_>, metadata: &BTreeMap<String, String>) -> String {
+    let mut json = body::write(data, "1");
+    if !metadata.is_empty() {
+        let mut object = Object::new();
+        for (name, value) in metadata {
+            object.text(name, value);
+        }
+        // The body is an object followed by a line feed.
+        json.truncate(json.len() - "}\n".len());
+        json.push_str(&format!(",\"metadata\":{}}}\n", object.done()));
+    }
+    json
+}
+
+/// Extracts the error from an incident.io response: `message: error: e1, e2`.
+fn detail(body: &[u8]) -> String {
+    let Ok(json) = serde_json::from_slice::<Json>(body) else { return String::new() };
+    let text = |value: &Json| value.as_str().unwrap_or_default().to_string();
+    let errors = json["errors"].as_array().into_iter().flatten().map(text);
+    let parts =
+        [text(&json["message"]), text(&json["error"]), errors.collect::<Vec<_>>().join(", ")];
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": ")
+}

@@ -1,0 +1,365 @@
+//! An integration: an entry of one of a receiver's `*_configs` lists.
+
+use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
+
+use super::{
+    destination::Identity,
+    service::{Service, Talk, Turn},
+    *,
+};
+use crate::{
+    client::{Environment, HttpConfig, Outcome, SendError, http::TlsConfig, memory::Memory},
+    nflog,
+    schema::{Context, Field as _},
+    yaml::{Abort, At, Out},
+};
+
+/// One entry of a receiver's `*_configs` lists, ready to use.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Integration {
+    /// The kind of integration, with its settings.
+    pub kind: Kind,
+    /// The name of its kind in metrics and the notification log, as in [`Kind::name`].
+    pub name: &'static str,
+    /// Its zero-based index among the receiver's entries of the same kind.
+    pub index: u32,
+    /// Whether to notify about resolved alerts.
+    pub send_resolved: bool,
+    /// The HTTP client settings: its own `http_config`, else the global one.
+    pub http: Arc<HttpConfig>,
+}
+
+impl Integration {
+    /// Returns the notification log key for this integration and a group.
+    pub fn log_key(&self, group_key: &Arc<str>, receiver: &Arc<str>) -> nflog::Key {
+        nflog::Key {
+            group_key: group_key.clone(),
+            receiver: receiver.clone(),
+            integration: Arc::from(self.name),
+            index: self.index,
+        }
+    }
+
+    /// Returns the alerts of a notification that this integration sends: all of them, or only the
+    /// firing ones without `send_resolved`.
+    pub fn told<'a>(&self, notification: &'a Notification) -> impl Iterator<Item = &'a Told> {
+        let with_resolved = self.send_resolved;
+        notification.alerts.iter().filter(move |entry| with_resolved || !entry.resolved)
+    }
+}
+
+/// Defines `Kind` and the registry. A row has the variant with its settings, its key in a receiver,
+/// its position in [`BUILD_ORDER`], and `no_http` if it has no `http_config`. The order of the rows
+/// is Alertmanager's for keys in a receiver, and for printing.
+macro_rules! kinds {
+    ($(
+        $(#[$doc:meta])+
+        $kind:ident($config:ty), $list:literal, $position:literal $(, $without:ident)?;
+    )*) => {
+        /// The kinds of integration, with their settings.
+        #[derive(Clone, Debug, PartialEq)]
+        pub enum Kind {
+            $( $(#[$doc])+ $kind(Box<$config>), )*
+        }
+
+        /// The keys of a receiver that hold integrations, in Alertmanager's order.
+        pub const LISTS: &[&str] = &[$($list),*];
+
+        const REGISTRY: [Row; LISTS.len()] = [$(
+            Row {
+                list: $list,
+                position: $position,
+                name: <$config as Service>::NAME,
+                pages: <$config as Service>::PAGES,
+                has_metrics: <$config as Service>::HAS_METRICS,
+            },
+        )*];
+
+        impl Kind {
+            /// Returns the name of the kind in metrics and the notification log.
+            pub const fn name(&self) -> &'static str {
+                match self {
+                    $( Self::$kind(_) => <$config as Service>::NAME, )*
+                }
+            }
+
+            /// Returns the key of a receiver that holds integrations of this kind.
+            pub const fn list(&self) -> &'static str {
+                match self {
+                    $( Self::$kind(_) => $list, )*
+                }
+            }
+
+            /// Reads one element of a list, or returns `None` if `list` is not a known key.
+            ///
+            /// # Errors
+            /// The first invalid value in the element.
+            pub fn read(
+                list: &str,
+                at: &At<'_>,
+                context: &Context<'_>,
+            ) -> Option<Result<Self, Abort>> {
+                Some(match list {
+                    $( $list => {
+                        let mut config = <$config>::default();
+                        config.read(at, context).map(|()| Self::$kind(Box::new(config)))
+                    } )*
+                    _ => return None,
+                })
+            }
+
+            /// Declares the settings of every kind.
+            #[doc(hidden)]
+            pub fn declare(declarations: &mut crate::schema::Declarations) {
+                $( <$config as crate::schema::Describe>::describe(declarations); )*
+            }
+
+            /// Returns the settings as they are printed.
+            pub fn print(&self) -> Out {
+                match self {
+                    $( Self::$kind(config) => config.print(), )*
+                }
+            }
+
+            /// Returns whether to notify about resolved alerts.
+            pub fn send_resolved(&self) -> bool {
+                match self {
+                    $( Self::$kind(config) => config.send_resolved, )*
+                }
+            }
+
+            fn own_http(&self) -> Option<&HttpConfig> {
+                match self {
+                    $( Self::$kind(config) => kinds!(@own config $($without)?), )*
+                }
+            }
+
+            /// Returns the HTTP client settings.
+            pub fn http(&self) -> HttpConfig {
+                let mut http = self.own_http().cloned().unwrap_or_default();
+                match self {
+                    $( Self::$kind(config) => config.adjust_http(&mut http), )*
+                }
+                http
+            }
+
+            /// Returns the TLS settings for SMTP, if this is an email integration.
+            pub fn mail_tls(&self) -> Option<&TlsConfig> {
+                match self {
+                    Self::Email(config) => config.tls_config.as_ref(),
+                    _ => None,
+                }
+            }
+
+            /// Returns the files that must exist when the configuration is loaded, because
+            /// Alertmanager reads them then.
+            pub fn early_files(&self) -> Vec<&str> {
+                let paths = match self {
+                    Self::Rocketchat(config) => [&*config.token_file, &config.token_id_file],
+                    Self::Incidentio(config) => [&*config.alert_source_token_file, ""],
+                    _ => return Vec::new(),
+                };
+                paths.into_iter().filter(|path| !path.is_empty()).collect()
+            }
+
+            /// Fills in unset settings from `global`, and validates the result.
+            ///
+            /// # Errors
+            /// A setting is missing, or settings conflict.
+            pub fn inherit(&mut self, global: &Global) -> Result<(), String> {
+                match self {
+                    $( Self::$kind(config) => {
+                        config.inherit(global)?;
+                        kinds!(@take config, global $($without)?);
+                    } )*
+                }
+                Ok(())
+            }
+
+            /// Returns the files to read before each attempt: key and path.
+            pub fn files(&self) -> Vec<(&'static str, &str)> {
+                match self {
+                    $( Self::$kind(config) => config.files(), )*
+                }
+            }
+
+            /// Returns the files to read before each attempt if they exist.
+            pub fn optional_files(&self, environment: &Environment) -> Vec<String> {
+                match self {
+                    $( Self::$kind(config) => config.optional_files(environment), )*
+                }
+            }
+
+            /// Returns whether [`turn`](Self::turn) takes only microseconds for a few alerts.
+            pub fn is_light(&self) -> bool {
+                match self {
+                    $( Self::$kind(config) => config.is_light(), )*
+                }
+            }
+
+            /// Returns the cache for later attempts, if a transport error changes it.
+            pub fn learn(&self, context: &Talk<'_>, error: &SendError) -> Option<Memory> {
+                match self {
+                    $( Self::$kind(config) => config.learn(context, error), )*
+                }
+            }
+
+            pub(super) fn address(&self, id: &mut Identity<'_>) {
+                match self {
+                    $( Self::$kind(config) => config.identify_address(id), )*
+                }
+            }
+
+            pub(super) fn target(&self, id: &mut Identity<'_>) {
+                match self {
+                    $( Self::$kind(config) => config.identify_target(id), )*
+                }
+            }
+
+            /// Returns the next request of an attempt, or its outcome.
+            ///
+            /// # Errors
+            /// The outcome of the attempt, if there is no state to save.
+            pub fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+                match self {
+                    $( Self::$kind(config) => config.turn(context), )*
+                }
+            }
+        }
+    };
+    (@own $config:ident) => { $config.http_config.as_ref() };
+    (@own $config:ident $without:ident) => {{
+        let _ = $config;
+        None
+    }};
+    (@take $config:ident, $global:ident) => {
+        if $config.http_config.is_none() {
+            $config.http_config = Some($global.http()?);
+        }
+    };
+    (@take $config:ident, $global:ident $without:ident) => {};
+}
+
+kinds! {
+    /// Posts to a Discord channel.
+    Discord(discord::DiscordConfig), "discord_configs", 10;
+    /// Sends email through an SMTP server.
+    Email(email::EmailConfig), "email_configs", 1, no_http;
+    /// Posts to incident.io.
+    Incidentio(incidentio::IncidentioConfig), "incidentio_configs", 15;
+    /// Manages a PagerDuty incident.
+    Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", 2;
+    /// Posts to a Slack channel.
+    Slack(slack::SlackConfig), "slack_configs", 5;
+    /// Posts JSON to a URL.
+    Webhook(WebhookConfig), "webhook_configs", 0;
+    /// Creates and closes an OpsGenie alert.
+    Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", 3;
+    /// Sends a message on WeChat Work.
+    Wechat(wechat::WechatConfig), "wechat_configs", 4;
+    /// Sends a message over Pushover.
+    Pushover(pushover::PushoverConfig), "pushover_configs", 7;
+    /// Posts to VictorOps.
+    Victorops(victorops::VictoropsConfig), "victorops_configs", 6;
+    /// Publishes to Amazon SNS.
+    Sns(sns::SnsConfig), "sns_configs", 8;
+    /// Sends to a Telegram chat.
+    Telegram(telegram::TelegramConfig), "telegram_configs", 9;
+    /// Posts to a Webex room.
+    Webex(webex::WebexConfig), "webex_configs", 11;
+    /// Posts a card to Microsoft Teams.
+    MsTeams(msteams::MsTeamsConfig), "msteams_configs", 12;
+    /// Posts an adaptive card to Teams.
+    MsTeamsV2(msteamsv2::MsTeamsV2Config), "msteamsv2_configs", 13;
+    /// Creates and updates a Jira issue.
+    Jira(jira::JiraConfig), "jira_configs", 14;
+    /// Posts to a Rocket.Chat channel.
+    Rocketchat(rocketchat::RocketchatConfig), "rocketchat_configs", 16;
+    /// Posts to a Mattermost channel.
+    Mattermost(mattermost::MattermostConfig), "mattermost_configs", 17;
+    /// Writes to campana's own log.
+    Log(log::LogConfig), "log_configs", 18, no_http;
+}
+
+/// The properties of a kind that do not depend on its settings.
+#[derive(Clone, Copy)]
+struct Row {
+    list: &'static str,
+    position: usize,
+    name: &'static str,
+    pages: bool,
+    has_metrics: bool,
+}
+
+/// The registry, sorted by position. A position that is out of range or repeated does not compile.
+const SORTED: [Row; LISTS.len()] = {
+    let mut sorted = REGISTRY;
+    let mut is_taken = [false; LISTS.len()];
+    let mut index = 0;
+    while index < REGISTRY.len() {
+        let row = REGISTRY[index];
+        assert!(!is_taken[row.position], "two integrations have the same position");
+        is_taken[row.position] = true;
+        sorted[row.position] = row;
+        index += 1;
+    }
+    sorted
+};
+
+/// The order in which a receiver's integrations are built, which is also the delivery order.
+pub const BUILD_ORDER: [&str; LISTS.len()] = {
+    let mut lists = [""; LISTS.len()];
+    let mut index = 0;
+    while index < lists.len() {
+        lists[index] = SORTED[index].list;
+        index += 1;
+    }
+    lists
+};
+
+/// The number of kinds that have notification metrics.
+const WITH_METRICS: usize = {
+    let (mut index, mut count) = (0, 0);
+    while index < REGISTRY.len() {
+        count += REGISTRY[index].has_metrics as usize;
+        index += 1;
+    }
+    count
+};
+
+/// The names of the integrations, as the metric label `integration` shows them.
+#[doc(hidden)]
+pub const METRIC_NAMES: [&str; WITH_METRICS] = {
+    let mut names = [""; WITH_METRICS];
+    let (mut index, mut count) = (0, 0);
+    while index < SORTED.len() {
+        if SORTED[index].has_metrics {
+            names[count] = SORTED[index].name;
+            count += 1;
+        }
+        index += 1;
+    }
+    names
+};
+
+/// Returns the names of the integrations that page a person.
+#[doc(hidden)]
+pub fn pagers() -> impl Iterator<Item = &'static str> {
+    REGISTRY.iter().filter(|row| row.pages).map(|row| row.name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_registry_has_alertmanagers_order() {
+        let names = "webhook email pagerduty opsgenie wechat slack victorops pushover sns telegram \
+                     discord webex msteams msteamsv2 jira incidentio rocketchat mattermost";
+        for (index, name) in names.split(' ').enumerate() {
+            assert_eq!(METRIC_NAMES[index], name);
+            assert_eq!(BUILD_ORDER[index].strip_suffix("_configs"), Some(name));
+        }
+        assert!(BUILD_ORDER.contains(&"log_configs") && !METRIC_NAMES.contains(&"log"));
+    }
+}

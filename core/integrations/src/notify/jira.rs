@@ -1,0 +1,355 @@
+//! Jira: keeps one issue for each group of alerts.
+//!
+//! An attempt makes up to four requests: search for the issue, create or update it, list its
+//! transitions, and apply one. The responses so far determine the next request. If Jira refuses
+//! optional fields, the second request is repeated without them.
+
+mod field;
+mod issue;
+
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+
+use serde_json::Value as Json;
+
+pub use self::field::JiraText;
+use self::issue::Issue;
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    global::Global,
+    json::{self, Object},
+    render::Render,
+    service::{Service, Talk, Turn},
+};
+use crate::{
+    client::{Answer, HttpConfig, Outcome, Request, hidden::shorten, outcome::fail, url},
+    label::quote::quote,
+    limits::ERROR_DETAIL_BYTES_MAX,
+    schema::{Any, Context, Span, Url, schema},
+    yaml::{Abort, At},
+};
+
+schema! {
+    /// The settings in `jira_configs`.
+    pub struct JiraConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The API URL, including the version.
+        pub api_url: Url,
+        /// `cloud`, `datacenter`, or `auto` to detect the type from the host.
+        pub api_type: String = "auto".to_string(),
+        /// The project's key; a template.
+        pub project: String,
+        /// The issue's summary.
+        pub summary: JiraText = JiraText::new(r#"{{ template "jira.default.summary" . }}"#),
+        /// The issue's description.
+        pub description: JiraText =
+            JiraText::new(r#"{{ template "jira.default.description" . }}"#),
+        /// The issue's labels; templates.
+        pub labels: Vec<String>,
+        /// The issue's priority; a template.
+        pub priority: String = r#"{{ template "jira.default.priority" . }}"#.to_string(),
+        /// The issue's type; a template.
+        pub issue_type: String,
+        /// The transition that reopens a done issue.
+        pub reopen_transition: String,
+        /// The transition that resolves an issue.
+        pub resolve_transition: String,
+        /// The resolution of issues that are never reopened.
+        pub wont_fix_resolution: String,
+        /// How long after its resolution an issue is reopened; after that, a new one is created.
+        pub reopen_duration: Span,
+        /// Additional fields of the issue, as structures of templates. They override those above.
+        pub fields: BTreeMap<String, Any>,
+    }
+}
+
+impl JiraConfig {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        if self.project.is_empty() {
+            return Err(at.fail("missing project in jira_config"));
+        }
+        if self.issue_type.is_empty() {
+            return Err(at.fail("missing issue_type in jira_config"));
+        }
+        match &*self.api_type {
+            "auto" | "cloud" | "datacenter" => Ok(()),
+            _ => Err(at.fail("unknown api_type on jira_config, must be auto, cloud or datacenter")),
+        }
+    }
+
+    /// Returns whether this is Jira Cloud, which searches by another endpoint.
+    fn is_cloud(&self) -> bool {
+        let host = url::host(&self.api_url.0).to_ascii_lowercase();
+        match &*self.api_type {
+            // Some scoped tokens work only at `api.atlassian.com`.
+            "auto" => host.ends_with("atlassian.net") || host == "api.atlassian.com",
+            kind => kind == "cloud",
+        }
+    }
+
+    /// Returns the API URL with `path` appended.
+    fn url(&self, path: &str) -> String {
+        let (own, query) = match self.api_url.0.split_once('?') {
+            Some((own, query)) => (own, format!("?{query}")),
+            None => (&*self.api_url.0, String::new()),
+        };
+        format!("{}/{path}{query}", own.trim_end_matches('/'))
+    }
+
+    fn request(&self, method: &'static str, url: String, body: Option<String>) -> Request {
+        let mut request = match body {
+            Some(body) => Request { method, ..Request::post_json(url, body) },
+            None => Request::new(method, url),
+        };
+        request.user_agent = Some("Go-http-client/1.1");
+        // After a transport error the outcome is unknown, and a retry could create duplicates.
+        request.retries_transport = false;
+        request.header("Accept-Language", "en")
+    }
+
+    /// The first request: searches for the group's issue.
+    fn search(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        // Render the issue now to find template errors before anything is sent.
+        let _ = self.issue(context, &mut render, true, &[]);
+        let project = render.text(&self.project);
+        render.finish()?;
+        let mut jql = String::new();
+        if !self.wont_fix_resolution.is_empty() {
+            let resolution = quote(&self.wont_fix_resolution);
+            jql += &format!("(resolution is EMPTY or resolution != {resolution}) and ");
+        }
+        let minutes = self.reopen_duration.0.as_secs() / 60;
+        if context.is_firing() && !self.reopen_transition.is_empty() && minutes > 0 {
+            jql += "(resolutiondate is EMPTY OR resolutiondate >= -";
+            jql += &format!("{minutes}m) and ");
+        } else {
+            jql += "statusCategory != Done and ";
+        }
+        let project = quote(&project);
+        let label = quote(&label(context));
+        jql += &format!("project={project} and labels={label} ");
+        jql += "order by status ASC,resolutiondate DESC";
+        let body = Object::new()
+            .raw("fields", r#"["status"]"#)
+            .text("jql", &jql)
+            .number("maxResults", 2)
+            .done();
+        let url = if self.is_cloud() {
+            self.url("search/jql").replacen("/rest/api/2/", "/rest/api/3/", 1)
+        } else {
+            self.url("search")
+        };
+        let mut request = self.request("POST", url, Some(body));
+        request.prefix = SEARCH_PREFIX.to_string();
+        Ok(request.into())
+    }
+
+    /// The second request: creates or updates the issue.
+    fn write(
+        &self,
+        context: &Talk<'_>,
+        found: Option<&Issue>,
+        refused: &[String],
+    ) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        let body = self.issue(context, &mut render, found.is_none(), refused);
+        render.finish()?;
+        let (method, path) = write_target(found);
+        let mut request = self.request(method, self.url(&path), Some(body));
+        request.prefix = write_prefix(found);
+        Ok(request.into())
+    }
+
+    /// Returns the optional fields that a response refuses, and logs Jira's reasons. Which fields
+    /// and values a project accepts depends on the site, so they cannot be checked in advance.
+    fn refused_fields(&self, context: &Talk<'_>, response: &Answer) -> Vec<String> {
+        let json = serde_json::from_slice::<Json>(&response.body).unwrap_or_default();
+        let errors = json["errors"].as_object().filter(|_| response.status == 400);
+        let is_optional = |key: &str| match key {
+            // Without its security level, the issue would be visible to more people.
+            "project" | "issuetype" | "security" => false,
+            "priority" | "description" => true,
+            "labels" if !self.labels.is_empty() => true,
+            key => self.fields.contains_key(key),
+        };
+        if !errors.is_some_and(|errors| errors.keys().all(|key| is_optional(key))) {
+            return Vec::new();
+        }
+        let refused = errors.into_iter().flatten().map(|(key, why)| {
+            let why =
+                shorten(context.hide(why.as_str().unwrap_or_default()), ERROR_DETAIL_BYTES_MAX);
+            context.remark(format!("Jira refused the field {key}: {why}; omitted"));
+            key.clone()
+        });
+        refused.collect()
+    }
+
+    /// Renders the issue as JSON, without the configured values of the `refused` fields.
+    fn issue(
+        &self,
+        context: &Talk<'_>,
+        render: &mut Render<'_>,
+        is_new: bool,
+        refused: &[String],
+    ) -> String {
+        let is_wanted = |key: &str| !refused.iter().any(|it| it == key);
+        let name = |name: &str| Object::new().text("name", name).done();
+        let mut fields: BTreeMap<&str, String> = BTreeMap::new();
+        let project = render.text(&self.project);
+        fields.insert("project", Object::new().text("key", &project).done());
+        fields.insert("issuetype", name(&render.text(&self.issue_type)));
+        if is_new || self.summary.is_updated() {
+            let form = Form::line(Markup::Plain, SUMMARY_MAX);
+            let summary = render.told("summary", &self.summary.template, &form);
+            fields.insert("summary", json::text(&summary));
+        }
+        let labels = self.labels.iter().map(|label| render.beside("labels", label, NO_LABEL));
+        let mut labels: Vec<String> =
+            labels.filter(|label| !label.is_empty() && is_wanted("labels")).collect();
+        labels.push(label(context));
+        labels.sort();
+        fields.insert("labels", json::list(labels.iter().map(|label| json::text(label))));
+        let priority = render.beside("priority", &self.priority, "");
+        if !priority.is_empty() && is_wanted("priority") {
+            fields.insert("priority", name(&priority));
+        }
+        let form = Form::lines(Markup::Plain, DESCRIPTION_MAX);
+        let description = render.told("description", &self.description.template, &form);
+        let is_written = is_wanted("description") && (is_new || self.description.is_updated());
+        if !description.is_empty() && is_written {
+            let path = self.api_url.0.split('?').next().unwrap_or_default();
+            let json = if path.trim_end_matches('/').ends_with("/3") {
+                // API version 3 accepts only documents, and would reject plain text.
+                issue::compact(&description).unwrap_or_else(|| issue::document(&description))
+            } else {
+                json::text(&description)
+            };
+            fields.insert("description", json);
+        }
+        for (key, value) in self.fields.iter().filter(|(key, _)| is_wanted(key)) {
+            let mut out = String::new();
+            json::write_value(&mut out, &render.structure(value));
+            fields.insert(key, out);
+        }
+        let mut object = Object::new();
+        for (key, value) in &fields {
+            object.raw(key, value);
+        }
+        Object::new().raw("fields", &object.done()).done()
+    }
+
+    /// The third and fourth requests: reopens or resolves the issue to match the alerts.
+    fn apply_transition(
+        &self,
+        context: &Talk<'_>,
+        issue: &Issue,
+        responses: &[Answer],
+    ) -> Result<Turn, Outcome> {
+        let transition = match (context.is_firing(), issue.is_done) {
+            (true, true) => &*self.reopen_transition,
+            (false, false) => &*self.resolve_transition,
+            _ => "",
+        };
+        if transition.is_empty() {
+            return Ok(Outcome::Delivered.into());
+        }
+        let url = self.url(&format!("{}/transitions", issue.path()));
+        let Some(known) = responses.first() else {
+            return Ok(self.request("GET", url, None).into());
+        };
+        require_success(context, known, "")?;
+        if let Some(made) = responses.get(1) {
+            require_success(context, made, "")?;
+            return Ok(Outcome::Delivered.into());
+        }
+        let known: Json = serde_json::from_slice(&known.body)
+            .map_err(|error| fail(format!("failed to read the issue's transitions: {error}")))?;
+        let known = known["transitions"].as_array().into_iter().flatten();
+        let id = known
+            .into_iter()
+            .find(|one| one["name"].as_str() == Some(transition))
+            .and_then(|one| one["id"].as_str());
+        let Some(id) = id else {
+            let key = context.hide(&issue.key);
+            return Err(fail(format!("can't find transition {transition} for issue {key}")));
+        };
+        let body = Object::new().raw("transition", &Object::new().text("id", id).done()).done();
+        Ok(self.request("POST", url, Some(body)).into())
+    }
+}
+
+/// The size limits for a fallback message in the summary and in the description.
+const SUMMARY_MAX: usize = 255;
+const DESCRIPTION_MAX: usize = 32_767;
+/// The label that replaces one whose template failed.
+const NO_LABEL: &str = "template-failed";
+/// The prefix of errors from the search request.
+const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to JIRA API: ";
+
+impl Service for JiraConfig {
+    const NAME: &'static str = "jira";
+    const PAGES: bool = true;
+
+    fn inherit(&mut self, global: &Global) -> Result<(), String> {
+        self.api_url.or_global(&global.jira_api_url, "Jira Cloud")
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let Some((search_response, responses)) = context.answers.split_first() else {
+            return self.search(context);
+        };
+        require_success(context, search_response, SEARCH_PREFIX)?;
+        let found = Issue::read(&search_response.body)
+            .map_err(|error| fail(format!("failed to look up existing issues: {error}")))?;
+        if found.is_none() && !context.is_firing() {
+            return Ok(Outcome::Delivered.into());
+        }
+        let refused =
+            responses.first().map(|it| self.refused_fields(context, it)).unwrap_or_default();
+        let responses = &responses[usize::from(!refused.is_empty())..];
+        let Some((write_response, responses)) = responses.split_first() else {
+            return self.write(context, found.as_ref(), &refused);
+        };
+        require_success(context, write_response, &write_prefix(found.as_ref()))?;
+        match found {
+            None => Ok(Outcome::Delivered.into()),
+            Some(issue) => self.apply_transition(context, &issue, responses),
+        }
+    }
+}
+
+/// Returns the method and path of the second request.
+fn write_target(found: Option<&Issue>) -> (&'static str, String) {
+    found.map_or(("POST", "issue".to_string()), |issue| ("PUT", issue.path()))
+}
+
+fn write_prefix(found: Option<&Issue>) -> String {
+    let (method, path) = write_target(found);
+    format!("failed to {method} request to {path:?}: ")
+}
+
+/// Returns the attempt's outcome as an error unless the response is a success.
+fn require_success(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<(), Outcome> {
+    match context.judge_body(response, &[429]) {
+        Outcome::Delivered => Ok(()),
+        outcome => Err(outcome.with_prefix(prefix)),
+    }
+}
+
+/// Returns the label by which the group's issue is found again.
+fn label(context: &Talk<'_>) -> String {
+    format!("ALERT{{{}}}", context.key_hash())
+}

@@ -1,0 +1,93 @@
+//! Microsoft Teams: posts a card to a channel's webhook, in the format of connectors.
+
+use alloc::{
+    string::{String, ToString as _},
+    vec::Vec,
+};
+
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    json::Object,
+    msteamsv2::{MESSAGE_BYTES_MAX, classify},
+    pair::exactly_one,
+    service::{Service, Talk, Turn},
+};
+use crate::{
+    client::{HttpConfig, Outcome, Request, secret::SecretUrl},
+    limits::FACTS_BYTES_MAX,
+    schema::{Context, schema},
+    yaml::{Abort, At},
+};
+
+/// The maximum size in bytes of a fallback message in the title.
+const TITLE_MAX: usize = 500;
+/// The colours of the card: firing, resolved.
+const COLORS: [&str; 2] = ["8C1A1A", "2DC72D"];
+
+schema! {
+    /// The settings in `msteams_configs`.
+    pub struct MsTeamsConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The channel's webhook.
+        pub webhook_url: SecretUrl,
+        /// The file with that URL.
+        pub webhook_url_file: String,
+        /// The card's title; a template.
+        pub title: String = r#"{{ template "msteams.default.title" . }}"#.to_string(),
+        /// The summary that notifications in Teams show; a template.
+        pub summary: String = r#"{{ template "msteams.default.summary" . }}"#.to_string(),
+        /// The card's text; a template.
+        pub text: String = r#"{{ template "msteams.default.text" . }}"#.to_string(),
+    }
+}
+
+impl MsTeamsConfig {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        let inline = !self.webhook_url.0.is_empty();
+        let file = !self.webhook_url_file.is_empty();
+        exactly_one(at, "webhook_url", inline, file)
+    }
+}
+
+impl Service for MsTeamsConfig {
+    const NAME: &'static str = "msteams";
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("webhook_url_file", &*self.webhook_url_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.webhook_url.0.expose(), &self.webhook_url_file]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(classify(context, response).into());
+        }
+        let mut render = context.render(0);
+        let form = Form::line(Markup::Plain, TITLE_MAX);
+        let title = render.told("title", &self.title, &form);
+        let summary = render.told("summary", &self.summary, &form);
+        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let message = |text: &str| {
+            Object::new()
+                .text("@context", "http://schema.org/extensions")
+                .text("type", "MessageCard")
+                .text("title", &title)
+                .text("summary", &summary)
+                .text("text", text)
+                .text("themeColor", COLORS[usize::from(!context.is_firing())])
+                .done()
+        };
+        let fits = |text: &str| message(text).len() <= MESSAGE_BYTES_MAX;
+        let text = render.told_within("text", &self.text, &form, &fits);
+        render.finish()?;
+        let body = message(&text);
+        let url = context.inline_or_file(&self.webhook_url.0, &self.webhook_url_file);
+        Ok(Request::post_json(url, body).into())
+    }
+}

@@ -1,0 +1,263 @@
+//! OpsGenie: opens, updates and closes an alert per group.
+
+use alloc::{
+    borrow::ToOwned as _,
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    global::Global,
+    json::{self, Object},
+    pair,
+    render::Render,
+    service::{Service, Talk, Turn},
+};
+use crate::{
+    client::{HttpConfig, Outcome, Request, Secret},
+    limits::FACTS_BYTES_MAX,
+    schema::{Context, Url, schema},
+    template::Set,
+    yaml::{Abort, At},
+};
+
+/// The size limit for a fallback message.
+const MESSAGE_MAX: usize = 130;
+/// The priority if the intended one is unknown: the most urgent, so that someone is paged.
+const MOST_URGENT: &str = "P1";
+/// The valid responder types.
+const TYPES: [&str; 5] = ["team", "teams", "user", "escalation", "schedule"];
+/// The query parameter that identifies an alert by its alias.
+const BY_ALIAS: &[(&str, &str)] = &[("identifierType", "alias")];
+
+schema! {
+    /// The settings in `opsgenie_configs`.
+    pub struct OpsgenieConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The key for the API; a template.
+        pub api_key: Secret,
+        /// The file with that key.
+        pub api_key_file: String,
+        /// The API URL.
+        pub api_url: Url,
+        /// The alert's message; a template.
+        pub message: String = r#"{{ template "opsgenie.default.message" . }}"#.to_string(),
+        /// The alert's description; a template.
+        pub description: String = r#"{{ template "opsgenie.default.description" . }}"#.to_string(),
+        /// The alert's source; a template.
+        pub source: String = r#"{{ template "opsgenie.default.source" . }}"#.to_string(),
+        /// Properties in addition to the common labels; the values are templates.
+        pub details: BTreeMap<String, String>,
+        /// The affected entity, for OpsGenie's rules; a template.
+        pub entity: String,
+        /// The responders to notify.
+        pub responders: Vec<Responder>,
+        /// Actions offered with the alert, separated by commas; a template.
+        pub actions: String,
+        /// Tags, separated by commas; a template.
+        pub tags: String,
+        /// A note added to the alert; a template.
+        pub note: String,
+        /// The priority, `P1` to `P5`; a template.
+        pub priority: String,
+        /// Whether to update the message and description of an alert that is already open.
+        pub update_alerts: bool,
+    }
+}
+
+schema! {
+    /// A responder to notify of an alert. All fields are templates.
+    pub struct Responder check Self::check {
+        /// Its id.
+        pub id: String,
+        /// Its name; for the type `teams`, several names separated by commas.
+        pub name: String,
+        /// The name of a user.
+        pub username: String,
+        /// The responder's type.
+        pub kind: String as "type",
+    }
+}
+
+impl Responder {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        if self.id.is_empty() && self.name.is_empty() && self.username.is_empty() {
+            return Err(at.fail(
+                "opsGenieConfig responder has to have at least one of id, username or name \
+                 specified",
+            ));
+        }
+        if self.kind.contains("{{") {
+            return Set::check_bare(&self.kind).map_err(|error| {
+                at.fail(format!("opsGenieConfig responder type is not a valid template: {error}"))
+            });
+        }
+        if TYPES.contains(&&*self.kind.to_lowercase()) {
+            return Ok(());
+        }
+        let kind = &self.kind;
+        Err(at.fail(format!(
+            "opsGenieConfig responder type {kind:?} does not match valid options: write one of \
+             team, teams, user, escalation, schedule"
+        )))
+    }
+
+    /// Writes the responder, or each team of several.
+    fn write(&self, render: &mut Render<'_>, out: &mut Vec<String>) {
+        let [id, name, username, kind] =
+            [&self.id, &self.name, &self.username, &self.kind].map(|text| render.text(text));
+        if [&id, &name, &username].iter().all(|text| text.trim().is_empty()) {
+            if !kind.is_empty() {
+                render.warn("a responder must have an id, name or username; omitted");
+            }
+            return;
+        }
+        // Alertmanager accepts `TEAM` and sends it, which OpsGenie does not know.
+        let kind = render.repair("responders.type", kind.to_lowercase(), "");
+        if kind == "teams" {
+            out.extend(
+                split(&name)
+                    .iter()
+                    .map(|name| Object::new().text("name", name).text("type", "team").done()),
+            );
+        } else if !kind.is_empty() {
+            let mut responder = Object::new();
+            responder.some_text("id", &id).some_text("name", &name);
+            out.push(responder.some_text("username", &username).some_text("type", &kind).done());
+        }
+    }
+}
+
+impl OpsgenieConfig {
+    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+        // Elements that are null have not been checked yet.
+        self.responders.iter_mut().try_for_each(|responder| responder.check(at, context))?;
+        let inline = &self.api_key;
+        let file = &self.api_key_file;
+        pair::at_most_one(at, "api_key", !inline.is_empty(), !file.is_empty())
+    }
+
+    /// Returns the last path segment and the body of the next request. The number of requests
+    /// depends on whether the alert is opened or closed.
+    fn request(&self, context: &Talk<'_>, render: &mut Render<'_>) -> (&'static str, String) {
+        let mut body = Object::new();
+        if !context.is_firing() {
+            body.text("source", &render.beside("source", &self.source, ""));
+            return ("close", body.done());
+        }
+        let form = Form::line(Markup::Plain, MESSAGE_MAX);
+        let message = render.told("message", &self.message, &form);
+        let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
+        let description = render.told("description", &self.description, &form);
+        match context.answers.len() {
+            1 => return ("message", body.some_text("message", &message).done()),
+            2 => return ("description", body.some_text("description", &description).done()),
+            _ => {}
+        }
+        let mut details = BTreeMap::new();
+        for (name, value) in render.data.common_labels.iter() {
+            details.insert(name.to_owned(), value.to_owned());
+        }
+        for (name, value) in &self.details {
+            let form = Form::aside(Markup::Plain);
+            details.insert(name.clone(), render.told("details", value, &form));
+        }
+        render.repair_map("details", &mut details);
+        let mut properties = Object::new();
+        for (name, text) in &details {
+            properties.text(name, text);
+        }
+        let mut responders = Vec::new();
+        self.responders.iter().for_each(|responder| responder.write(render, &mut responders));
+        body.text("alias", &context.key_hash()).text("message", &message);
+        body.some_text("description", &description).raw("details", &properties.done());
+        body.text("source", &render.beside("source", &self.source, ""));
+        list(&mut body, "responders", responders);
+        list(&mut body, "tags", texts(&render.beside("tags", &self.tags, "")));
+        body.some_text("note", &render.told("note", &self.note, &form));
+        body.some_text("priority", &render.beside("priority", &self.priority, MOST_URGENT));
+        body.some_text("entity", &render.beside("entity", &self.entity, ""));
+        list(&mut body, "actions", texts(&render.beside("actions", &self.actions, "")));
+        ("", body.done())
+    }
+}
+
+impl Service for OpsgenieConfig {
+    const NAME: &'static str = "opsgenie";
+    const PAGES: bool = true;
+
+    fn inherit(&mut self, global: &Global) -> Result<(), String> {
+        self.api_url.or_global(&global.opsgenie_api_url, "OpsGenie")?;
+        self.api_url = self.api_url.with_slash();
+        // In Alertmanager, a key in `global` overrides a file configured here.
+        let global = (&global.opsgenie_api_key, &global.opsgenie_api_key_file);
+        if !pair::or_global((&mut self.api_key, &mut self.api_key_file), global) {
+            return Err("no global OpsGenie API Key set either inline or in a file; add api_key \
+                            or api_key_file here, or opsgenie_api_key to global"
+                .into());
+        }
+        Ok(())
+    }
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("api_key_file", &*self.api_key_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.rendered(&[self.api_key.expose()]);
+        id.literal(&[&self.api_key_file]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [.., response] = context.answers {
+            let outcome = context.judge_body(response, &[429]);
+            let requests = if self.update_alerts && context.is_firing() { 3 } else { 1 };
+            if outcome != Outcome::Delivered || context.answers.len() >= requests {
+                return Ok(outcome.into());
+            }
+        }
+        let mut render = context.render(0);
+        let (part, body) = self.request(context, &mut render);
+        let key = render.text(context.inline_or_file(&self.api_key, &self.api_key_file));
+        render.finish()?;
+        let url = match part {
+            "" => self.api_url.extended("v2/alerts", &[]),
+            part => {
+                let tail = format!("v2/alerts/{}/{part}", context.key_hash());
+                self.api_url.extended(&tail, BY_ALIAS)
+            }
+        };
+        let mut request = Request::post_json(url, body);
+        if matches!(part, "message" | "description") {
+            request.method = "PUT";
+        }
+        Ok(request.header("Authorization", format!("GenieKey {}", key.trim())).into())
+    }
+}
+
+/// Splits at commas and drops empty items. As in Alertmanager, only the whole string is trimmed,
+/// not each item.
+fn split(text: &str) -> Vec<&str> {
+    text.trim().split(',').filter(|piece| !piece.is_empty()).collect()
+}
+
+fn texts(text: &str) -> Vec<String> {
+    split(text).into_iter().map(json::text).collect()
+}
+
+fn list(body: &mut Object, key: &str, items: Vec<String>) {
+    if !items.is_empty() {
+        body.raw(key, &json::list(items));
+    }
+}

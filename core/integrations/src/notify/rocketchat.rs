@@ -1,0 +1,273 @@
+//! Rocket.Chat: posts a message with one attachment to a channel.
+
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::time::Duration;
+
+use serde_json::Value as Json;
+
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    global::Global,
+    json::{self, Object},
+    pair::at_most_one,
+    render::Render,
+    service::{Service, Talk, Turn},
+};
+use crate::{
+    client::{
+        Answer, Cause, HttpConfig, Outcome, Request, Secret, hidden::shorten, outcome::retry,
+    },
+    limits::{ERROR_DETAIL_BYTES_MAX, FACTS_BYTES_MAX, RETRY_AFTER_MAX},
+    schema::{Context, Url, schema},
+    time::Timestamp,
+    yaml::{Abort, At},
+};
+
+/// The size limit for a fallback message in the title.
+const TITLE_CHARS_MAX: usize = 1024;
+
+/// The default colour.
+const COLOR: &str = r#"{{ if eq .Status "firing" }}red{{ else }}green{{ end }}"#;
+
+schema! {
+    /// The settings in `rocketchat_configs`.
+    pub struct RocketchatConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The server's URL.
+        pub api_url: Url,
+        /// The id of the token's user.
+        pub token_id: Secret,
+        /// The file with that id.
+        pub token_id_file: String,
+        /// The token.
+        pub token: Secret,
+        /// The file with that token.
+        pub token_file: String,
+        /// The channel; a template.
+        pub channel: String,
+        /// The text of the message itself, which mobile and desktop notifications show; a template.
+        /// Rocket.Chat collapses the attachment below it.
+        pub message_text: String,
+        /// The attachment's colour; a template.
+        pub color: String = COLOR.to_string(),
+        /// The attachment's title; a template.
+        pub title: String = r#"{{ template "rocketchat.default.title" . }}"#.to_string(),
+        /// The link of the title; a template.
+        pub title_link: String = r#"{{ template "rocketchat.default.titlelink" . }}"#.to_string(),
+        /// The attachment's text; a template.
+        pub text: String = r#"{{ template "rocketchat.default.text" . }}"#.to_string(),
+        /// The attachment's table.
+        pub fields: Vec<RocketchatField>,
+        /// The default for `short` in fields.
+        pub short_fields: bool; always,
+        /// The sender's icon as an emoji; a template.
+        pub emoji: String = r#"{{ template "rocketchat.default.emoji" . }}"#.to_string(),
+        /// The URL of the sender's icon; a template.
+        pub icon_url: String = r#"{{ template "rocketchat.default.iconurl" . }}"#.to_string(),
+        /// The attachment's image URL; a template.
+        pub image_url: String,
+        /// The attachment's thumbnail URL; a template.
+        pub thumb_url: String,
+        /// Ignored, as in Alertmanager.
+        pub link_names: bool; always,
+        /// The attachment's buttons.
+        pub actions: Vec<RocketchatAction>,
+    }
+}
+
+schema! {
+    /// A field of the attachment's table.
+    pub struct RocketchatField {
+        /// Whether it takes half of the width.
+        pub short: Option<bool>; always,
+        /// Its title; a template.
+        pub title: String; always,
+        /// Its value; a template.
+        pub value: String; always,
+    }
+}
+
+schema! {
+    /// A button. The keys are spelled as Alertmanager accepts them. Alertmanager does not send the
+    /// ignored ones either.
+    pub struct RocketchatAction {
+        /// Ignored; the type is always `button`.
+        pub kind: String as "type"; always,
+        /// Its text; a template.
+        pub text: String; always,
+        /// The link target; a template.
+        pub url: String; always,
+        /// Ignored.
+        pub image_url: String as "imageurl"; always,
+        /// Ignored.
+        pub is_web_view: bool as "iswebview"; always,
+        /// Ignored.
+        pub web_view_height_ratio: String as "webviewheightratio"; always,
+        /// The message that the button posts; a template.
+        pub msg: String; always,
+        /// Ignored.
+        pub msg_in_chat_window: bool as "msginchatwindow"; always,
+        /// Ignored.
+        pub msg_processing_type: String as "msgprocessingtype"; always,
+    }
+}
+
+impl RocketchatConfig {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        at_most_one(at, "token", !self.token.is_empty(), !self.token_file.is_empty())?;
+        at_most_one(at, "token_id", !self.token_id.is_empty(), !self.token_id_file.is_empty())
+    }
+
+    fn body(&self, render: &mut Render<'_>) -> String {
+        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let mut body = Object::new();
+        body.some_text("channel", &render.text(&self.channel))
+            .some_text("emoji", &render.beside("emoji", &self.emoji, ""))
+            .some_text("avatar", &render.beside("icon_url", &self.icon_url, ""))
+            .some_text("text", &render.told("message_text", &self.message_text, &form))
+            .raw("attachments", &json::list([self.attachment(render)]));
+        body.done()
+    }
+
+    fn attachment(&self, render: &mut Render<'_>) -> String {
+        let form = Form::line(Markup::Plain, TITLE_CHARS_MAX);
+        let title = render.told("title", &self.title, &form);
+        let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
+        let text = render.told("text", &self.text, &form);
+        let mut body = Object::new();
+        body.some_text("title", &title)
+            .some_text("title_link", &render.beside("title_link", &self.title_link, ""))
+            .some_text("text", &text)
+            .some_text("image_url", &render.beside("image_url", &self.image_url, ""))
+            .some_text("thumb_url", &render.beside("thumb_url", &self.thumb_url, ""))
+            .some_text("color", &render.beside("color", &self.color, ""));
+        let fields = self.fields.iter().map(|field| {
+            let form = Form::aside(Markup::Plain);
+            let mut body = Object::new();
+            body.boolean("short", field.short.unwrap_or(self.short_fields))
+                .some_text("title", &render.told("fields", &field.title, &form))
+                .some_text("value", &render.told("fields", &field.value, &form));
+            body.done()
+        });
+        if !self.fields.is_empty() {
+            body.raw("fields", &json::list(fields));
+        }
+        let actions = self.actions.iter().map(|action| {
+            let mut body = Object::new();
+            body.text("type", "button")
+                .some_text("text", &render.beside("actions", &action.text, ""))
+                .some_text("url", &render.beside("actions.url", &action.url, ""))
+                .boolean("is_webview", false)
+                .some_text("msg", &render.beside("actions", &action.msg, ""))
+                .boolean("msg_in_chat_window", false);
+            body.done()
+        });
+        if !self.actions.is_empty() {
+            body.raw("actions", &json::list(actions));
+        }
+        body.done()
+    }
+}
+
+impl Service for RocketchatConfig {
+    const NAME: &'static str = "rocketchat";
+
+    fn inherit(&mut self, global: &Global) -> Result<(), String> {
+        if self.api_url.0.is_empty() {
+            self.api_url = global.rocketchat_api_url.clone();
+        }
+        let id = (&global.rocketchat_token_id, &global.rocketchat_token_id_file);
+        let has_id = super::pair::or_global((&mut self.token_id, &mut self.token_id_file), id);
+        let token = (&global.rocketchat_token, &global.rocketchat_token_file);
+        let has_token = super::pair::or_global((&mut self.token, &mut self.token_file), token);
+        let missing = if !has_id {
+            "TokenID"
+        } else if !has_token {
+            "Token"
+        } else {
+            return Ok(());
+        };
+        Err(format!("no global Rocketchat {missing} set either inline or in a file"))
+    }
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("token_id_file", &*self.token_id_file), ("token_file", &*self.token_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.token_id.expose(), &self.token_id_file]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        if let [response, ..] = context.answers {
+            let channel = render.text(&self.channel);
+            return Ok(classify(context, response)
+                .with_prefix(&format!("channel {channel:?}: "))
+                .into());
+        }
+        let body = self.body(&mut render);
+        render.finish()?;
+        let (path, query) = match self.api_url.0.split_once('?') {
+            Some((path, query)) => (path, format!("?{query}")),
+            None => (&*self.api_url.0, String::new()),
+        };
+        let path = path.trim_end_matches('/');
+        let url = format!("{path}/api/v1/chat.postMessage{query}");
+        Ok(Request::post_json(url, body)
+            .header("X-Auth-Token", context.inline_or_file(&self.token, &self.token_file))
+            .header("X-User-Id", context.inline_or_file(&self.token_id, &self.token_id_file))
+            .into())
+    }
+}
+
+/// Returns the wait until `X-RateLimit-Reset`, which is a Unix time in milliseconds.
+fn reset_after(context: &Talk<'_>, response: &Answer) -> Option<Duration> {
+    let at: i64 = response.header("x-ratelimit-reset")?.trim().parse().ok()?;
+    let at = Timestamp::from_nanos(at.checked_mul(1_000_000)?);
+    Some(at.since(context.now).min(RETRY_AFTER_MAX))
+}
+
+/// Rocket.Chat's `errorType` for a rate limit.
+const RATE_LIMITED: &str = "error-too-many-requests";
+
+/// Classifies a response. A 2xx counts as success only if `success` is true in the body.
+fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let outcome = context.judge_body(response, &[]);
+    let json = serde_json::from_slice::<Json>(&response.body);
+    if response.status == 429 || json.as_ref().is_ok_and(|json| json["errorType"] == RATE_LIMITED) {
+        let error = match outcome {
+            Outcome::Retry { error, .. } | Outcome::Fail { error, .. } => error,
+            Outcome::Delivered => format!("error response from Rocketchat: {RATE_LIMITED}"),
+        };
+        let retry_after = context.retry_after(response).or_else(|| reset_after(context, response));
+        return Outcome::Retry { error, cause: Cause::RateLimited, retry_after };
+    }
+    if outcome != Outcome::Delivered || response.is_see_other_without("success") {
+        return outcome;
+    }
+    let Ok(json) = json else {
+        let body =
+            shorten(context.hide(&String::from_utf8_lossy(&response.body)), ERROR_DETAIL_BYTES_MAX);
+        return retry(format!("the response from Rocketchat is not valid JSON: {body}"));
+    };
+    if json["success"] == true {
+        return Outcome::Delivered;
+    }
+    let why = json["error"].as_str().unwrap_or_default();
+    let why = shorten(context.hide(why), ERROR_DETAIL_BYTES_MAX);
+    let error = format!("error response from Rocketchat: {why}");
+    Outcome::Fail { error, cause: Cause::ClientError }
+}

@@ -1,0 +1,594 @@
+//! Amazon SNS: publishes to a topic, an endpoint or a phone number.
+//!
+//! An attempt may make several requests: fetch temporary credentials if there are no static ones,
+//! assume a role, and publish. Temporary credentials are cached until they expire.
+
+mod credentials;
+mod metadata;
+mod profile;
+mod sign;
+mod xml;
+
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::fmt::Write as _;
+
+use self::{
+    credentials::{AwsEnvironment, Keys, Source},
+    sign::{Canonical, Scope, authorize},
+};
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    render::Render,
+    service::{Keep, Service, Talk, Turn},
+};
+use crate::{
+    client::{
+        Answer, Cause, Environment, HttpConfig, Outcome, Request, Secret,
+        http::Auth,
+        memory::Memory,
+        outcome::{fail, retry},
+    },
+    hash::hex,
+    limits::FACTS_BYTES_MAX,
+    schema::{Context, schema, url},
+    time::Timestamp,
+    yaml::{Abort, At},
+};
+
+/// The maximum size in bytes of a message, as documented by SNS, and of an SMS.
+const MESSAGE_BYTES_MAX: usize = 262_144;
+const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
+/// The size limit for a fallback message in the subject.
+const SUBJECT_MAX: usize = 99;
+const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
+                               topic_arn, target_arn and phone_number is notified";
+/// The type of all attributes.
+const STRING: &str = "String";
+
+schema! {
+    /// The settings in `sns_configs`.
+    pub struct SnsConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The SNS endpoint, if not the AWS default; a template.
+        pub api_url: String,
+        /// The settings for signing requests.
+        pub sigv4: Sigv4; always,
+        /// The topic; a template.
+        pub topic_arn: String,
+        /// The phone number; a template.
+        pub phone_number: String,
+        /// The endpoint; a template.
+        pub target_arn: String,
+        /// The subject, for mails; a template.
+        pub subject: String = r#"{{ template "sns.default.subject" . }}"#.to_string(),
+        /// The message; a template.
+        pub message: String = r#"{{ template "sns.default.message" . }}"#.to_string(),
+        /// The message's attributes; names and values are templates.
+        pub attributes: BTreeMap<String, String>,
+        /// Whether to ignore all of `http_config` except the TLS and proxy settings.
+        pub use_aws_http_client: bool,
+    }
+}
+
+schema! {
+    /// The settings for signing AWS requests with Signature Version 4.
+    pub struct Sigv4 check Self::check {
+        /// The region; if empty, it comes from the environment or the profile.
+        pub region: String,
+        /// The access key ID; if empty, it comes from the environment or the profile.
+        pub access_key: String,
+        /// The secret access key.
+        pub secret_key: Secret,
+        /// The profile in the shared AWS configuration files.
+        pub profile: String,
+        /// The role to assume.
+        pub role_arn: String,
+        /// The external ID that the role's owner requires.
+        pub external_id: String,
+        /// Whether to use the FIPS 140 endpoint of STS.
+        pub use_fips_sts_endpoint: bool,
+        /// Ignored, as in Alertmanager.
+        pub service_name: String,
+    }
+}
+
+impl Sigv4 {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        if self.access_key.is_empty() != self.secret_key.is_empty() {
+            return Err(at.fail(
+                "must provide a AWS SigV4 Access key and Secret Key if credentials are specified \
+                 in the SigV4 config",
+            ));
+        }
+        if !self.external_id.is_empty() && self.role_arn.is_empty() {
+            return Err(at.fail("external_id can only be used with role_arn"));
+        }
+        Ok(())
+    }
+}
+
+/// The rendered `Publish` request.
+struct Message {
+    api_url: String,
+    form: BTreeMap<String, String>,
+}
+
+/// The progress of an attempt through its requests.
+struct Progress<'t> {
+    responses: &'t [Answer],
+    memory: Memory,
+    /// The cache keys of the temporary credentials in use.
+    cache_keys: Vec<String>,
+}
+
+impl<'t> Progress<'t> {
+    /// Returns the next response, if it has arrived.
+    fn next(&mut self) -> Option<&'t Answer> {
+        let (response, responses) = self.responses.split_first()?;
+        self.responses = responses;
+        Some(response)
+    }
+
+    /// Returns cached temporary credentials that are still valid.
+    fn recall(&mut self, context: &Talk<'_>, name: &str) -> Option<Keys> {
+        let keys = Keys::of_secret(self.memory.recall(name, context.now)?)?;
+        self.cache_keys.push(name.to_string());
+        Some(keys)
+    }
+
+    fn remember(&mut self, name: String, keys: &Keys, until: Timestamp) {
+        self.memory = self.memory.with(&name, keys.to_secret(), until);
+        self.cache_keys.push(name);
+    }
+}
+
+/// The STS endpoint that issues temporary credentials.
+struct StsEndpoint<'t> {
+    region: &'t str,
+    /// The URL of STS.
+    sts: String,
+}
+
+/// An STS request for temporary credentials.
+struct StsRequest<'t> {
+    /// The cache key of the credentials.
+    name: String,
+    form: BTreeMap<String, String>,
+    /// The credentials that sign the request; `None` if a web identity token authenticates it.
+    keys: Option<&'t Keys>,
+}
+
+impl SnsConfig {
+    fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
+        let targets = [&self.target_arn, &self.topic_arn, &self.phone_number];
+        match targets.iter().filter(|text| !text.is_empty()).count() {
+            1 => {}
+            // Alertmanager refuses two, but loads three.
+            3 => context.warn(at, SEVERAL_TARGETS),
+            _ => {
+                return Err(at.fail(
+                    "must provide either a Target ARN, Topic ARN, or Phone Number for SNS config; \
+                     give exactly one of them",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the parameter that names the destination, and its value.
+    fn target(&self, render: &mut Render<'_>) -> (&'static str, String) {
+        let targets = [
+            ("TopicArn", &self.topic_arn),
+            ("TargetArn", &self.target_arn),
+            ("PhoneNumber", &self.phone_number),
+        ];
+        let configured = targets.into_iter().filter(|(_, template)| !template.is_empty());
+        let mut targets: Vec<_> = configured.map(|(key, it)| (key, render.text(it))).collect();
+        targets.sort_by_key(|(_, value)| value.is_empty());
+        if targets.get(1).is_some_and(|(_, value)| !value.is_empty()) {
+            render.warn(SEVERAL_TARGETS);
+        }
+        targets.into_iter().next().unwrap_or(("TopicArn", String::new()))
+    }
+
+    /// Renders the attributes, without those for which SNS would refuse the message.
+    fn attributes(&self, render: &mut Render<'_>) -> BTreeMap<String, String> {
+        let mut attributes = BTreeMap::new();
+        let mut room = MESSAGE_BYTES_MAX - FACTS_BYTES_MAX;
+        for (key, value) in &self.attributes {
+            let (name, value) = (render.text(key), render.text(value));
+            let size = attribute_size((&name, &value));
+            if name.is_empty() || value.is_empty() {
+                render.warn(format!("attribute {key:?} must have a name and a value; omitted"));
+            } else if size > room {
+                render.warn(format!("attribute {key:?} leaves no room for the message; omitted"));
+            } else if !render.repair("attributes (name)", name.clone(), "").is_empty() {
+                room -= size;
+                attributes.insert(name, value);
+            }
+        }
+        attributes
+    }
+
+    fn message(&self, context: &Talk<'_>, render: &mut Render<'_>) -> Message {
+        let mut form = form("Publish", "2010-03-31");
+        let mut put = |key: &str, text: String| drop(form.insert(key.to_string(), text));
+        let (key, target) = self.target(render);
+        let max = if key == "PhoneNumber" { SHORT_MESSAGE_BYTES_MAX } else { MESSAGE_BYTES_MAX };
+        let lines = Form::lines(Markup::Plain, max);
+        let mut text = render.told("message", &self.message, &lines);
+        let mut attributes = self.attributes(render);
+        if key == "TopicArn" && target.ends_with(".fifo") {
+            // SNS accepts the same id within five minutes, but does not deliver it.
+            put("MessageDeduplicationId", hex(&context.digest()));
+            put("MessageGroupId", context.key_hash());
+        }
+        put(key, target);
+        let line = Form::line(Markup::Ascii, SUBJECT_MAX);
+        let subject = render.told("subject", &self.subject, &line);
+        if !subject.trim().is_empty() {
+            put("Subject", subject.trim().replace('\t', " "));
+        }
+        // Attributes count toward the message limit, but not toward the SMS limit.
+        let room = MESSAGE_BYTES_MAX.saturating_sub(attributes.iter().map(attribute_size).sum());
+        if text.len() > room.min(max) {
+            let mark = ("truncated".to_string(), "true".to_string());
+            let room = room.saturating_sub(attribute_size((&mark.0, &mark.1)));
+            render.warn(format!("message must be at most {} bytes; truncated", room.min(max)));
+            text.truncate(text.floor_char_boundary(room.min(max)));
+            attributes.insert(mark.0, mark.1);
+        }
+        put("Message", text);
+        for (number, (name, value)) in attributes.into_iter().enumerate() {
+            let entry = format!("MessageAttributes.entry.{}", number + 1);
+            put(&format!("{entry}.Name"), name);
+            put(&format!("{entry}.Value.DataType"), STRING.to_string());
+            put(&format!("{entry}.Value.StringValue"), value);
+        }
+        Message { api_url: render.text(&self.api_url), form }
+    }
+}
+
+/// Returns the credentials of a source, or the next request needed to obtain them.
+fn keys(
+    context: &Talk<'_>,
+    sts_endpoint: &StsEndpoint<'_>,
+    source: &Source,
+    progress: &mut Progress<'_>,
+) -> Result<Result<Keys, Turn>, Outcome> {
+    let session = |name: &str| match name {
+        "" => format!("campana-{}", context.now.as_nanos()),
+        name => name.to_string(),
+    };
+    match source {
+        Source::Keys(keys) => Ok(Ok(keys.clone())),
+        Source::WebIdentity { role, session: name, token } => {
+            let mut form = form("AssumeRoleWithWebIdentity", STS_VERSION);
+            form.insert("RoleArn".to_string(), role.clone());
+            form.insert("RoleSessionName".to_string(), session(name));
+            form.insert("WebIdentityToken".to_string(), token.expose().to_string());
+            let name = format!("web identity {role}");
+            assume_role(context, sts_endpoint, StsRequest { name, form, keys: None }, progress)
+        }
+        Source::Role { role, external_id, session: name, source } => {
+            let keys = match keys(context, sts_endpoint, source, progress)? {
+                Ok(keys) => keys,
+                Err(turn) => return Ok(Err(turn)),
+            };
+            let mut form = form("AssumeRole", STS_VERSION);
+            form.insert("DurationSeconds".to_string(), "900".to_string());
+            form.insert("RoleArn".to_string(), role.clone());
+            form.insert("RoleSessionName".to_string(), session(name));
+            if !external_id.is_empty() {
+                form.insert("ExternalId".to_string(), external_id.clone());
+            }
+            let name = format!("role {role} {external_id} {}", sts_endpoint.region);
+            assume_role(
+                context,
+                sts_endpoint,
+                StsRequest { name, form, keys: Some(&keys) },
+                progress,
+            )
+        }
+        Source::Container { url, token } => metadata::of_container(context, url, token, progress),
+        Source::Instance { endpoint, searched } => {
+            metadata::of_instance(context, endpoint, searched, progress)
+        }
+    }
+}
+
+/// Returns temporary credentials from STS, or the request for them.
+fn assume_role(
+    context: &Talk<'_>,
+    sts_endpoint: &StsEndpoint<'_>,
+    sts_request: StsRequest<'_>,
+    progress: &mut Progress<'_>,
+) -> Result<Result<Keys, Turn>, Outcome> {
+    if let Some(keys) = progress.recall(context, &sts_request.name) {
+        return Ok(Ok(keys));
+    }
+    let Some(response) = progress.next() else {
+        let request = request(
+            context,
+            &sts_endpoint.sts,
+            &sts_request.form,
+            sts_request.keys,
+            sts_endpoint.region,
+            ("sts", 1),
+        )?;
+        return Ok(Err(Request { prefix: "AWS STS: ".to_string(), ..request }.into()));
+    };
+    let outcome = classify(context, response);
+    if outcome != Outcome::Delivered {
+        return Err(outcome.with_prefix("AWS STS: "));
+    }
+    let Some((keys, until)) = credentials::from_sts(&String::from_utf8_lossy(&response.body))
+    else {
+        return Err(retry("AWS STS: the response contains no credentials"));
+    };
+    progress.remember(sts_request.name, &keys, until);
+    Ok(Ok(keys))
+}
+
+/// The version of the STS API.
+const STS_VERSION: &str = "2011-06-15";
+
+impl Service for SnsConfig {
+    const NAME: &'static str = "sns";
+
+    fn adjust_http(&self, http: &mut HttpConfig) {
+        if self.use_aws_http_client {
+            http.auth = Auth::None;
+            http.headers = Vec::new();
+        }
+    }
+
+    fn optional_files(&self, environment: &Environment) -> Vec<String> {
+        credentials::files(&self.sigv4, environment)
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.rendered(&[&self.api_url]);
+        id.literal(&[&self.sigv4.region]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.sigv4.access_key, &self.sigv4.profile, &self.sigv4.role_arn]);
+        id.rendered(&[&self.topic_arn, &self.target_arn, &self.phone_number]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        let message = self.message(context, &mut render);
+        render.finish()?;
+        let file = |path: &str| context.optional_file(path);
+        let aws = AwsEnvironment { environment: &context.job.environment, file: &file };
+        let region = aws.region(&self.sigv4).map_err(fail)?;
+        let mut progress = Progress {
+            responses: context.answers,
+            memory: context.memory.clone(),
+            cache_keys: Vec::new(),
+        };
+        let host = if self.sigv4.use_fips_sts_endpoint { "sts-fips" } else { "sts" };
+        let sts = aws.endpoint("AWS_ENDPOINT_URL_STS", host, &region);
+        let source = aws.source(&self.sigv4).map_err(retry)?;
+        let sts_endpoint = StsEndpoint { region: &region, sts };
+        let keys = match keys(context, &sts_endpoint, &source, &mut progress)? {
+            Ok(keys) => keys,
+            Err(turn) => return Ok(turn),
+        };
+        let tried = progress.responses.len();
+        let last = progress.responses.last();
+        let should_retry = tried < TRIES_MAX
+            && last.is_none_or(|response| is_retried_in_attempt(context, response));
+        let Some(response) = last.filter(|_| !should_retry) else {
+            let url = match message.api_url {
+                url if url.is_empty() => aws.endpoint("AWS_ENDPOINT_URL_SNS", "sns", &region),
+                url => url,
+            };
+            let request =
+                request(context, &url, &message.form, Some(&keys), &region, ("sns", tried + 1))?;
+            return Ok(request.into());
+        };
+        let mut outcome = classify_publish(context, response);
+        let body = String::from_utf8_lossy(&response.body);
+        let code = xml::element(&body, "Code").unwrap_or_default();
+        if !progress.cache_keys.is_empty() && STALE.contains(&&*code) {
+            for name in &progress.cache_keys {
+                progress.memory = progress.memory.without(name);
+            }
+            if let Outcome::Fail { error, cause } = outcome {
+                outcome = Outcome::Retry { error, cause, retry_after: None };
+            }
+        }
+        let changed = progress.memory != *context.memory;
+        let keep = Keep { store: None, memory: changed.then_some(progress.memory) };
+        Ok(Turn::Done(outcome, keep))
+    }
+}
+
+/// The maximum number of tries for a request in one attempt, as in Alertmanager's client.
+const TRIES_MAX: usize = 3;
+
+/// Returns whether a response is retried within the attempt. A rate limit is not: it pauses the
+/// topic.
+fn is_retried_in_attempt(context: &Talk<'_>, response: &Answer) -> bool {
+    let outcome = classify_publish(context, response);
+    matches!(outcome, Outcome::Retry { cause, .. } if cause != Cause::RateLimited)
+}
+
+/// Classifies a response to `Publish`. A page from an intermediary, such as a proxy, is not a
+/// success, whatever its status.
+fn classify_publish(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let outcome = classify(context, response);
+    let body = String::from_utf8_lossy(&response.body);
+    let is_foreign = body.contains('<') && !body.contains("<PublishResult");
+    if outcome == Outcome::Delivered && is_foreign && !response.is_see_other() {
+        let status = response.status;
+        return retry(format!("the SNS response (status {status}) has no PublishResult"));
+    }
+    outcome
+}
+
+/// The error codes for temporary credentials that are no longer valid.
+const STALE: [&str; 3] = ["ExpiredToken", "ExpiredTokenException", "InvalidClientTokenId"];
+/// The error codes for a rate limit, which the status does not indicate.
+const THROTTLED: [&str; 7] = [
+    "KMSThrottling",
+    "Throttling",
+    "ThrottlingException",
+    "Throttled",
+    "ThrottledException",
+    "RequestLimitExceeded",
+    "TooManyRequestsException",
+];
+
+/// Classifies a response from AWS.
+fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
+    let body = String::from_utf8_lossy(&response.body);
+    let message = xml::element(&body, "Message");
+    let outcome = context.judge(response, &[429], message.as_deref().unwrap_or(&body));
+    let code = xml::element(&body, "Code").unwrap_or_default();
+    match outcome {
+        Outcome::Fail { error, .. } | Outcome::Retry { error, .. }
+            if THROTTLED.contains(&&*code) =>
+        {
+            context.rate_limited(response, error)
+        }
+        outcome => outcome,
+    }
+}
+
+fn form(action: &str, version: &str) -> BTreeMap<String, String> {
+    [("Action", action), ("Version", version)]
+        .map(|(key, value)| (key.to_string(), value.to_string()))
+        .into()
+}
+
+/// Returns how much an attribute adds to the size of a message.
+fn attribute_size((name, value): (&String, &String)) -> usize {
+    name.len() + STRING.len() + value.len()
+}
+
+/// Builds a form POST, signed if there are credentials.
+fn request(
+    context: &Talk<'_>,
+    url: &str,
+    form: &BTreeMap<String, String>,
+    keys: Option<&Keys>,
+    region: &str,
+    (service, attempt): (&str, usize),
+) -> Result<Request, Outcome> {
+    let url = url::parse(url).map_err(|error| fail(format!("invalid {service} URL: {error}")))?;
+    let (scheme, rest) = url.split_once("://").unwrap_or_default();
+    let rest = rest.split(['?', '#']).next().unwrap_or_default();
+    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    let host = authority.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
+    // Clients omit the default port from the `Host` header, which is signed.
+    let usual = if scheme == "https" { ":443" } else { ":80" };
+    let host = host.strip_suffix(usual).unwrap_or(&host);
+    let path = if path.is_empty() { "/" } else { path };
+    let body = encode(form).into_bytes();
+    let attempt = format!("attempt={attempt}; max={TRIES_MAX}");
+    let length = body.len().to_string();
+    let mut request = Request::new("POST", format!("{scheme}://{host}{path}"))
+        .header("Accept-Encoding", "gzip")
+        .header("Amz-Sdk-Request", attempt.as_str());
+    request.content_type = "application/x-www-form-urlencoded";
+    if let Some(keys) = keys {
+        let stamp = sign::stamp(context.now);
+        let mut headers = Vec::from([
+            ("amz-sdk-request", &*attempt),
+            ("content-length", &*length),
+            ("content-type", request.content_type),
+            ("host", host),
+            ("x-amz-date", &*stamp),
+        ]);
+        if !keys.token.is_empty() {
+            headers.push(("x-amz-security-token", keys.token.expose()));
+        }
+        let canonical =
+            Canonical { method: "POST", path, query: "", headers: &headers, body: &body };
+        let scope = Scope { stamp: &stamp, region, service };
+        request = request
+            .header("Authorization", authorize(keys, &scope, &canonical))
+            .header("X-Amz-Date", stamp.as_str());
+        if !keys.token.is_empty() {
+            request = request.header("X-Amz-Security-Token", keys.token.expose());
+        }
+    }
+    request.body = body;
+    Ok(request)
+}
+
+/// Writes a form, sorted by key, as Go does.
+fn encode(form: &BTreeMap<String, String>) -> String {
+    let mut out = String::new();
+    for (key, value) in form {
+        if !out.is_empty() {
+            out.push('&');
+        }
+        escape(&mut out, key);
+        out.push('=');
+        escape(&mut out, value);
+    }
+    out
+}
+
+fn escape(out: &mut String, text: &str) {
+    for byte in text.bytes() {
+        match byte {
+            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
+                out.push(char::from(byte));
+            }
+            b' ' => out.push('+'),
+            byte => write!(out, "%{byte:02X}").expect("writing to a String cannot fail"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        client::Fed,
+        notify::{
+            Kind, Step,
+            fixture::{attempt, firing, job},
+        },
+    };
+
+    #[test]
+    fn attributes_count_toward_the_size_limit() {
+        let sigv4 = Sigv4 {
+            region: "eu-a-1".into(),
+            access_key: "AK".into(),
+            secret_key: Secret::new("SK"),
+            ..Sigv4::default()
+        };
+        let config = SnsConfig {
+            topic_arn: "t".into(),
+            subject: String::new(),
+            message: "x".repeat(MESSAGE_BYTES_MAX - 1000),
+            attributes: [("note".to_string(), "y".repeat(2000))].into(),
+            sigv4,
+            ..SnsConfig::default()
+        };
+        let job = job([firing("A")].into(), Kind::Sns(config.into()), HttpConfig::default());
+        let Step::Send(exchange) = attempt().step(&job, Fed::Start) else { panic!("it is sent") };
+        let body = core::str::from_utf8(&exchange.body).expect("a form");
+        let sent = body.bytes().filter(|byte| *byte == b'x').count();
+        let attributes = "note".len() + 2000 + "truncated".len() + "true".len() + 2 * STRING.len();
+        assert_eq!(sent + attributes, MESSAGE_BYTES_MAX);
+        assert!(body.contains("Name=truncated"), "the truncation is marked");
+    }
+}

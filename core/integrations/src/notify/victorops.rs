@@ -1,0 +1,167 @@
+//! VictorOps, now Splunk On-Call: posts to the generic REST endpoint.
+
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::fmt::Write as _;
+
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    global::Global,
+    json::Object,
+    pair,
+    service::{Service, Talk, Turn},
+};
+use crate::{
+    client::{HttpConfig, Outcome, Request, Secret},
+    limits::FACTS_BYTES_MAX,
+    schema::{Context, Url, schema},
+    yaml::{Abort, At},
+};
+
+/// The maximum size in bytes of a fallback message in the summary.
+const DISPLAY_NAME_MAX: usize = 500;
+/// Fields that every message has, which custom ones cannot replace.
+const RESERVED: [&str; 7] = [
+    "routing_key",
+    "message_type",
+    "state_message",
+    "entity_display_name",
+    "monitoring_tool",
+    "entity_id",
+    "entity_state",
+];
+
+schema! {
+    /// The settings in `victorops_configs`.
+    pub struct VictoropsConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool = true; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The key for the API.
+        pub api_key: Secret,
+        /// The file with that key.
+        pub api_key_file: String,
+        /// The API URL.
+        pub api_url: Url; always,
+        /// The key by which VictorOps chooses a team; a template.
+        pub routing_key: String; always,
+        /// `INFO`, `WARNING` or `CRITICAL`; a template.
+        pub message_type: String = "CRITICAL".to_string(); always,
+        /// The detailed description; a template.
+        pub state_message: String =
+            r#"{{ template "victorops.default.state_message" . }}"#.to_string(); always,
+        /// The summary; a template.
+        pub entity_display_name: String =
+            r#"{{ template "victorops.default.entity_display_name" . }}"#.to_string(); always,
+        /// The monitoring tool that raised the alert; a template.
+        pub monitoring_tool: String =
+            r#"{{ template "victorops.default.monitoring_tool" . }}"#.to_string(); always,
+        /// Further fields; the values are templates.
+        pub custom_fields: BTreeMap<String, String>,
+    }
+}
+
+impl VictoropsConfig {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        if self.routing_key.is_empty() {
+            return Err(at.fail("missing Routing key in VictorOps config; add routing_key: KEY"));
+        }
+        let inline = &self.api_key;
+        let file = &self.api_key_file;
+        pair::at_most_one(at, "api_key", !inline.is_empty(), !file.is_empty())?;
+        match RESERVED.iter().find(|name| self.custom_fields.contains_key(**name)) {
+            None => Ok(()),
+            Some(name) => Err(at.fail(format!(
+                "victorOps config contains custom field {name} which cannot be used as it \
+                 conflicts with the fixed/static fields"
+            ))),
+        }
+    }
+}
+
+impl Service for VictoropsConfig {
+    const NAME: &'static str = "victorops";
+    const PAGES: bool = true;
+
+    fn inherit(&mut self, global: &Global) -> Result<(), String> {
+        self.api_url.or_global(&global.victorops_api_url, "VictorOps")?;
+        self.api_url = self.api_url.with_slash();
+        // In Alertmanager, a key in `global` overrides a file configured here.
+        let global = (&global.victorops_api_key, &global.victorops_api_key_file);
+        if !pair::or_global((&mut self.api_key, &mut self.api_key_file), global) {
+            return Err("no global VictorOps API Key set; add api_key or api_key_file here, or \
+                            victorops_api_key to global"
+                .into());
+        }
+        Ok(())
+    }
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("api_key_file", &*self.api_key_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.literal(&[self.api_key.expose(), &self.api_key_file]);
+        id.rendered(&[&self.routing_key]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        if let [response, ..] = context.answers {
+            return Ok(context.judge_json(response, "result", &"failure".into()).into());
+        }
+        let mut render = context.render(0);
+        let kind = if context.is_firing() {
+            render.beside("message_type", &self.message_type, "CRITICAL")
+        } else {
+            "RECOVERY".to_string()
+        };
+        let form = Form::lines(Markup::Plain, FACTS_BYTES_MAX);
+        let state = render.told("state_message", &self.state_message, &form);
+        let mut fields = BTreeMap::new();
+        for (name, value) in &self.custom_fields {
+            let form = Form::aside(Markup::Plain);
+            fields.insert(name.clone(), render.told("custom_fields", value, &form));
+        }
+        let mut put = |name: &str, text: String| fields.insert(name.into(), text);
+        let form = Form::line(Markup::Plain, DISPLAY_NAME_MAX);
+        let name = render.told("entity_display_name", &self.entity_display_name, &form);
+        put("entity_display_name", name);
+        put("entity_id", context.key_hash());
+        put("message_type", kind);
+        put("monitoring_tool", render.beside("monitoring_tool", &self.monitoring_tool, ""));
+        put("state_message", state);
+        let routing_key = render.text(&self.routing_key);
+        render.finish()?;
+        let mut body = Object::new();
+        for (name, text) in &fields {
+            body.text(name, text);
+        }
+        let key = context.inline_or_file(&self.api_key, &self.api_key_file);
+        let tail = format!("{}/{}", escape_path(key), escape_path(&routing_key));
+        let url = self.api_url.extended(&tail, &[]);
+        Ok(Request::post_json(url, body.done()).secret(key).into())
+    }
+}
+
+/// Percent-encodes a URL path. Slashes are kept, as in Go's `URL.EscapedPath`.
+fn escape_path(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-_.~$&+,/:;=@".contains(&byte) {
+            out.push(char::from(byte));
+        } else {
+            write!(out, "%{byte:02X}").expect("writing to a String cannot fail");
+        }
+    }
+    out
+}

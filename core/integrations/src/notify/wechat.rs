@@ -1,0 +1,318 @@
+//! WeChat Work: fetches an access token, then sends a message.
+
+use alloc::{
+    boxed::Box,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
+use core::time::Duration;
+
+use serde_json::Value as Json;
+
+use super::{
+    destination::Identity,
+    facts::{Form, Markup},
+    global::Global,
+    json::Object,
+    pair,
+    service::{Keep, Service, Talk, Turn},
+};
+use crate::{
+    client::{
+        Answer, HttpConfig, Outcome, Request, Secret,
+        hidden::shorten,
+        outcome::{fail, retry},
+    },
+    limits::ERROR_DETAIL_BYTES_MAX,
+    schema::{Context, Url, schema},
+    yaml::{Abort, At},
+};
+
+/// The size limit for a fallback message.
+const MESSAGE_MAX: usize = 2048;
+/// How long a token is used; WeChat's own limit.
+const TOKEN_TTL: Duration = Duration::from_secs(2 * 3600);
+/// The cache key of the token.
+const TOKEN: &str = "access_token";
+/// WeChat's error code for a temporarily busy server.
+const BUSY: i64 = -1;
+/// WeChat's codes for too many calls: in total, per minute, and at once.
+const RATE_LIMITED: [i64; 3] = [45009, 45011, 45033];
+/// WeChat's error codes for an expired token and for an unknown one.
+const EXPIRED: i64 = 42001;
+const UNKNOWN: i64 = 40014;
+
+schema! {
+    /// The settings in `wechat_configs`.
+    pub struct WechatConfig check Self::check {
+        /// Whether to notify about resolved alerts.
+        pub send_resolved: bool; always,
+        /// The HTTP client settings.
+        pub http_config: Option<HttpConfig>,
+        /// The application's secret; a template.
+        pub api_secret: Secret,
+        /// The file with that secret.
+        pub api_secret_file: String,
+        /// The corporation's id; a template.
+        pub corp_id: String,
+        /// The message; a template.
+        pub message: String = r#"{{ template "wechat.default.message" . }}"#.to_string(),
+        /// The API URL.
+        pub api_url: Url,
+        /// The users to notify; a template.
+        pub to_user: String = r#"{{ template "wechat.default.to_user" . }}"#.to_string(),
+        /// The parties to notify; a template.
+        pub to_party: String = r#"{{ template "wechat.default.to_party" . }}"#.to_string(),
+        /// The tags to notify; a template.
+        pub to_tag: String = r#"{{ template "wechat.default.to_tag" . }}"#.to_string(),
+        /// The application; a template.
+        pub agent_id: String = r#"{{ template "wechat.default.agent_id" . }}"#.to_string(),
+        /// `text` or `markdown`.
+        pub message_type: String = "text".to_string(),
+    }
+}
+
+impl WechatConfig {
+    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
+        let kind = match &*self.message_type {
+            "" => "text",
+            kind @ ("text" | "markdown") => kind,
+            kind => {
+                return Err(at.fail(format!(
+                    "weChat message type {kind:?} does not match valid options; write text or \
+                     markdown"
+                )));
+            }
+        };
+        self.message_type = kind.to_string();
+        let inline = &self.api_secret;
+        let file = &self.api_secret_file;
+        pair::at_most_one(at, "api_secret", !inline.is_empty(), !file.is_empty())
+    }
+
+    /// Builds the token request.
+    fn request_token(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        // Send no request if the message cannot be rendered.
+        let _ = self.message(&mut render);
+        let secret = render.text(context.inline_or_file(&self.api_secret, &self.api_secret_file));
+        let corp_id = render.text(&self.corp_id);
+        render.finish()?;
+        let query = [("corpid", &*corp_id), ("corpsecret", &*secret)];
+        let mut request = Request::new("GET", self.api_url.extended("gettoken", &query));
+        request.reads_answer = true;
+        request.content_type = "";
+        Ok(request.secret(&*secret).into())
+    }
+
+    /// Extracts the token from a response.
+    fn token(&self, context: &Talk<'_>, response: &Answer) -> Result<Secret, Outcome> {
+        if response.status == 429 {
+            return Err(context.judge(response, &[], ""));
+        }
+        let json = serde_json::from_slice::<Json>(&response.body).map_err(|_| {
+            let status = response.status;
+            let error = format!("the gettoken response is not valid JSON (status code {status})");
+            // A 5xx comes from a gateway while the service is down.
+            if (500..600).contains(&status) { retry(error) } else { fail(error) }
+        })?;
+        match json["errcode"].as_i64() {
+            Some(BUSY) => return Err(retry("WeChat is busy")),
+            Some(code) if RATE_LIMITED.contains(&code) => {
+                return Err(rate_limit_outcome(context, response, code));
+            }
+            _ => {}
+        }
+        match json[TOKEN].as_str() {
+            Some(token) if !token.is_empty() => Ok(Secret::new(token)),
+            _ => {
+                let corp_id = context.render(0).text(&self.corp_id);
+                let mut text = format!("invalid APISecret for CorpID: {corp_id}");
+                if let Some(message) = json["errmsg"].as_str().filter(|text| !text.is_empty()) {
+                    text +=
+                        &format!(": {}", shorten(context.hide(message), ERROR_DETAIL_BYTES_MAX));
+                }
+                Err(fail(text))
+            }
+        }
+    }
+
+    fn message(&self, render: &mut super::render::Render<'_>) -> String {
+        let form = Form::lines(Markup::Plain, MESSAGE_MAX);
+        let content = render.told("message", &self.message, &form);
+        let of = |kind: &str| {
+            let content = if self.message_type == kind { &*content } else { "" };
+            Object::new().text("content", content).done()
+        };
+        let mut body = Object::new();
+        body.raw("text", &of("text"));
+        body.some_text("touser", &render.text(&self.to_user));
+        body.some_text("toparty", &render.text(&self.to_party));
+        body.some_text("totag", &render.text(&self.to_tag));
+        body.some_text("agentid", &render.text(&self.agent_id));
+        body.text("safe", "0").text("msgtype", &self.message_type);
+        body.raw("markdown", &of("markdown")).done()
+    }
+
+    fn send(&self, context: &Talk<'_>, token: &Secret, is_new: bool) -> Result<Turn, Outcome> {
+        let mut render = context.render(0);
+        let body = self.message(&mut render);
+        render.finish()?;
+        let url = self.api_url.extended("message/send", &[(TOKEN, token.expose())]);
+        let request = Request::post_json(url, body).secret(token.expose());
+        if !is_new {
+            return Ok(request.into());
+        }
+        let memory = context.memory.with(TOKEN, token.clone(), context.now + TOKEN_TTL);
+        Ok(Turn::SendKeeping(Box::new(request), memory))
+    }
+
+    /// Classifies the response to the message, and caches or discards the token.
+    fn end(context: &Talk<'_>, token: &Secret, is_new: bool, response: &Answer) -> Turn {
+        let known = || {
+            let until = context.now + TOKEN_TTL;
+            is_new.then(|| context.memory.with(TOKEN, token.clone(), until))
+        };
+        let status = response.status;
+        let (outcome, memory) = if status != 200 {
+            // Only 200 confirms a message; other 2xx codes do not.
+            let outcome = match context.judge(response, &[status], "") {
+                Outcome::Delivered => retry(format!("unexpected status code {status}")),
+                outcome => outcome,
+            };
+            (outcome, known())
+        } else if response.is_see_other_without("errcode") {
+            (Outcome::Delivered, known())
+        } else {
+            match serde_json::from_slice::<Json>(&response.body) {
+                Err(_) => (retry("the WeChat response is not valid JSON"), known()),
+                Ok(json) => {
+                    let code = json["errcode"].as_i64().unwrap_or_default();
+                    let text = json["errmsg"].as_str().unwrap_or_default();
+                    let text = shorten(context.hide(text), ERROR_DETAIL_BYTES_MAX);
+                    match code {
+                        0 => {
+                            warn_of_invalid_recipients(context, &json);
+                            (Outcome::Delivered, known())
+                        }
+                        BUSY => (retry("WeChat is busy"), known()),
+                        _ if RATE_LIMITED.contains(&code) => {
+                            (rate_limit_outcome(context, response, code), known())
+                        }
+                        EXPIRED => (retry(text), Some(context.memory.without(TOKEN))),
+                        UNKNOWN if !is_new => (retry(text), Some(context.memory.without(TOKEN))),
+                        _ if text.is_empty() => (fail(format!("WeChat error {code}")), known()),
+                        _ => (fail(text), known()),
+                    }
+                }
+            }
+        };
+        Turn::Done(outcome, Keep { memory, ..Keep::default() })
+    }
+}
+
+/// Logs the recipients that did not get a message which others got.
+fn warn_of_invalid_recipients(context: &Talk<'_>, json: &Json) {
+    for key in ["invaliduser", "invalidparty", "invalidtag", "unlicenseduser"] {
+        if let Some(names) = json[key].as_str().filter(|names| !names.is_empty()) {
+            let names = shorten(context.hide(names), ERROR_DETAIL_BYTES_MAX);
+            context.remark(format!("WeChat did not notify some recipients: {key}: {names}"));
+        }
+    }
+}
+
+fn rate_limit_outcome(context: &Talk<'_>, response: &Answer, code: i64) -> Outcome {
+    context.rate_limited(response, format!("WeChat's rate limit is exceeded (error {code})"))
+}
+
+impl Service for WechatConfig {
+    const NAME: &'static str = "wechat";
+
+    fn inherit(&mut self, global: &Global) -> Result<(), String> {
+        self.api_url.or_global(&global.wechat_api_url, "Wechat")?;
+        self.api_url = self.api_url.with_slash();
+        let secret = (&global.wechat_api_secret, &global.wechat_api_secret_file);
+        if !pair::or_global((&mut self.api_secret, &mut self.api_secret_file), secret) {
+            return Err("no global Wechat Api Secret set either inline or in a file; add \
+                        api_secret here, or wechat_api_secret to global"
+                .into());
+        }
+        if self.corp_id.is_empty() {
+            self.corp_id.clone_from(&global.wechat_api_corp_id);
+        }
+        if self.corp_id.is_empty() {
+            return Err("no global Wechat CorpID set; add corp_id here, or wechat_api_corp_id to \
+                        global"
+                .into());
+        }
+        Ok(())
+    }
+
+    fn files(&self) -> Vec<(&'static str, &str)> {
+        [("api_secret_file", &*self.api_secret_file)].into()
+    }
+
+    fn identify_address(&self, id: &mut Identity<'_>) {
+        id.literal(&[&self.api_url.0]);
+    }
+
+    fn identify_target(&self, id: &mut Identity<'_>) {
+        id.rendered(&[&self.corp_id, self.api_secret.expose()]);
+        id.literal(&[&self.api_secret_file]);
+    }
+
+    fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
+        let (token, is_new, responses) =
+            match (context.memory.recall(TOKEN, context.now), context.answers) {
+                (Some(token), responses) => (token.clone(), false, responses),
+                (None, []) => return self.request_token(context),
+                (None, [first, responses @ ..]) => (self.token(context, first)?, true, responses),
+            };
+        match responses {
+            [] => self.send(context, &token, is_new),
+            [response, ..] => Ok(Self::end(context, &token, is_new, response)),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use alloc::vec;
+
+    use super::*;
+    use crate::{
+        client::{Fed, SendError, SendErrorKind},
+        notify::{
+            Kind, Step,
+            fixture::{attempt, firing, job},
+        },
+        time::rfc3339::parse_api,
+    };
+
+    #[test]
+    fn a_token_outlives_a_broken_connection() {
+        let config = WechatConfig {
+            api_secret: Secret::new("s"),
+            corp_id: "c".into(),
+            api_url: Url::new("http://w/"),
+            ..WechatConfig::default()
+        };
+        let kind = Kind::Wechat(config.into());
+        let job = job(vec![firing("A")], kind, HttpConfig::default());
+        let mut attempt = attempt();
+        assert!(matches!(attempt.step(&job, Fed::Start), Step::Send(_)));
+        let body = br#"{"access_token":"tok"}"#.to_vec();
+        let response = Answer { status: 200, headers: Vec::new(), body };
+        let Step::Send(exchange) = attempt.step(&job, Fed::Sent(Ok(response))) else {
+            panic!("the message follows the token")
+        };
+        assert!(exchange.url.expose().ends_with("access_token=tok"));
+        let broken = SendError { kind: SendErrorKind::Connection, message: "EOF".into() };
+        let step = attempt.step(&job, Fed::Sent(Err(broken)));
+        assert!(matches!(step, Step::Done(Outcome::Retry { .. })), "{step:?}");
+        let now = parse_api("2024-03-01T00:00:02Z").expect("a time").at;
+        let kept = attempt.kept().memory.as_ref().and_then(|memory| memory.recall(TOKEN, now));
+        assert_eq!(kept.map(Secret::expose), Some("tok"));
+    }
+}
