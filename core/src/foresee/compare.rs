@@ -152,7 +152,10 @@ fn explain(
         } else if let Some((receiver, integration)) = failed {
             format!("{receiver} {integration} cannot render or address a notification")
         } else if !received.keys().any(|slot| is_its(slot)) {
-            format!("it is muted, or resolves before {} would be notified", route.receiver)
+            let rule = config.inhibit_rules.iter().position(|rule| rule.target.matches(labels));
+            let rule = rule.map(|index| format!(" (inhibit_rules[{index}] targets it)"));
+            let (rule, receiver) = (rule.unwrap_or_default(), &route.receiver);
+            format!("it is muted{rule}, or resolves before {receiver} would be notified")
         } else {
             let wait = format_prometheus(route.group_wait);
             format!("{} notifies {} after {wait}", route.key, route.receiver)

@@ -19,10 +19,14 @@ use crate::{
         Past,
         script::{Purpose, Script},
     },
+    id::RouteId,
     limits::REPLAY_STOPS,
     node::{Part, Parted, WhatIf},
     time::Timestamp,
 };
+
+/// The maximum number of untested routes that a note names.
+const ROUTES_LISTED_MAX: usize = 10;
 
 /// The configuration to try.
 #[derive(Debug)]
@@ -161,6 +165,7 @@ impl Job {
         for (receiver, integration) in failing {
             notes.push(format!("{receiver} {integration} had outages; both runs include them"));
         }
+        notes.extend(untested_routes(&self.config, &self.sides[1].1));
         note_peers(&mut comparison, &self.script.course);
         Report { comparison, recorded: self.recorded, unchecked }
     }
@@ -177,6 +182,29 @@ fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
         }
     }
     Ok(false)
+}
+
+/// Returns a note on the routes without children that delivered no alert in a run.
+fn untested_routes(config: &Config, tally: &Tally) -> Option<String> {
+    let (mut tested, mut ids) = (BTreeSet::new(), Vec::new());
+    for (labels, episode) in tally.episodes() {
+        ids.clear();
+        config.tree.matches(&labels.0, &mut ids);
+        let has_delivered = |id: &&RouteId| {
+            let receiver = &*config.tree.route(**id).receiver;
+            episode.received.iter().any(|(slot, _)| tally.slots[*slot].0.0 == receiver)
+        };
+        tested.extend(ids.iter().filter(has_delivered).copied());
+    }
+    let routes = config.tree.iter().filter(|it| it.children.is_empty() && !tested.contains(&it.id));
+    let mut names: Vec<String> =
+        routes.map(|it| format!("{} to {}", it.key, it.receiver)).collect();
+    if let Some(others) = names.len().checked_sub(ROUTES_LISTED_MAX).filter(|others| *others > 0) {
+        names.truncate(ROUTES_LISTED_MAX);
+        names.push(format!("and {others} more"));
+    }
+    let names = names.join(", ");
+    (!names.is_empty()).then(|| format!("routes that delivered no alert are not tested: {names}"))
 }
 
 fn unreadable(error: impl core::fmt::Display) -> String {

@@ -3,7 +3,7 @@
 
 mod timeline;
 
-use std::{fs, io::Write as _, path::Path};
+use std::{fs, io::Write as _, path::Path, time::Duration};
 
 use campana_core::{
     foresee::{compare::verify, excerpt::excerpt, past::repeat},
@@ -190,6 +190,13 @@ pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
     }
     print(&out)?;
     gaps(&past, since, until).iter().for_each(|gap| session.warn(gap.describe()));
+    let skipped = verify(&past, &replayed.past, replayed.span, Duration::ZERO).told - verdict.told;
+    if skipped > 0 {
+        session.warn(format!(
+            "notifications in the first and last {}s were not compared: {skipped}",
+            SAME_TIME.as_secs()
+        ));
+    }
     match verdict.differences.len() {
         0 => Ok(()),
         1 => Err("the replay differs in 1 notification".to_owned()),

@@ -170,7 +170,10 @@ impl Incident {
         }
         for outage in course.outages.iter().filter(|outage| outage.until > since) {
             others.push((outage.from, IncidentEvent::Fails(outage.receiver.clone())));
-            others.push((outage.until, IncidentEvent::Works(outage.receiver.clone())));
+            // An outage that lasts until the last record has no known end.
+            if outage.until < course.ends {
+                others.push((outage.until, IncidentEvent::Works(outage.receiver.clone())));
+            }
         }
         events.extend(others);
         events.sort_by_key(|(at, _)| *at);
@@ -307,7 +310,7 @@ impl Incident {
             notices.len()
         );
         if delivered.count != notices.len() {
-            out += "# They differ because of other alerts of the same groups, or as noted below.\n";
+            out += "# Other alerts of the same groups, rounded times or the notes below can explain that.\n";
         }
         for (receiver, alerts) in &delivered.firing {
             let bodies =

@@ -247,6 +247,9 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
         text(&results)
     })?;
     let tests = results.values().flatten();
+    if tests.clone().next().is_none() {
+        return Err("nothing was tested: there is no integration".to_owned());
+    }
     match tests.clone().filter(|one| one.integration == UNKNOWN).count() {
         0 => {}
         1 => return Err("1 receiver could not be tested".to_owned()),

@@ -775,7 +775,9 @@ fn expectation(
             [least, most] if least <= most && most > 0 => {
                 (expected.least, expected.most) = (least, most);
             }
-            _ => value.note("write a count such as 3, or a minimum and a maximum such as [1, 3]"),
+            _ => {
+                value.note("write a count of at least 1, or a minimum and a maximum such as [1, 3]")
+            }
         }
     }
     Some(expected)

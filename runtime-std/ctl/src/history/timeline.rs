@@ -1,6 +1,6 @@
 //! The text form of `history show`: one line for each event or gap.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
     history::{Asked, End, Event, Gap, Life, Past, Told, What},
@@ -30,6 +30,13 @@ pub(super) fn write(past: &Past, query: &Asked, gaps: &[Gap], layout: &str) -> S
     gaps.for_each(|gap| out += &timeline.gap(gap));
     if events.is_empty() {
         out += "no matching event is recorded\n";
+        if query.receiver.is_some() {
+            // The name may be misspelt.
+            let names: BTreeSet<_> = past.told.iter().map(|it| past.text(it.receiver)).collect();
+            let names = Vec::from_iter(names).join(", ");
+            let names = if names.is_empty() { "none" } else { &names };
+            out += &format!("receivers with notifications: {}\n", for_terminal(names));
+        }
     }
     out
 }

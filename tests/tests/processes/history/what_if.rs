@@ -97,6 +97,35 @@ fn an_alert_that_was_delivered_before_the_period_can_be_lost() {
 }
 
 #[test]
+fn a_route_without_alerts_is_named_as_untested() {
+    let mut recording = Recording::begin(CONFIG, 3600);
+    recording.fire(&[("alertname", "B")]).at(3600);
+    let (_, out, _) = what_if(recording.stop().path(), ["=page", "=pgae"], &[]);
+    assert!(out.contains("are not tested: {}/{severity=\"pgae\"} to pager\n"), "{out}");
+    let (_, out, _) = what_if(one_page().stop().path(), ["", ""], &[]);
+    assert!(!out.contains("not tested"), "{out}");
+}
+
+#[test]
+fn commands_say_what_they_could_not_check() {
+    let mut recording = Recording::begin(CONFIG, 3600);
+    // The notifications follow after 30 s, just before the last record.
+    recording.at(3560).fire(&PAGE).at(3592);
+    let directory = recording.stop();
+    let (home, history) = (directory.path(), format!("--history={}", directory.path().display()));
+    let (_, _, err) = ctl(home, &["replay", &history]);
+    assert!(err.contains("in the first and last 5s were not compared: 3"), "{err}");
+    let (_, out, _) = ctl(home, &["history", "--receiver=pagr", &history]);
+    assert!(out.ends_with("receivers with notifications: chat, pager\n"), "{out}");
+
+    let config = home.join("empty.yml");
+    fs::write(&config, "route: {receiver: a}\nreceivers: [{name: a}]").expect("a file");
+    let config = format!("--config.file={}", config.display());
+    let (code, _, err) = ctl(home, &["receiver", "test", "--all", &config]);
+    assert!(code == Some(1) && err.contains("nothing was tested"), "{err}");
+}
+
+#[test]
 fn a_check_fails_if_it_could_not_check() {
     let same = ["", ""];
     let check = |directory: &Path, change, args: &[&str], failure: &str| {
