@@ -252,7 +252,8 @@ impl Node {
     }
 
     /// Keeps rotated OAuth2 refresh tokens across restarts. Call it before the first input, with
-    /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of reading it.
+    /// the content of `persist::TOKENS_FILE`, `None` if there is no such file, or the error of
+    /// reading it.
     ///
     /// From then on the node writes that file with [`Output::Save`], and the runtime must make it
     /// readable only by its owner. Without this call the tokens are kept in memory only.

@@ -78,6 +78,7 @@ impl Node {
             // The start of an alert that was posted before in this run of the process.
             let renewed = old.filter(|it| it.alert.updated_at >= self.downtime.resumed_at());
             let renewed_start = renewed.map(|it| it.alert.starts_at.at);
+            let may_have_left = old.is_none_or(|it| (it.groups as usize) < it.routes.len());
             if was_resolved {
                 self.record(now, |history, cx| history.record_expiry(cx, known));
             }
@@ -105,10 +106,12 @@ impl Node {
                     if self.regrouper.is_active() {
                         self.regrouper.complete_later(id, &mut self.state);
                     } else {
-                        self.complete(now, id);
+                        if may_have_left {
+                            self.complete(now, id);
+                        }
                         // Alertmanager creates a group for a repeated resolution and flushes it at
                         // once. That affects only a new alert later in the same post.
-                        if !fires & self.state.alerts().get(id).is_some_and(|it| it.groups == 0) {
+                        if !fires && self.state.alerts().get(id).is_some_and(|it| it.groups == 0) {
                             repeated.push(id);
                         }
                         if refires || is_first {

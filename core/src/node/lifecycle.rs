@@ -3,7 +3,7 @@
 //! History has the effects of posts, not each post, and the waits for peers and receivers, not
 //! their causes. A replay therefore changes a node in ways that no input can.
 
-use alloc::{collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
 use super::{
@@ -191,7 +191,7 @@ impl Node {
 
 // Reloads.
 impl Node {
-    /// Continues a reload after one of its steps. `input` names the result, in case it is unexpected.
+    /// Continues a reload after one of its steps. `input` names an unexpected result.
     pub(super) fn on_loading(&mut self, now: Now, loading: Loading, input: (&str, u64)) {
         let config = match loading {
             Loading::Unexpected => return self.ignore(input.0, input.1),
@@ -200,21 +200,15 @@ impl Node {
             Loading::Loaded(config) => config,
         };
         if self.reloads.is_dry_run() {
-            let view = self.view();
+            let (view, config) = (self.view(), Box::new(Arc::unwrap_or_clone(config)));
             self.reloads.begin_dry_run(view, config, &self.options, &mut self.effects);
         } else if Regrouper::is_needed(&self.state, &self.nflog, &config, self.tasks.batch_size()) {
             let (options, has_peers) = (self.options.clone(), self.replication.has_peers());
-            let job = Regroup::new(
-                self.view(),
-                &self.state,
-                &self.nflog,
-                options,
-                config.into(),
-                has_peers,
-            );
+            let job =
+                Regroup::new(self.view(), &self.state, &self.nflog, options, config, has_peers);
             self.regrouper.begin(job, &mut self.effects);
         } else {
-            self.apply(now, config.into());
+            self.apply(now, config);
             self.end_reload(Ok(()));
         }
     }

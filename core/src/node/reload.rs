@@ -58,7 +58,7 @@ pub(super) enum Loading {
     Continues,
     Failed(String),
     /// The configuration is complete, with its templates.
-    Loaded(Box<Config>),
+    Loaded(Arc<Config>),
 }
 
 impl Reloads {
@@ -213,7 +213,7 @@ impl Reloads {
             }
             Ok(config) => {
                 self.phase = Phase::Changing;
-                Loading::Loaded(Box::new(config))
+                Loading::Loaded(Arc::new(config))
             }
             Err(error) => Loading::Failed(error.to_string()),
         }

@@ -2,7 +2,10 @@
 
 mod anonymise;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use campana_core::{
     alert::Alert,
@@ -12,7 +15,7 @@ use campana_core::{
     label::{Labels, Matcher},
     route::GroupBy,
     silence::Silence,
-    time::{Stamp, Timestamp, zone::LocalZone},
+    time::{Stamp, Timestamp, duration::format_prometheus, zone::LocalZone},
     wire::text::export::for_terminal,
     yaml::{Out, emit::Key},
 };
@@ -60,7 +63,23 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     if session.switch("anonymise") {
         incident.anonymise(&config);
     }
-    print(&incident.write(path, &text, &Delivered::of(&past, &query))?)
+    let delivered = Delivered::of(&past, &query);
+    let mut test = incident.write(path, &text, &delivered)?;
+    if test.uncovered > 0 {
+        incident.is_exact = true;
+        let exact = incident.write(path, &text, &delivered)?;
+        if exact.uncovered < test.uncovered {
+            test = exact;
+        }
+    }
+    print(&test.text)
+}
+
+/// A generated test file.
+struct Generated {
+    text: String,
+    /// How many deliveries of an alert to a receiver history has, and the test lacks.
+    uncovered: usize,
 }
 
 /// The delivered notifications of history about the selected alerts.
@@ -92,7 +111,8 @@ impl Delivered {
 
 /// An event of an incident.
 enum IncidentEvent {
-    Fires(Labels),
+    /// An alert fires, and started so long before.
+    Fires(Labels, Duration),
     Resolves(Labels),
     Silenced(Box<Silence>),
     Fails(String),
@@ -110,6 +130,8 @@ struct Incident {
     events: Vec<(Timestamp, IncidentEvent)>,
     /// Notes on the parts that the test cannot reproduce.
     notes: Vec<String>,
+    /// Whether the test has milliseconds and the ages of alerts. It is easier to read without.
+    is_exact: bool,
 }
 
 impl Incident {
@@ -140,7 +162,8 @@ impl Incident {
             if ends && firing.remove(&key) {
                 events.push((at, IncidentEvent::Resolves(labels.clone())));
             } else if !ends && firing.insert(key) {
-                events.push((at, IncidentEvent::Fires(labels.clone())));
+                events
+                    .push((at, IncidentEvent::Fires(labels.clone(), at.since(alert.starts_at.at))));
             }
         };
         let mut others = Vec::new();
@@ -184,7 +207,7 @@ impl Incident {
                 over.insert(labels.as_bytes().to_vec());
                 false
             }
-            IncidentEvent::Fires(labels) if *at < since => !over.remove(labels.as_bytes()),
+            IncidentEvent::Fires(labels, _) if *at < since => !over.remove(labels.as_bytes()),
             _ => true,
         });
         let mut events: Vec<(Timestamp, IncidentEvent)> = kept.collect();
@@ -192,7 +215,7 @@ impl Incident {
         // Silences of other alerts do not matter.
         let mut seen: Vec<Labels> = Vec::new();
         for (_, event) in &events {
-            if let IncidentEvent::Fires(labels) = event {
+            if let IncidentEvent::Fires(labels, _) = event {
                 seen.push(labels.clone());
             }
         }
@@ -202,7 +225,7 @@ impl Incident {
             }
             _ => true,
         });
-        let is_alert = |it: &&(Timestamp, IncidentEvent)| matches!(it.1, IncidentEvent::Fires(_));
+        let is_alert = |it: &&(Timestamp, IncidentEvent)| matches!(it.1, IncidentEvent::Fires(..));
         let Some((first, _)) = events.iter().find(is_alert) else {
             return Err("no matching alert fired in this period".to_owned());
         };
@@ -214,12 +237,19 @@ impl Incident {
         }
         let first = (*first).max(since);
         let begins = Timestamp::from_parts(first.parts().0, 0);
-        Ok(Self { begins, ends: course.ends, local_zone: course.local_zone(), events, notes })
+        Ok(Self {
+            begins,
+            ends: course.ends,
+            local_zone: course.local_zone(),
+            events,
+            notes,
+            is_exact: false,
+        })
     }
 
     fn labels(&mut self) -> impl Iterator<Item = &mut Labels> {
         self.events.iter_mut().filter_map(|(_, event)| match event {
-            IncidentEvent::Fires(labels) | IncidentEvent::Resolves(labels) => Some(labels),
+            IncidentEvent::Fires(labels, _) | IncidentEvent::Resolves(labels) => Some(labels),
             _ => None,
         })
     }
@@ -268,7 +298,7 @@ impl Incident {
         path: Option<&str>,
         config: &str,
         delivered: &Delivered,
-    ) -> Result<String, Failure> {
+    ) -> Result<Generated, Failure> {
         let events = self.events();
         let test = |expect: Out| {
             let begins = ApiTime(Stamp::utc(self.begins)).text();
@@ -312,6 +342,7 @@ impl Incident {
         if delivered.count != notices.len() {
             out += "# Other alerts of the same groups, rounded times or the notes below can explain that.\n";
         }
+        let mut uncovered = 0;
         for (receiver, alerts) in &delivered.firing {
             let bodies =
                 notices.iter().filter(|it| it.sink == *receiver).map(|it| &it.body["alerts"]);
@@ -319,6 +350,7 @@ impl Incident {
                 bodies.filter_map(Value::as_array).flatten().filter(|it| it["status"] == "firing");
             let own = firing.map(|it| it["labels"].to_string()).collect::<BTreeSet<_>>().len();
             if own < alerts.len() {
+                uncovered += alerts.len() - own;
                 let (receiver, count) = (for_terminal(receiver), alerts.len());
                 out += &format!(
                     "# Not covered: {receiver} received more alerts ({count}) than in this test ({own}).\n"
@@ -327,16 +359,39 @@ impl Incident {
         }
         self.notes.iter().for_each(|note| out += &format!("# Note: {note}.\n"));
         let config = path.map_or_else(|| Out::text(config), Out::text);
-        Ok(out + &file(config, Out::List(notices.iter().map(expectation).collect())))
+        Ok(Generated {
+            text: out + &file(config, Out::List(notices.iter().map(expectation).collect())),
+            uncovered,
+        })
+    }
+
+    /// Returns a time of the test, in milliseconds.
+    fn offset(&self, at: Timestamp) -> u128 {
+        let millis = at.since(self.begins).as_millis();
+        if self.is_exact { millis } else { (millis + 500) / 1000 * 1000 }
+    }
+
+    fn silence_yaml(&self, silence: &Silence, name: &str) -> Out {
+        let matchers = silence.matcher_sets.first().map_or(&[][..], |set| set.as_slice());
+        map(vec![
+            ("name", Out::text(name)),
+            ("matchers", Out::texts(matchers.iter().map(Matcher::to_string))),
+            ("starts", duration(self.offset(silence.starts_at))),
+            ("until", duration(self.offset(silence.ends_at))),
+        ])
     }
 
     fn events(&self) -> Vec<Out> {
-        let mut events: Vec<(u64, &str, Out)> = Vec::new();
+        let mut events: Vec<(u128, &str, Out)> = Vec::new();
         let mut silences: Vec<&str> = Vec::new();
         for (at, event) in &self.events {
-            let seconds = second(*at, self.begins) as u64;
+            let offset = self.offset(*at);
             let (action, value) = match event {
-                IncidentEvent::Fires(labels) => ("post", alert(labels)),
+                IncidentEvent::Fires(labels, age) if self.is_exact && age.as_secs() > 0 => (
+                    "post",
+                    map(vec![("labels", alert(labels)), ("age", duration(age.as_millis()))]),
+                ),
+                IncidentEvent::Fires(labels, _) => ("post", alert(labels)),
                 IncidentEvent::Resolves(labels) => ("resolve", alert(labels)),
                 IncidentEvent::Silenced(silence) => {
                     let id = &*silence.id.0;
@@ -347,14 +402,13 @@ impl Incident {
                         silences.len() - 1
                     });
                     let name = format!("silence {}", number + 1);
-                    let begins = second(silence.starts_at.max(*at), self.begins);
-                    if second(silence.ends_at, self.begins) <= begins.max(0.0) {
+                    if self.offset(silence.ends_at) <= self.offset(silence.starts_at.max(*at)) {
                         if !is_known {
                             continue;
                         }
                         ("expire", Out::text(&name))
                     } else {
-                        ("silence", silence_yaml(silence, &name, self.begins))
+                        ("silence", self.silence_yaml(silence, &name))
                     }
                 }
                 IncidentEvent::Fails(receiver) => ("fails", Out::text(receiver)),
@@ -365,7 +419,7 @@ impl Incident {
             // Alerts that are posted or resolved at the same time share one event.
             match events.last_mut() {
                 Some((last, same, Out::List(values)))
-                    if *last == seconds
+                    if *last == offset
                         && *same == action
                         && matches!(action, "post" | "resolve") =>
                 {
@@ -373,19 +427,15 @@ impl Incident {
                 }
                 // Each integration of a receiver has its own outage.
                 Some((last, same, known))
-                    if (*last, *same) == (seconds, action) && *known == value => {}
+                    if (*last, *same) == (offset, action) && *known == value => {}
                 _ if matches!(action, "post" | "resolve") => {
-                    events.push((seconds, action, Out::List(vec![value])));
+                    events.push((offset, action, Out::List(vec![value])));
                 }
-                _ => events.push((seconds, action, value)),
+                _ => events.push((offset, action, value)),
             }
         }
         let events = events.into_iter();
-        events
-            .map(|(at, action, value)| {
-                map(vec![("at", Out::Bare(span_text(at as f64))), (action, value)])
-            })
-            .collect()
+        events.map(|(at, action, value)| map(vec![("at", duration(at)), (action, value)])).collect()
     }
 }
 
@@ -417,20 +467,8 @@ fn alert(labels: &Labels) -> Out {
     Out::Map(entries.collect())
 }
 
-/// Returns the offset from `begins`, rounded to whole seconds as in handwritten tests.
-fn second(at: Timestamp, begins: Timestamp) -> f64 {
-    at.since(begins).as_secs_f64().round()
-}
-
-fn silence_yaml(silence: &Silence, name: &str, begins: Timestamp) -> Out {
-    let matchers = silence.matcher_sets.first().map_or(&[][..], |set| set.as_slice());
-    let span = |at: Timestamp| Out::Bare(span_text(second(at, begins)));
-    map(vec![
-        ("name", Out::text(name)),
-        ("matchers", Out::texts(matchers.iter().map(Matcher::to_string))),
-        ("starts", span(silence.starts_at)),
-        ("until", span(silence.ends_at)),
-    ])
+fn duration(millis: u128) -> Out {
+    Out::Bare(format_prometheus(Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX))))
 }
 
 fn expectation(notice: &Notice) -> Out {

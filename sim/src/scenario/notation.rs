@@ -70,12 +70,15 @@ struct Item {
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
     lasts: Option<f64>,
+    /// For how many seconds it has been firing when it is posted.
+    age: Option<f64>,
 }
 
 impl Item {
     fn spec(&self) -> AlertSpec {
         let pairs = |map: &BTreeMap<String, String>| map.clone().into_iter().collect();
         let alert = AlertSpec::of(pairs(&self.labels)).ends(self.lasts.unwrap_or(LASTS));
+        let alert = self.age.into_iter().fold(alert, |alert, age| alert.starts(-age));
         self.annotations.iter().fold(alert, |alert, (name, value)| alert.annotation(name, value))
     }
 }
@@ -202,18 +205,21 @@ fn items(value: &At<'_>) -> Vec<Item> {
         let none = BTreeMap::new();
         match &value.node.value {
             Value::Map(entries) if is_long(entries) => {
-                let fields = fields(&value, &["labels", "annotations", "for"]);
+                let fields = fields(&value, &["labels", "annotations", "for", "age"]);
                 Some(Item {
                     labels: fields.get("labels").map(pairs).unwrap_or_default(),
                     annotations: fields.get("annotations").map(pairs).unwrap_or_default(),
                     lasts: fields.get("for").and_then(span),
+                    age: fields.get("age").and_then(span),
                 })
             }
-            Value::Map(_) => Some(Item { labels: pairs(&value), annotations: none, lasts: None }),
+            Value::Map(_) => {
+                Some(Item { labels: pairs(&value), annotations: none, lasts: None, age: None })
+            }
             _ => {
                 let name = value.text()?.to_owned();
                 let labels = [("alertname".to_owned(), name)].into();
-                Some(Item { labels, annotations: none, lasts: None })
+                Some(Item { labels, annotations: none, lasts: None, age: None })
             }
         }
     };
@@ -223,9 +229,9 @@ fn items(value: &At<'_>) -> Vec<Item> {
 /// Reads label sets that refer to posted alerts.
 fn references(value: &At<'_>) -> Vec<BTreeMap<String, String>> {
     let items = items(value);
-    if items.iter().any(|item| item.lasts.is_some() || !item.annotations.is_empty()) {
+    if items.iter().any(|item| item.lasts.or(item.age).is_some() || !item.annotations.is_empty()) {
         value.note(
-            "only labels identify an alert here; `annotations:` and `for:` are valid only \
+            "only labels identify an alert here; `annotations:`, `for:` and `age:` are valid only \
                     in `post:`",
         );
     }
@@ -685,7 +691,8 @@ fn alerts(value: &At<'_>, scenario: &mut Scenario, setups: &[Setup]) {
         });
         let is_inhibited = fields.get("expected_inhibited").and_then(At::boolean);
         let annotations = fields.get("annotations").map(pairs).unwrap_or_default();
-        let item = Item { labels: labels.iter().cloned().collect(), annotations, lasts: None };
+        let item =
+            Item { labels: labels.iter().cloned().collect(), annotations, lasts: None, age: None };
         posted.push(item.spec());
         if receivers.is_some() || is_inhibited.is_some() {
             let is_inhibited = is_inhibited.unwrap_or(false);

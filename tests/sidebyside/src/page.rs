@@ -88,8 +88,8 @@ configuration. The times are CPU times of an optimized build without LTO.
 
 | Command | Time |
 |---|--:|
-| `report` | @R@ s |
-| `what-if` | @W@ s |
+| `report` | 0.3 s |
+| `what-if` | 15 s |
 
 ## Small build
 

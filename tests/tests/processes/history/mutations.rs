@@ -20,7 +20,8 @@ fn received(fleet: &Fleet) -> BTreeSet<(&'static str, String)> {
 fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
     let seeds = std::env::var("CAMPANA_SEEDS").map_or(30, |it| it.parse().expect("a number"));
     let (mut found, mut missed) = (BTreeSet::new(), Vec::new());
-    for seed in 1..=seeds {
+    // The last two need milliseconds and the age of an alert.
+    for seed in (1..=seeds).chain([360, 1327]) {
         let workload = Workload::new(seed, Faults::default());
         let (mistake, mutated) = workload.setup.mutated(&mut Chance::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");
@@ -57,7 +58,7 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
         }
         let (_, test, err) = run(&[&["history", "test"], &period]);
         assert_eq!(err, "", "seed {seed}");
-        // A test has whole seconds and no start times, so it may lack notifications, and says so.
+        // A test may lack notifications of history, and says so.
         let is_announced =
             |hook: &str| test.contains(&format!("# Not covered: {} received ", &hook[..1]));
         let is_covered = before.symmetric_difference(&after).any(|(hook, _)| !is_announced(hook));

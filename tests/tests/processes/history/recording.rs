@@ -40,6 +40,8 @@ impl Recording {
     pub(super) fn begin(config: &str, age: u64) -> Self {
         let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
         let config = Arc::new(printing(config));
+        // A build between the recording and a command would shift periods such as `--since=1h`.
+        campana_tests::drivers::built_program("campanactl");
         let present = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
         let wall = Timestamp::EPOCH + Duration::from_secs(present - age);
         Self { run: start(&config, Now { instant: FIRST, wall }, Files::default()), config }
@@ -63,6 +65,11 @@ impl Recording {
     /// Posts a firing alert with another word in its annotation.
     pub(super) fn annotate(&mut self, labels: &[(&str, &str)], word: &str) -> &mut Self {
         self.post(labels, Duration::from_secs(30 * 86_400), word)
+    }
+
+    /// Returns the flag for a period that begins at the current time of the recording.
+    pub(super) fn since_now(&self) -> String {
+        format!("--since={}", campana_core::time::rfc3339::utc_millis(self.run.now.wall))
     }
 
     /// Returns the hour in UTC.

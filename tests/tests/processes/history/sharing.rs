@@ -139,7 +139,7 @@ fn no_setting_of_the_schema_reaches_a_shared_file() {
     let bundle = directory.path().join("bundle");
     run(directory.path(), directory.path(), &["bundle", &bundle.to_string_lossy()]);
     let replayed = run(directory.path(), &bundle, &["replay"]);
-    assert!(replayed.starts_with("19 notifications, 19 of them"), "{replayed}");
+    assert!(replayed.starts_with("19 notifications in history, 19 identical"), "{replayed}");
 }
 
 const CONFIG: &str = "
@@ -157,13 +157,14 @@ fn nothing_that_ended_before_since_is_shared() {
     // At the cut, one group is in its group_wait and another has a resolution to send.
     let (ending, waiting) = ([("alertname", "Ending")], [("alertname", "Waiting")]);
     recording.at(7000).fire(&ending).at(7150).resolve(&ending).at(7195).fire(&waiting);
+    let since = recording.at(7200).since_now();
     recording.at(9000).resolve(&lasting).at(3 * 3600);
     let directory = recording.stop();
-    for file in shared_files(directory.path(), "--since=1h", &[]) {
+    for file in shared_files(directory.path(), &since, &[]) {
         assert!(file.contains("Lasting") && !file.contains("early"), "{file}");
     }
     let replayed = run(directory.path(), &directory.path().join("bundle"), &["replay"]);
-    assert!(replayed.starts_with("3 notifications, 3 of them"), "{replayed}");
+    assert!(replayed.starts_with("3 notifications in history, 3 identical"), "{replayed}");
 }
 
 #[test]

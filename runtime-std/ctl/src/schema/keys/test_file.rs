@@ -44,6 +44,7 @@ pub(super) fn sections() -> Vec<Section> {
             typed("labels", "map of string", "Labels of the alert.").required(),
             typed("annotations", "map of string", "Annotations of the alert."),
             typed("for", "duration", "How long the alert fires.").or_derived("until it is resolved"),
+            typed("age", "duration", "How long the alert has been firing when it is posted. An alert that is older than `group_wait` flushes a new group at once.").or("0s"),
         ]),
         Section::new("test_silence", "A silence to create.", vec![
             typed("name", "string", "Name that `expire` refers to.").or_derived("the matchers"),
