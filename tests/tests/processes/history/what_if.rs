@@ -155,8 +155,11 @@ fn a_check_fails_if_it_could_not_check() {
 
 fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     let mut recording = Recording::begin(CONFIG, 600);
+    // History stores this value once, but a replay that groups by it writes it for each group. A
+    // few hundred notifications then exceed the budget, which otherwise takes a million alerts.
+    let long = "x".repeat(6000);
     for number in 0..500 {
-        recording.fire(&[("alertname", "A"), ("number", &number.to_string())]);
+        recording.fire(&[("alertname", "A"), ("long", &long), ("number", &number.to_string())]);
     }
     recording.at(590);
     let directory = recording.stop();
@@ -180,7 +183,6 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     let routes = vec![json!({"continue": true}); 300];
     let error = failure(json!({"receiver": "a", "group_by": ["..."], "routes": routes}), 1);
     assert!(error.contains("replay's groups would exceed the budget"), "{error}");
-    let route = json!({"receiver": "a", "group_interval": "1ms", "repeat_interval": "1ms"});
-    let error = failure(route, 4);
+    let error = failure(json!({"receiver": "a", "group_by": ["..."]}), 1);
     assert!(error.contains("replay's notifications exceed the budget"), "{error}");
 }

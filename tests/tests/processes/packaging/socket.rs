@@ -46,6 +46,8 @@ fn socket_activation_needs_only_system_calls_that_the_unit_allows(executable: &P
     let calls = trace.lines().filter_map(|line| line.split_whitespace().nth(1)?.split_once('('));
     let mut calls: BTreeSet<&str> = calls.map(|(name, _)| name).collect();
     assert!(calls.contains("accept4"), "{calls:?}");
+    // strace prints this if a thread exits before the number of its call can be read.
+    calls.remove("???");
     calls.retain(|name| !allowed.iter().any(|set| set.contains(*name)));
     assert!(calls.is_empty(), "systemd would kill the server for {calls:?}");
 }
