@@ -112,12 +112,9 @@ fn a_flush_ends_at_its_deadline_and_the_next_begins(s: Scenario) -> Scenario {
         .times(4, 20)
         .at(10.6)
         .sink("default", Answers(200))
-        .expect("default", between(10.6, 15.1), firing(["A"]))
-        .ours()
+        // The first flush may retry once more, before or after the recovery. The next is at 11 s.
         .expect("default", between(10.0, 11.1), firing(["A"]))
         .times(1, 2)
-        .oracle()
-        .differs_on_oracle("a new flush asks at once whether the receiver is back")
         .until(16.0)
 }
 

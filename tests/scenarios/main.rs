@@ -1,5 +1,6 @@
 //! Every scenario on every driver, as one test each: `sim::name`, `campana::name`,
-//! `campana-std::name`, `oracle::name`.
+//! `campana-std::name`, `oracle::name`. `backoff::name` simulates a scenario with failing receivers
+//! with many seeds.
 //!
 //! The arguments are those of libtest: name filters, `--exact` and `--list`. `--test-threads=N`
 //! sets the number of concurrent scenarios, which mostly sleep. The oracle needs the environment
@@ -19,12 +20,12 @@ mod routing;
 mod silences;
 mod timing;
 
-use std::process::ExitCode;
+use std::{ops::Range, process::ExitCode};
 
 use campana_tests::{
     drivers::{EXACT, PEERS, built_program, peer, process},
     runner::{self, Outcome, Test},
-    scenario::{Scenario, simulated},
+    scenario::{Scenario, judge::Tolerance, simulated},
 };
 
 /// Names each scenario by its function.
@@ -37,6 +38,7 @@ use list;
 
 /// Enough threads to overlap the waits, and few enough for two cores to keep up.
 const THREADS: usize = 24;
+const BACKOFF_SEEDS: Range<u64> = 2..102;
 const DRIVERS: [&str; 4] = ["sim", "campana", "campana-std", "oracle"];
 
 fn all() -> Vec<Scenario> {
@@ -69,11 +71,7 @@ fn play(driver: &str, scenario: &Scenario) -> Outcome {
         return Ok(skipped);
     }
     let played = match driver {
-        "sim" => {
-            let mut scenario = scenario.clone();
-            scenario.flags.splice(..0, EXACT.map(str::to_owned));
-            simulated::run(&scenario)
-        }
+        "sim" => simulated::run(&with_exact_timing(scenario)),
         "oracle" => {
             let executable = peer("alertmanager").expect("looked for before");
             process::run(scenario, &executable, is_oracle)
@@ -81,6 +79,19 @@ fn play(driver: &str, scenario: &Scenario) -> Outcome {
         program => process::run(scenario, &built_program(program), is_oracle),
     };
     played.map(|()| None)
+}
+
+fn with_exact_timing(scenario: &Scenario) -> Scenario {
+    let mut scenario = scenario.clone();
+    scenario.flags.splice(..0, EXACT.map(str::to_owned));
+    scenario
+}
+
+/// Checks that a scenario holds whatever the retry backoff, which is random on a real server.
+fn play_with_any_backoff(scenario: &Scenario) -> Outcome {
+    let tolerances = [Tolerance::NONE, process::TOLERANCE];
+    simulated::run_with_seeds(&with_exact_timing(scenario), BACKOFF_SEEDS, &tolerances)?;
+    Ok(None)
 }
 
 fn main() -> ExitCode {
@@ -95,6 +106,10 @@ fn main() -> ExitCode {
             let name = format!("{driver}::{}", scenario.name);
             tests.push(Test::new(name, move || play(driver, &scenario)));
         }
+    }
+    for scenario in failures::all().into_iter().filter(|it| it.simulated_only.is_none()) {
+        let name = format!("backoff::{}", scenario.name);
+        tests.push(Test::new(name, move || play_with_any_backoff(&scenario)));
     }
     runner::run(tests, THREADS)
 }

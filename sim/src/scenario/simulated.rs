@@ -1,6 +1,6 @@
 //! Runs scenarios in the simulator, on virtual time with nanosecond precision.
 
-use std::{fmt::Write as _, time::Duration};
+use std::{fmt::Write as _, ops::Range, time::Duration};
 
 use campana_core::{
     client::{Secret, secret::TemplateUrl},
@@ -56,6 +56,24 @@ fn once(scenario: &Scenario) -> Result<World, String> {
         Ok(()) => Ok(target.world),
         Err(timeline) => Err(format!("{}\nlog:\n{}", show(&timeline), target.log())),
     }
+}
+
+/// Runs a scenario with each seed, which decides the jitter of retries, and with each tolerance. A
+/// scenario that fails here fails now and then on a real server, whose seed is random.
+///
+/// # Errors
+/// The first failing seed, with its marked timeline.
+pub fn run_with_seeds(
+    scenario: &Scenario,
+    seeds: Range<u64>,
+    tolerances: &[Tolerance],
+) -> Result<(), String> {
+    for (seed, tolerance) in seeds.flat_map(|seed| tolerances.iter().map(move |it| (seed, *it))) {
+        let mut target = Simulated::with_seed(scenario, seed)?;
+        play(scenario, &mut target, false, tolerance)
+            .map_err(|timeline| format!("seed {seed}, {tolerance:?}:\n{}", show(&timeline)))?;
+    }
+    Ok(())
 }
 
 /// Runs a scenario, and diagnoses why expected notifications are missing.
@@ -205,7 +223,11 @@ struct Simulated {
 
 impl Simulated {
     fn begin(scenario: &Scenario) -> Result<Self, String> {
-        let mut world = World::new(1);
+        Self::with_seed(scenario, 1)
+    }
+
+    fn with_seed(scenario: &Scenario, seed: u64) -> Result<Self, String> {
+        let mut world = World::new(seed);
         let begun = if scenario.members > 1 { SETTLE_TIME } else { Duration::ZERO };
         let mut hosts = Vec::new();
         let config = Scenario::render(&scenario.config, url);
