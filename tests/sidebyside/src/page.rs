@@ -91,6 +91,49 @@ configuration. The times are CPU times of an optimized build without LTO.
 | `report` | 0.3 s |
 | `what-if` | 15 s |
 
+## Real clusters
+
+Measured with release builds on a two-core machine under other load (8 to 10 runnable processes).
+`CAMPANA_PEERS` is the directory of Alertmanager 0.33.1, and `CAMPANA_BIN` that of campana's
+binaries:
+
+    CAMPANA_STORM=5000 cargo test -p campana-tests --test cluster -- \\
+        --include-ignored --nocapture --test-threads=1
+
+5,000 groups fire at once on three members, while ten silences are created:
+
+| Members | Duplicates | Lost | All notified after | Silences replicated after |
+|---|--:|--:|--:|--:|
+| 3 `campana` | 0 | 0 | 1.8 s | 0.13 s |
+| 3 `campana-std` | 0 | 0 | 2.4 s | 0.15 s |
+| `campana` and 2 Alertmanagers | 0 | 0 | 2.0 s | 0.24 s |
+| 3 Alertmanagers | 9,433 | 0 | 5.9 s | 56.7 s |
+
+The first member is killed with `SIGKILL` after 750 notifications. The receiver handles 64 requests
+at a time and takes 150 ms for each; there are three runs. Only notifications in flight are
+duplicated: all were first sent less than 190 ms before the kill, which leaves 40 ms from the
+receiver's response until the peers have the log entry.
+
+| Members | Lost | Duplicates | Earliest original, before the kill | All notified after the kill |
+|---|--:|--:|--:|--:|
+| 3 `campana` | 0 | 111 to 127 | 0.19 s | 4.4 to 5.1 s |
+| 3 `campana-std` | 0 | 110 to 125 | 0.17 s | 4.4 to 5.0 s |
+
+The members are replaced one at a time while alerts arrive. Duplicates occurred within half a
+second, while the first member in the order was settling. A cluster of only Alertmanagers sends up
+to 5 duplicates, depending on the run.
+
+| Replaced | By | Alerts | Duplicates | Lost |
+|---|---|--:|--:|--:|
+| 3 Alertmanagers | Alertmanager | 240 | 1 | 0 |
+| 3 Alertmanagers | `campana` | 245 | 5 | 0 |
+| 3 Alertmanagers | `campana-std` | 245 | 5 | 0 |
+| 3 `campana-std` | `campana` | 250 | 0 | 0 |
+
+During a network partition of two members from one, or one from one (`--test processes cut`), both
+sides notify. With a reconnect interval of 1 s, the state converges 0.1 to 0.9 s after the partition
+heals, and no notification is repeated.
+
 ## Small build
 
 The static x86-64 `campana-std` with the `small` profile is 10.7 MiB, and has 7.8 MiB of resident
