@@ -247,6 +247,11 @@ impl Replay {
         self.run.world.written
     }
 
+    /// Returns how many alerts the replay has rendered into notifications.
+    pub(super) const fn alerts_rendered(&self) -> usize {
+        self.run.world.alerts_rendered
+    }
+
     pub(super) const fn findings(&self) -> &Findings {
         &self.run.world.findings
     }

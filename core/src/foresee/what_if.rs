@@ -173,8 +173,9 @@ impl Job {
 
 /// Runs a replay for a few tenths of a second of CPU time. Returns whether it has ended.
 fn run_step(replay: &mut Replay, tail: Duration) -> Result<bool, String> {
-    let mut work = 0;
-    while work < REPLAY_STOPS {
+    let (mut work, rendered) = (0, replay.alerts_rendered());
+    // Each route and integration renders an alert again. That costs a sixteenth of a stop.
+    while work + (replay.alerts_rendered() - rendered) / 16 < REPLAY_STOPS {
         // A stop can flush every alert, and each stop can add alerts.
         work += 1 + replay.alert_count() / 64;
         if replay.play(tail, 1)? {

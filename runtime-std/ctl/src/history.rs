@@ -198,6 +198,9 @@ pub(crate) fn replay(session: &Session) -> Result<(), Failure> {
         ));
     }
     match verdict.differences.len() {
+        0 if verdict.told == 0 => Err("nothing was compared: history has no notification within \
+            this period; use an earlier --since or a later --until"
+            .to_owned()),
         0 => Ok(()),
         1 => Err("the replay differs in 1 notification".to_owned()),
         count => Err(format!("the replay differs in {count} notifications")),

@@ -632,7 +632,7 @@ const BUNDLE: Command = Command {
 const REPLAY: Command = Command {
     more: "Replays the recorded events in virtual time with the configurations that were active, \
            and compares the result with the recorded notifications. The exit status is 1 if they \
-           differ.",
+           differ, or if there is no notification to compare.",
     examples: &[(
         "replay --history=incident.campana",
         "check that this version sends the same notifications",

@@ -21,9 +21,11 @@ use campana_core::{
     alert::AlertBatch,
     api::Call,
     cli::Options,
+    client::Answer,
     foresee::{Run, World, printing, smoothly},
     id::CallId,
     label::Labels,
+    limits::SAME_TIME,
     node::{Input, Output, Start, load_config},
     persist::Saved,
     rng::Seed,
@@ -76,19 +78,25 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
         let response = program.request(method, path, &body).expect("a response");
         (response.status, response.body)
     };
+    // A replay compares no notification at the edges of history.
+    thread::sleep(SAME_TIME);
     let alert = json!([{"labels": {"alertname": "DiskFull", "team": "db"}}]);
     assert_eq!(ask("POST", "/api/v2/alerts", &alert).0, 200);
-    let until = Instant::now() + TIMEOUT;
-    let notified = loop {
-        let (status, body) = ask("GET", "/api/v2/history?since=1h&kind=notification", &Value::Null);
-        assert_eq!(status, 200);
-        let events = json_of(&body)["events"].clone();
-        if events.as_array().is_some_and(|events| !events.is_empty()) {
-            break events;
+    let recorded = |kind: &str| {
+        let until = Instant::now() + TIMEOUT;
+        loop {
+            let path = format!("/api/v2/history?since=1h&kind={kind}");
+            let (status, body) = ask("GET", &path, &Value::Null);
+            assert_eq!(status, 200);
+            let events = json_of(&body)["events"].clone();
+            if events.as_array().is_some_and(|events| !events.is_empty()) {
+                break events;
+            }
+            assert!(Instant::now() < until, "history has no {kind}");
+            thread::sleep(Duration::from_millis(100));
         }
-        assert!(Instant::now() < until, "nothing is recorded in history");
-        thread::sleep(Duration::from_millis(100));
     };
+    let notified = recorded("notification");
     assert_eq!(notified[0]["receiver"], "team");
     assert_eq!(notified[0]["alerts"][0]["labels"]["team"], "db");
 
@@ -153,12 +161,17 @@ fn history_forecasts_and_what_if_work_on_a_live_server(executable: &Path) {
     let new = new.to_str().expect("a plain path");
     let (code, out, err) = ctl(home, &[&url, "what-if", new, "--since=1h", "--fail-if=lost"]);
     assert!(code == Some(1) && out.contains("1 OF THEM WOULD REACH NOBODY"), "{out}{err}");
+    thread::sleep(SAME_TIME);
+    let (code, _, err) = ctl(home, &[&url, "silence", "add", "team=other", "-cx"]);
+    assert_eq!(code, Some(0), "{err}");
+    recorded("silence");
     let bundle = home.join("b.campana");
     let bundle = bundle.to_str().expect("a plain path");
     let (code, _, err) = ctl(home, &[&url, "bundle", bundle]);
     assert_eq!(code, Some(0), "{err}");
     let (code, out, err) = ctl(home, &["replay", &format!("--history={bundle}")]);
     assert_eq!(code, Some(0), "{out}{err}");
+    assert!(out.starts_with("1 notification in history, 1 identical"), "{out}");
 }
 
 #[test]
@@ -229,6 +242,9 @@ fn a_real_recording_is_replayed_compared_and_tested() {
 #[derive(Default)]
 struct Files(BTreeMap<String, Vec<u8>>);
 
+/// The URL of a receiver that fails in a recording.
+const DOWN: &str = "http://down.invalid/";
+
 impl World for Files {
     fn carry_out(&mut self, _: Now, output: Output) -> Option<Input> {
         match output {
@@ -238,6 +254,9 @@ impl World for Files {
                 self.0.entry(name).or_default().extend_from_slice(&bytes);
                 Some(Input::Recorded(id, Ok(())))
             }
+            Output::Send(id, request, _) if request.url.expose() == DOWN => {
+                Some(Input::Sent(id, Ok(Answer { status: 500, ..Answer::default() })))
+            }
             output => smoothly(output),
         }
     }
@@ -245,7 +264,7 @@ impl World for Files {
 
 /// A week of 5,000 alerts a day, each of which is posted every minute for half an hour.
 #[test]
-#[ignore = "writes what docs/HISTORY.md measures"]
+#[ignore = "writes the history that BENCHMARKS.md measures"]
 #[allow(clippy::print_stdout, reason = "it measures")]
 fn a_week_of_history() {
     const DAYS: u64 = 7;

@@ -46,6 +46,8 @@ pub(super) struct ReplayWorld {
     pub(super) requests: u64,
     /// How many bytes of history were written.
     pub(super) written: u64,
+    /// How many alerts the notifications contained, counted for each step of an attempt.
+    pub(super) alerts_rendered: usize,
     /// The configuration whose real integrations must be able to send each notification.
     pub(super) real: Option<Arc<Config>>,
     /// Whether template files of `real` are missing.
@@ -190,6 +192,7 @@ impl World for ReplayWorld {
             Work::EncodeCheckpoint(_) => return Done::Checkpoint(Vec::new()),
             work => return work.run(),
         };
+        self.alerts_rendered += step.job.notification.alerts.len();
         if let Some(error) = self.real.as_ref().and_then(|real| unsendable::error(real, &step)) {
             let who = Who { name: step.job.integration.name, index: step.job.integration.index };
             let slot = (step.job.notification.receiver.to_string(), who.to_string());

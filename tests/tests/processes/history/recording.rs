@@ -12,7 +12,7 @@ use campana_core::{
     cli::Options,
     config::Config,
     foresee::{Run, printing},
-    history::look,
+    history::{Past, look},
     id::CallId,
     label::{Labels, Matchers, Mode, parse},
     node::{Input, Start, load_config},
@@ -38,8 +38,13 @@ pub(super) struct Recording {
 impl Recording {
     /// Starts a node `age` seconds in the past.
     pub(super) fn begin(config: &str, age: u64) -> Self {
+        Self::begin_with(config, age, printing)
+    }
+
+    /// As [`begin`](Self::begin); `adapt` decides which integrations send requests.
+    pub(super) fn begin_with(config: &str, age: u64, adapt: fn(Config) -> Config) -> Self {
         let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
-        let config = Arc::new(printing(config));
+        let config = Arc::new(adapt(config));
         // A build between the recording and a command would shift periods such as `--since=1h`.
         campana_tests::drivers::built_program("campanactl");
         let present = SystemTime::now().duration_since(UNIX_EPOCH).expect("after 1970").as_secs();
@@ -117,6 +122,12 @@ impl Recording {
         self.run.set(self.run.now.instant + Duration::from_secs(downtime));
         self.run = start(&self.config, self.run.now, std::mem::take(&mut self.run.world));
         self
+    }
+
+    /// Stops the node and returns its history.
+    pub(super) fn history(mut self) -> Past {
+        self.run.input(Input::Shutdown);
+        Past::read(self.run.world.0.into_iter().collect())
     }
 
     /// Stops the node and returns a directory with its history.

@@ -5,7 +5,7 @@ use std::{fs, path::Path};
 use campana_core::{cli::Options, node::load_config, notify::integration::LISTS};
 use serde_json::{Value, json};
 
-use super::{afternoon, ctl, recording::Recording};
+use super::{DOWN, afternoon, ctl, recording::Recording};
 
 const MARKER: &str = "s3cret";
 
@@ -127,7 +127,8 @@ fn no_setting_of_the_schema_reaches_a_shared_file() {
     }
     let mut recording = Recording::begin(&config, 600);
     let comment = format!("See https://tickets.example/1?token={MARKER}");
-    recording.at(10).silence("a=b", "ops", &comment).fire(&[("alertname", "A")]).at(600);
+    recording.at(10).silence("a=b", "ops", &comment).fire(&[("alertname", "A")]);
+    recording.at(320).fire(&[("alertname", "B")]).at(600);
     let directory = recording.stop();
     // With the first event, and with the state of a later time.
     for since in ["--since=1h", "--since=5m"] {
@@ -139,7 +140,7 @@ fn no_setting_of_the_schema_reaches_a_shared_file() {
     let bundle = directory.path().join("bundle");
     run(directory.path(), directory.path(), &["bundle", &bundle.to_string_lossy()]);
     let replayed = run(directory.path(), &bundle, &["replay"]);
-    assert!(replayed.starts_with("19 notifications in history, 19 identical"), "{replayed}");
+    assert!(replayed.starts_with("38 notifications in history, 38 identical"), "{replayed}");
 }
 
 const CONFIG: &str = "
@@ -214,4 +215,17 @@ fn a_generated_test_has_the_alerts_that_inhibited() {
     let [_, test] = shared_files(recording.stop().path(), "--since=1h", &["Slow"]);
     let (_, expected) = test.split_once("expect:").expect("it expects something");
     assert!(expected.contains("Down") && !expected.contains("Slow"), "{test}");
+}
+
+#[test]
+fn a_generated_test_does_not_end_an_outage_that_history_does_not_end() {
+    let config = format!(
+        "route: {{receiver: a}}\nreceivers: [{{name: a, webhook_configs: [{{url: '{DOWN}'}}]}}]"
+    );
+    let mut recording = Recording::begin_with(&config, 900, |config| config);
+    recording.at(10).fire(&[("alertname", "A")]).at(900);
+    let directory = recording.stop();
+    let test = run(directory.path(), directory.path(), &["history", "test"]);
+    assert!(test.contains("fails: a") && !test.contains("works:"), "{test}");
+    assert!(test.contains("about these alerts: 0 in history, 0 in this test."), "{test}");
 }

@@ -7,6 +7,12 @@ use std::{
     time::{Duration, Instant},
 };
 
+use campana_core::{
+    cli::Options,
+    foresee::what_if::{Candidate, Job, Period},
+    node::load_config,
+    time::Timestamp,
+};
 use campana_tests::drivers::{Program, built_program};
 use serde_json::{Value, json};
 
@@ -75,6 +81,46 @@ fn the_first_line_names_the_worst_change() {
 }
 
 #[test]
+fn a_loss_names_the_inhibit_rule_that_may_cause_it() {
+    let mut recording = Recording::begin(CONFIG, 3600);
+    recording.fire(&[("alertname", "Down")]).at(60).fire(&PAGE).at(3600);
+    let rules = "inhibit_rules:
+  - {source_matchers: [alertname=Down], target_matchers: [alertname=Other]}
+  - {source_matchers: [alertname=Down], target_matchers: [severity=page]}
+receivers:";
+    let (_, out, _) = what_if(recording.stop().path(), ["receivers:", rules], &[]);
+    assert!(out.contains("it is muted (inhibit_rules[1] targets it)"), "{out}");
+}
+
+/// A server checks the budget and the time limit between two steps.
+#[test]
+fn a_step_is_short_even_with_a_mistyped_interval() {
+    let mut recording = Recording::begin(CONFIG, 600);
+    for number in 0..500 {
+        recording.fire(&[("alertname", "A"), ("number", &number.to_string())]);
+    }
+    recording.at(10);
+    let route = json!({
+        "receiver": "a", "group_wait": "0s", "group_interval": "1ms", "repeat_interval": "1ms",
+    });
+    let receivers = json!([{"name": "a", "log_configs": vec![json!({}); 4]}]);
+    let config = json!({"route": route, "receivers": receivers}).to_string();
+    let config = load_config(config.as_bytes(), &Options::default()).expect("valid");
+    let period = Period { since: Timestamp::EPOCH, until: Timestamp::MAX };
+    let candidate = Candidate { config, lacks_templates: false };
+    let mut job = Job::new(&recording.history(), candidate, period).expect("there is history");
+    // The first half is the run with the recorded configuration.
+    for _ in 0..10 {
+        if job.progress() <= 0.5 {
+            assert!(job.step().expect("a valid configuration").is_none());
+        }
+    }
+    // There is a flush of 2,000 alerts every 2 ms.
+    let millis = (job.progress() - 0.5) * 2.0 * 10_000.0;
+    assert!((2.0..100.0).contains(&millis), "one step replayed {millis} ms");
+}
+
+#[test]
 fn both_runs_continue_until_pending_notifications_are_sent() {
     let mut recording = Recording::begin(CONFIG, 3600);
     recording.at(3599).fire(&PAGE);
@@ -113,7 +159,8 @@ fn commands_say_what_they_could_not_check() {
     recording.at(3560).fire(&PAGE).at(3592);
     let directory = recording.stop();
     let (home, history) = (directory.path(), format!("--history={}", directory.path().display()));
-    let (_, _, err) = ctl(home, &["replay", &history]);
+    let (code, _, err) = ctl(home, &["replay", &history]);
+    assert!(code == Some(1) && err.contains("nothing was compared"), "{err}");
     assert!(err.contains("in the first and last 5s were not compared: 3"), "{err}");
     let (_, out, _) = ctl(home, &["history", "--receiver=pagr", &history]);
     assert!(out.ends_with("receivers with notifications: chat, pager\n"), "{out}");
@@ -184,5 +231,16 @@ fn a_job_that_exceeds_its_budget_fails(executable: &Path) {
     let error = failure(json!({"receiver": "a", "group_by": ["..."], "routes": routes}), 1);
     assert!(error.contains("replay's groups would exceed the budget"), "{error}");
     let error = failure(json!({"receiver": "a", "group_by": ["..."]}), 1);
+    assert!(error.contains("replay's notifications exceed the budget"), "{error}");
+    // With fewer groups, it takes a mistyped interval.
+    let with_interval = |interval: &str| {
+        let routes = json!([{
+            "matchers": ["number=~[0-2]?[0-9]?[0-9]"], "group_by": ["..."],
+            "group_interval": interval, "repeat_interval": interval,
+        }]);
+        failure(json!({"receiver": "a", "routes": routes}), 1)
+    };
+    let (state, error) = (with_interval("1h"), with_interval("1ms"));
+    assert!(state.contains("\"state\":\"done\""), "{state}");
     assert!(error.contains("replay's notifications exceed the budget"), "{error}");
 }
