@@ -457,8 +457,9 @@ impl Node {
     fn on_worked(&mut self, now: Now, id: WorkId, done: Done) {
         match done {
             Done::Step(mut step) => {
-                if let Some(replaced) = step.attempt.take_replaced() {
-                    self.report(now, &Observation::TemplatesFailed(&replaced));
+                let replaced = step.attempt.take_replaced();
+                if let Some(replaced) = &replaced {
+                    self.report(now, &Observation::TemplatesFailed(replaced));
                 }
                 if let Some(remarks) = step.attempt.take_remarks() {
                     self.report(now, &Observation::ServiceWarned(&remarks));
@@ -466,7 +467,8 @@ impl Node {
                 if !self.receiver_tests.is_empty()
                     && let Some(delivery) = self.notifier.deliveries().delivery_at_work(id)
                 {
-                    self.receiver_tests.record_response(delivery, step.attempt.last_answer());
+                    let failures = replaced.as_ref().map_or(&[][..], |it| &it.texts);
+                    self.receiver_tests.record_step(delivery, step.attempt.last_answer(), failures);
                 }
                 if !self.notifier.deliveries_mut().on_worked(
                     now.instant,

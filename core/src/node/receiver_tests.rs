@@ -19,7 +19,7 @@ use crate::{
     label::Labels,
     limits::{DRILL_TIME, DRILLS_MAX},
     nflog,
-    notify::{Integration, Notification, Told},
+    notify::{Integration, Notification, Told, render::Broken},
     time::{Now, Stamp, Timestamp},
 };
 
@@ -66,11 +66,23 @@ impl ReceiverTests {
         self.deliveries.is_empty()
     }
 
-    /// Stores the service's response to a test notification.
-    pub(super) fn record_response(&mut self, id: DeliveryId, answer: Option<String>) {
+    /// Stores the service's response to a test notification, and the templates that failed. The
+    /// service then gets the fallback message, which does not pass the test.
+    pub(super) fn record_step(
+        &mut self,
+        id: DeliveryId,
+        response: Option<String>,
+        failures: &[Broken],
+    ) {
         let Some(delivery) = self.deliveries.get(&id) else { return };
         let Some(test) = self.running.get_mut(&delivery.call) else { return };
-        test.outcome_mut(*delivery).get_or_insert_default().answer = answer;
+        let outcome = test.outcome_mut(*delivery).get_or_insert_default();
+        outcome.answer = response;
+        if !failures.is_empty() {
+            let failures = failures.iter().map(|it| format!("{}: {}", it.field, it.error));
+            let failures = Vec::from_iter(failures).join("; ");
+            outcome.error = Some(format!("only the fallback message was sent: {failures}"));
+        }
     }
 
     /// Records the outcome of a test delivery. Returns its call and, if the firing notification was
@@ -89,7 +101,7 @@ impl ReceiverTests {
         let outcome = test.outcome_mut(delivery).get_or_insert_default();
         outcome.took = finished.took;
         outcome.attempts = finished.attempts.max(1);
-        outcome.error = error;
+        outcome.error = error.or(outcome.error.take());
         Some((delivery.call, sends_resolved.then_some(delivery.index)))
     }
 

@@ -20,10 +20,11 @@ pub(crate) fn help(program: &str, line: &Scanned) -> String {
         wrap(&mut out, 0, paragraph);
     }
     examples(&mut out, program, command);
-    let own: Vec<&Flag> = line.commands.iter().flat_map(|command| command.flags).collect();
+    let own = line.commands.iter().flat_map(|command| command.flags);
+    let own: Vec<&Flag> = own.filter(|flag| !flag.hidden).collect();
     if !own.is_empty() {
         out.push_str("\nFlags:\n");
-        own.iter().filter(|flag| !flag.hidden).for_each(|flag| flag_row(&mut out, flag));
+        own.iter().for_each(|flag| flag_row(&mut out, flag));
     }
     if let Some(values) = &command.values {
         out.push_str("\nArguments:\n");

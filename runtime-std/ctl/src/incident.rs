@@ -53,6 +53,15 @@ pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let mut crashes = past.gaps(course.begins, course.ends);
     crashes.retain(|gap| gap.cause == GapCause::Crashed);
     let mut incident = Incident::new(&course, &query, &config, &crashes)?;
+    // A receiver may exist only after a reload. An invalid file is reported when the test is run.
+    if let Ok(tested) = read_recorded_config(&text, &course.flags) {
+        incident.events.retain(|(_, event)| match event {
+            IncidentEvent::Fails(name) | IncidentEvent::Works(name) => {
+                tested.receiver(name).is_some()
+            }
+            _ => true,
+        });
+    }
     let gaps = past.gaps(incident.begins.max(course.begins), incident.ends);
     incident.notes.extend(gaps.iter().map(|gap| gap.describe()));
     if course.flags.split_whitespace().any(|word| word.starts_with("--")) {

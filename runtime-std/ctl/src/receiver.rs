@@ -233,6 +233,9 @@ impl From<api::Tried> for Tried {
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     let tester = Tester::new(session)?;
     let results = if session.switch("all") {
+        if let Some(word) = session.values().iter().find(|word| !word.contains('=')) {
+            return Err(format!("{word:?} is not a label (NAME=VALUE); --all takes no receiver"));
+        }
         tester.test_all(session, session.values())?
     } else {
         let (name, labels) = session

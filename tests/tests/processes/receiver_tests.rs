@@ -48,6 +48,24 @@ fn receivers_of_a_file_are_tested_without_a_server() {
     assert!(code == Some(1) && err.contains("defined receivers: team, pager"), "{err}");
 }
 
+#[test]
+fn a_failing_template_fails_the_test() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let (config, chat) = (directory.path().join("c.yml"), Sink::open().expect("a port"));
+    let discord = json!({"webhook_url": chat.url(), "message": "{{ template \"gone\" . }}"});
+    let receivers = json!([{"name": "team", "discord_configs": [discord]}]);
+    let text = json!({"route": {"receiver": "team"}, "receivers": receivers}).to_string();
+    fs::write(&config, text).expect("the directory is writable");
+    let file = format!("--config.file={}", config.display());
+    let (code, out, err) = receiver(directory.path(), &["test", "team", &file]);
+    assert_eq!(code, Some(1), "{out}{err}");
+    assert!(out.contains("FAILED: only the fallback message was sent: message: "), "{out}");
+    assert_eq!(chat.count(), 2, "the resolved notification follows");
+
+    let (code, out, err) = receiver(directory.path(), &["test", "--all", "team", &file]);
+    assert!(code == Some(1) && out.is_empty() && err.contains("takes no receiver"), "{out}{err}");
+}
+
 fn receivers_are_tested(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let config = directory.path().join("c.yml");

@@ -81,6 +81,8 @@ pub(super) struct Report {
     pub(super) alerts: Arc<[Told]>,
     /// Whether the integration sends resolved alerts.
     pub(super) sends_resolved: bool,
+    /// Whether it went to a fallback receiver, whose alerts have an added annotation.
+    pub(super) is_fallback: bool,
     /// Set if the notification failed, was retried or was late.
     pub(super) outcome: Option<Outcome>,
     /// In a cluster, the [identity](peer::identity) of its log entry.
@@ -220,7 +222,7 @@ fn write_notification(writer: &mut Writer, at: Timestamp, report: &Report) {
     for sent in sent.clone() {
         // It may have resolved before this file began.
         writer.alert(&sent.alert, sent.hash);
-        if !sent.resolved {
+        if !sent.resolved && !report.is_fallback {
             writer.reworded(at, sent.hash, &sent.alert.annotations);
         }
     }

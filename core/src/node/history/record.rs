@@ -252,6 +252,7 @@ impl History {
             took: finished.took,
             alerts: plan.notification.alerts.clone(),
             sends_resolved: plan.integration.send_resolved,
+            is_fallback: plan.errand == Errand::StandIn,
             outcome,
             identity: entry.map(|entry| peer::identity(&plan.log_key, entry)),
         };
@@ -274,6 +275,7 @@ impl History {
                 .map(|it| Told { resolved: false, ..it.clone() })
                 .collect(),
             sends_resolved: false,
+            is_fallback: false,
             outcome: None,
             identity: None,
         };

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use campana_core::{
     history::{Asked, End, Event, Gap, Life, Past, Told, What},
+    limits::HISTORY_WAIT,
     silence::Silence,
     time::{Stamp, Timestamp},
     wire::text::export::for_terminal,
@@ -30,6 +31,9 @@ pub(super) fn write(past: &Past, query: &Asked, gaps: &[Gap], layout: &str) -> S
     gaps.for_each(|gap| out += &timeline.gap(gap));
     if events.is_empty() {
         out += "no matching event is recorded\n";
+        if past.is_live() && query.until.is_none() {
+            out += &format!("new events appear within {}s\n", HISTORY_WAIT.as_secs());
+        }
         if query.receiver.is_some() {
             // The name may be misspelt.
             let names: BTreeSet<_> = past.told.iter().map(|it| past.text(it.receiver)).collect();

@@ -228,4 +228,12 @@ fn a_generated_test_does_not_end_an_outage_that_history_does_not_end() {
     let test = run(directory.path(), directory.path(), &["history", "test"]);
     assert!(test.contains("fails: a") && !test.contains("works:"), "{test}");
     assert!(test.contains("about these alerts: 0 in history, 0 in this test."), "{test}");
+
+    // The test's configuration need not have the receiver that failed.
+    let other = directory.path().join("other.yml");
+    fs::write(&other, "route: {receiver: b}\nreceivers: [{name: b, log_configs: [{}]}]")
+        .expect("a file");
+    let other = format!("--config.file={}", other.display());
+    let test = run(directory.path(), directory.path(), &["history", "test", &other]);
+    assert!(test.contains("receiver: b") && !test.contains("fails:"), "{test}");
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use super::{ctl, recording::Recording};
+use super::{DOWN, ctl, recording::Recording};
 
 const CONFIG: &str = "
 route: {receiver: pager, group_by: [alertname], group_wait: 10s, group_interval: 1m}
@@ -53,6 +53,21 @@ fn an_alert_that_is_renewed_without_a_start_fires_once() {
     let lines = events(recording.stop().path(), &["Cron"]);
     let kinds: Vec<&str> = lines.iter().filter_map(|line| line.split(' ').next()).collect();
     assert_eq!(kinds, ["FIRING", "delivered", "resolved", "delivered"], "{lines:#?}");
+}
+
+#[test]
+fn a_fallback_notification_does_not_change_the_alert() {
+    let config = format!(
+        "route: {{receiver: a}}
+receivers:
+- {{name: a, webhook_configs: [{{url: '{DOWN}'}}], on_failure: {{receiver: b, after: 1m}}}}
+- {{name: b, log_configs: [{{}}]}}"
+    );
+    let mut recording = Recording::begin_with(&config, 900, |config| config);
+    recording.fire(&[("alertname", "A")]).at(900);
+    let lines = events(recording.stop().path(), &["A"]);
+    assert!(lines.iter().any(|line| line.starts_with("delivered b log[0]")), "{lines:#?}");
+    assert!(!lines.iter().any(|line| line.starts_with("updated")), "{lines:#?}");
 }
 
 #[test]
