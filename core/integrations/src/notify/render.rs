@@ -29,7 +29,7 @@ use crate::{
     client::{Outcome, outcome::fail},
     label::Labels,
     schema::{Any, retype},
-    template::{self, Env, Kv, Set, Text, Time, Value},
+    template::{self, Env, ExecError, Kv, Set, Text, Time, Value},
     time::Timestamp,
 };
 
@@ -137,7 +137,8 @@ impl<'a> Render<'a> {
     /// Renders a human-readable field. If its template fails, returns the fallback message.
     pub fn told(&mut self, field: &str, template: &str, form: &Form) -> String {
         let text = self.render(Role::Told, field, template, form.is_html());
-        let text = text.unwrap_or_else(|error| facts::write(&self.data, field, &error, form));
+        let text =
+            text.unwrap_or_else(|error| facts::write(&self.data, field, &error.to_string(), form));
         self.repair_message(field, text, form)
     }
 
@@ -207,14 +208,16 @@ impl<'a> Render<'a> {
     /// fails, returns the fallback message.
     pub fn told_structure(&mut self, field: &str, any: &Any, form: &Form) -> Json {
         let json = self.render_structure(Role::Told, field, any);
-        json.unwrap_or_else(|error| Json::String(facts::write(&self.data, field, &error, form)))
+        json.unwrap_or_else(|error| {
+            Json::String(facts::write(&self.data, field, &error.to_string(), form))
+        })
     }
 
     /// Returns the fallback message for a human-readable field that cannot be sent for a reason
     /// other than a template error.
     pub fn replace(&mut self, field: &str, why: &str, form: &Form) -> String {
-        let why = self.fail(Role::Told, field, "", why.into());
-        facts::write(&self.data, field, &why, form)
+        self.fail(Role::Told, field, "", why.into());
+        facts::write(&self.data, field, why, form)
     }
 
     /// Renders an optional field, such as a colour or an image. If its template fails, returns
@@ -299,7 +302,7 @@ impl<'a> Render<'a> {
         field: &str,
         template: &str,
         is_html: bool,
-    ) -> Result<String, String> {
+    ) -> Result<String, ExecError> {
         self.record_rendered(role, template, is_html);
         if template.is_empty() || self.error.is_some() {
             return Ok(String::new());
@@ -316,37 +319,41 @@ impl<'a> Render<'a> {
         } else {
             return Ok(template.into());
         };
-        text.map_err(|error| {
+        text.inspect_err(|error| {
             if error.is_limit() {
                 // Several runaway templates together must not use up the notification's time.
                 self.env.limits.steps /= 10;
             }
-            self.fail(role, field, template, error.to_string())
+            self.fail(role, field, template, error.to_string());
         })
     }
 
-    fn render_structure(&mut self, role: Role, field: &str, any: &Any) -> Result<Json, String> {
-        let json = any.to_json();
+    fn render_structure(
+        &mut self,
+        role: Role,
+        field: &str,
+        any: &Any,
+    ) -> Result<Json, StructureError> {
+        let json = any.to_json().map_err(StructureError::NotJson);
         if let Ok(json) = &json {
             self.record_structure(role, json);
         }
         if self.error.is_some() {
             return Ok(Json::Null);
         }
-        let json = json.and_then(|json| structure(&json, self.set, self.value(), &self.env));
-        json.map_err(|error| self.fail(role, field, "", error))
+        let json = json.and_then(|json| render_json(&json, self.set, self.value(), &self.env));
+        json.inspect_err(|error| self.fail(role, field, "", error.to_string()))
     }
 
-    fn fail(&mut self, role: Role, field: &str, template: &str, error: String) -> String {
+    fn fail(&mut self, role: Role, field: &str, template: &str, error: String) {
         if let Some(diagnostics) = self.diagnostics {
             let broken = Broken { field: field.into(), error: error.clone() };
             let failed = FailedTemplate { role, template: template.into(), broken };
             diagnostics.failed.borrow_mut().push(failed);
         }
         if role == Role::Needed {
-            self.error = Some(error.clone());
+            self.error = Some(error);
         }
-        error
     }
 
     fn record_rendered(&self, role: Role, template: &str, is_html: bool) {
@@ -398,6 +405,26 @@ fn cut_to_fit(text: &str, fits: &dyn Fn(&str) -> bool) -> String {
 /// # Errors
 /// A template failed, or a result is not valid YAML.
 pub fn structure(json: &Json, set: &Set, data: &Value, env: &Env<'_>) -> Result<Json, String> {
+    render_json(json, set, data, env).map_err(|error| error.to_string())
+}
+
+/// The reason why a structure cannot be rendered.
+#[derive(Debug, thiserror::Error)]
+enum StructureError {
+    #[error(transparent)]
+    Template(ExecError),
+    /// A YAML value has no JSON form; with the message of [`Any::to_json`].
+    #[error("{0}")]
+    NotJson(String),
+}
+
+/// As [`structure`], with a typed error.
+fn render_json(
+    json: &Json,
+    set: &Set,
+    data: &Value,
+    env: &Env<'_>,
+) -> Result<Json, StructureError> {
     let error = RefCell::new(None);
     let retype = |text: &str| {
         retype(text).unwrap_or_else(|why| {
@@ -407,8 +434,8 @@ pub fn structure(json: &Json, set: &Set, data: &Value, env: &Env<'_>) -> Result<
     };
     let rendered = set.render_structure(json, data, env, &retype);
     match (rendered, error.take()) {
-        (Ok(_), Some(why)) => Err(why),
-        (rendered, _) => rendered.map_err(|error| error.to_string()),
+        (Ok(_), Some(why)) => Err(StructureError::NotJson(why)),
+        (rendered, _) => rendered.map_err(StructureError::Template),
     }
 }
 

@@ -2,7 +2,6 @@
 
 use alloc::{
     collections::BTreeMap,
-    format,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -14,7 +13,7 @@ use crate::{
     label::Labels,
     limits::{ROUTE_LABEL_BYTES_MAX, ROUTE_LABEL_DEPTH_MAX, ROUTE_LABEL_STEPS_MAX},
     nflog::Reason,
-    template::{Env, Limits, Set, Text, Value},
+    template::{Env, ExecError, Limits, Set, Text, Value},
     time::Timestamp,
 };
 
@@ -52,10 +51,22 @@ pub fn render(
     for name in templates.keys() {
         match resolver.value(name) {
             Ok(value) => pairs.push((name.clone(), value)),
-            Err(error) => failed.push((name.clone(), error)),
+            Err(error) => failed.push((name.clone(), error.to_string())),
         }
     }
     (Labels::from_pairs(pairs), failed)
+}
+
+/// The reason why a label has no value.
+#[derive(Clone, Debug, thiserror::Error)]
+enum LabelError {
+    /// The names along the cycle; the first is also the last.
+    #[error("route label cycle detected: {}", .0.join(" -> "))]
+    Cycle(Vec<String>),
+    #[error("route label references are nested more than {ROUTE_LABEL_DEPTH_MAX} levels deep")]
+    TooDeep,
+    #[error(transparent)]
+    Template(ExecError),
 }
 
 struct Resolver<'a> {
@@ -63,14 +74,14 @@ struct Resolver<'a> {
     set: &'a Set,
     data: Value,
     now: Timestamp,
-    done: RefCell<BTreeMap<&'a str, Result<Text, String>>>,
+    done: RefCell<BTreeMap<&'a str, Result<Text, LabelError>>>,
     /// The stack of labels being rendered, outermost first.
     open: RefCell<Vec<&'a str>>,
 }
 
 impl Resolver<'_> {
     /// Returns the value of a label; empty for one that does not exist.
-    fn value(&self, name: &str) -> Result<Text, String> {
+    fn value(&self, name: &str) -> Result<Text, LabelError> {
         let Some((name, template)) = self.templates.get_key_value(name) else {
             return Ok("".into());
         };
@@ -79,17 +90,14 @@ impl Resolver<'_> {
         }
         let open = self.open.borrow().clone();
         if let Some(first) = open.iter().position(|waiting| *waiting == &**name) {
-            let mut cycle = open[first..].join(" -> ");
-            cycle.push_str(&format!(" -> {name}"));
-            return Err(format!("route label cycle detected: {cycle}"));
+            let cycle = open[first..].iter().copied().chain([&**name]);
+            return Err(LabelError::Cycle(cycle.map(String::from).collect()));
         }
         if open.len() >= ROUTE_LABEL_DEPTH_MAX {
-            return Err(format!(
-                "route label references are nested more than {ROUTE_LABEL_DEPTH_MAX} levels deep"
-            ));
+            return Err(LabelError::TooDeep);
         }
         self.open.borrow_mut().push(name);
-        let resolve = |other: &str| self.value(other);
+        let resolve = |other: &str| self.value(other).map_err(|error| error.to_string());
         let limits = Limits {
             steps: ROUTE_LABEL_STEPS_MAX,
             output: ROUTE_LABEL_BYTES_MAX,
@@ -98,7 +106,7 @@ impl Resolver<'_> {
         let env = Env { now: self.now, limits, route_label: Some(&resolve) };
         let value = self.set.render(template, &self.data, &env);
         self.open.borrow_mut().pop();
-        let value = value.map(Text::from).map_err(|error| error.to_string());
+        let value = value.map(Text::from).map_err(LabelError::Template);
         self.done.borrow_mut().insert(name, value.clone());
         value
     }
@@ -106,7 +114,7 @@ impl Resolver<'_> {
 
 #[cfg(test)]
 mod tests {
-    use alloc::vec;
+    use alloc::{format, vec};
 
     use super::*;
     use crate::notify::fixture::{firing, notification};

@@ -217,7 +217,11 @@ impl SlackConfig {
     }
 
     /// Inherits the global app token if applicable, and authenticates with the token if one is set.
-    fn inherit_token(&mut self, global: &Global, http: &mut HttpConfig) -> Result<(), String> {
+    fn inherit_token(
+        &mut self,
+        global: &Global,
+        http: &mut HttpConfig,
+    ) -> Result<(), AuthorizationConflict> {
         let has_own_credentials = self.has_token()
             || !self.api_url.0.is_empty()
             // Alertmanager ignores the file, and posts as the global app.
@@ -238,13 +242,18 @@ impl SlackConfig {
         let auth = Auth::Scheme { kind: "Bearer".into(), credentials: Some(credentials) };
         // A printed configuration shows the token in both places.
         if is_authorized(http) && (http.auth != auth || !self.is_printed()) {
-            return Err("http authorization can't be set when using Slack App tokens".into());
+            return Err(AuthorizationConflict);
         }
         http.auth = auth;
         self.api_url = SecretUrl(Secret::new(self.app_url.0.as_str()));
         Ok(())
     }
 }
+
+/// Both an app token and `http_config.authorization` are set.
+#[derive(Debug, thiserror::Error)]
+#[error("http authorization can't be set when using Slack App tokens")]
+struct AuthorizationConflict;
 
 fn is_authorized(http: &HttpConfig) -> bool {
     matches!(http.auth, Auth::Scheme { .. })
@@ -261,7 +270,7 @@ impl Service for SlackConfig {
             Some(http) => http.clone(),
             None => global.http()?,
         };
-        self.inherit_token(global, &mut http)?;
+        self.inherit_token(global, &mut http).map_err(|error| error.to_string())?;
         self.http_config = Some(http);
         if self.api_url.0.is_empty() && self.api_url_file.is_empty() {
             self.api_url = global.slack_api_url.clone();

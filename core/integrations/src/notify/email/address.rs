@@ -6,6 +6,8 @@ use alloc::{
     vec::Vec,
 };
 
+use thiserror::Error;
+
 use crate::limits::{MAIL_ADDRESSES_MAX, MAIL_COMMENTS_MAX};
 
 /// An address and its display name.
@@ -17,6 +19,43 @@ pub(super) struct Mailbox {
     pub(super) address: String,
 }
 
+/// A malformed address list.
+#[derive(Debug, PartialEq, Eq, Error)]
+pub(super) enum AddressError {
+    #[error("no address")]
+    NoAddress,
+    #[error("missing '@' or angle-addr")]
+    MissingAtOrAngle,
+    #[error("unclosed angle-addr")]
+    UnclosedAngle,
+    #[error("unclosed domain-literal")]
+    UnclosedDomainLiteral,
+    #[error("whitespace in a domain-literal")]
+    WhitespaceInDomainLiteral,
+    #[error("unclosed quoted-string")]
+    UnclosedQuote,
+    #[error("a control character in a quoted-string")]
+    ControlCharacter,
+    #[error("too many comments")]
+    TooManyComments,
+    #[error("unclosed comment")]
+    UnclosedComment,
+    #[error("more than {MAIL_ADDRESSES_MAX} addresses")]
+    TooManyAddresses,
+    #[error("missing '{0}'")]
+    UnclosedGroup(char),
+    #[error("expected a comma before {before:?}")]
+    MissingComma { before: String },
+    #[error("missing '@' before {before:?}")]
+    MissingAt { before: String },
+    #[error("unexpected character {0:?} in an address")]
+    UnexpectedCharacter(char),
+    #[error("{part} is empty")]
+    Empty { part: &'static str },
+    #[error("misplaced dot in {part}")]
+    MisplacedDot { part: &'static str },
+}
+
 /// Parses a list of addresses, and returns them without display names and comments, for SMTP.
 ///
 /// Display names may contain unencoded non-ASCII characters. Empty list entries are skipped, and
@@ -24,7 +63,7 @@ pub(super) struct Mailbox {
 ///
 /// # Errors
 /// The list is malformed or contains no address.
-pub(super) fn parse_list(text: &str) -> Result<Vec<String>, String> {
+pub(super) fn parse_list(text: &str) -> Result<Vec<String>, AddressError> {
     Ok(mailboxes(text)?.into_iter().map(|it| it.address).collect())
 }
 
@@ -32,18 +71,18 @@ pub(super) fn parse_list(text: &str) -> Result<Vec<String>, String> {
 ///
 /// # Errors
 /// Those of [`parse_list`].
-pub(super) fn mailboxes(text: &str) -> Result<Vec<Mailbox>, String> {
+pub(super) fn mailboxes(text: &str) -> Result<Vec<Mailbox>, AddressError> {
     let mut scan = Scan { rest: text, found: Vec::new() };
     scan.list(None)?;
     if scan.found.is_empty() {
-        return Err("no address".to_string());
+        return Err(AddressError::NoAddress);
     }
     Ok(scan.found)
 }
 
 /// Reads as much of a list as possible, so that one invalid address does not cost the others their
 /// mail. Returns the valid addresses, and the first error if a part was skipped.
-pub(super) fn valid_mailboxes(text: &str) -> (Vec<Mailbox>, Option<String>) {
+pub(super) fn valid_mailboxes(text: &str) -> (Vec<Mailbox>, Option<AddressError>) {
     if let Ok(found) = mailboxes(text) {
         return (found, None);
     }
@@ -56,7 +95,7 @@ pub(super) fn valid_mailboxes(text: &str) -> (Vec<Mailbox>, Option<String>) {
     for part in parts.filter(|part| !part.trim().is_empty()) {
         match mailboxes(part) {
             Ok(_) if found.len() >= MAIL_ADDRESSES_MAX => {
-                error.get_or_insert(format!("more than {MAIL_ADDRESSES_MAX} addresses"));
+                error.get_or_insert(AddressError::TooManyAddresses);
                 break;
             }
             Ok(mailboxes) => found.extend(mailboxes),
@@ -79,7 +118,7 @@ struct Word {
 
 impl Scan<'_> {
     /// Reads addresses until the end of the text, or of the group.
-    fn list(&mut self, end: Option<char>) -> Result<(), String> {
+    fn list(&mut self, end: Option<char>) -> Result<(), AddressError> {
         loop {
             self.skip_whitespace()?;
             while self.take(',') {
@@ -87,7 +126,7 @@ impl Scan<'_> {
             }
             match end {
                 Some(end) if self.take(end) => return Ok(()),
-                Some(end) if self.rest.is_empty() => return Err(format!("missing '{end}'")),
+                Some(end) if self.rest.is_empty() => return Err(AddressError::UnclosedGroup(end)),
                 None if self.rest.is_empty() => return Ok(()),
                 _ => {}
             }
@@ -95,12 +134,12 @@ impl Scan<'_> {
             self.skip_whitespace()?;
             let is_end = self.rest.is_empty() || end.is_some_and(|end| self.rest.starts_with(end));
             if !is_end && !self.rest.starts_with(',') {
-                return Err(format!("expected a comma before {:?}", self.shown()));
+                return Err(AddressError::MissingComma { before: self.shown().into() });
             }
         }
     }
 
-    fn address(&mut self, may_be_group: bool) -> Result<(), String> {
+    fn address(&mut self, may_be_group: bool) -> Result<(), AddressError> {
         let mut words: Vec<Word> = Vec::new();
         loop {
             self.skip_whitespace()?;
@@ -122,14 +161,14 @@ impl Scan<'_> {
                 Some(c) if is_atom(c) || c == '.' => {
                     words.push(Word { text: self.atom(), is_quoted: false });
                 }
-                Some(c) => return Err(format!("unexpected character {c:?} in an address")),
-                None if words.is_empty() => return Err("no address".to_string()),
-                None => return Err("missing '@' or angle-addr".to_string()),
+                Some(c) => return Err(AddressError::UnexpectedCharacter(c)),
+                None if words.is_empty() => return Err(AddressError::NoAddress),
+                None => return Err(AddressError::MissingAtOrAngle),
             }
         }
     }
 
-    fn in_angles(&mut self, name: String) -> Result<(), String> {
+    fn in_angles(&mut self, name: String) -> Result<(), AddressError> {
         self.skip_whitespace()?;
         let local = match self.rest.chars().next() {
             Some('"') => Word { text: self.quoted()?, is_quoted: true },
@@ -138,23 +177,23 @@ impl Scan<'_> {
         self.skip_whitespace()?;
         self.domain(name, local)?;
         self.skip_whitespace()?;
-        if self.take('>') { Ok(()) } else { Err("unclosed angle-addr".to_string()) }
+        if self.take('>') { Ok(()) } else { Err(AddressError::UnclosedAngle) }
     }
 
     /// Reads `@` and the domain, and records the address with its name.
-    fn domain(&mut self, name: String, local: Word) -> Result<(), String> {
+    fn domain(&mut self, name: String, local: Word) -> Result<(), AddressError> {
         if !self.take('@') {
-            return Err(format!("missing '@' before {:?}", self.shown()));
+            return Err(AddressError::MissingAt { before: self.shown().into() });
         }
         if !local.is_quoted {
             check_dots(&local.text, "the part before the @")?;
         }
         self.skip_whitespace()?;
         let domain = if self.rest.starts_with('[') {
-            let end = self.rest.find(']').ok_or("unclosed domain-literal")?;
+            let end = self.rest.find(']').ok_or(AddressError::UnclosedDomainLiteral)?;
             let (literal, rest) = self.rest.split_at(end + 1);
             if literal[1..].contains(|c: char| c.is_whitespace() || c.is_control() || c == '[') {
-                return Err("whitespace in a domain-literal".to_string());
+                return Err(AddressError::WhitespaceInDomainLiteral);
             }
             self.rest = rest;
             literal.to_string()
@@ -164,7 +203,7 @@ impl Scan<'_> {
             domain
         };
         if self.found.len() == MAIL_ADDRESSES_MAX {
-            return Err(format!("more than {MAIL_ADDRESSES_MAX} addresses"));
+            return Err(AddressError::TooManyAddresses);
         }
         let local = match check_dots(&local.text, "") {
             Ok(()) if local.text.chars().all(|c| c == '.' || is_atom(c)) => local.text,
@@ -175,7 +214,7 @@ impl Scan<'_> {
     }
 
     /// Reads a quoted string, and returns it without the quotes.
-    fn quoted(&mut self) -> Result<String, String> {
+    fn quoted(&mut self) -> Result<String, AddressError> {
         let mut text = String::new();
         let mut chars = self.rest.char_indices().skip(1);
         while let Some((at, c)) = chars.next() {
@@ -184,15 +223,15 @@ impl Scan<'_> {
                     self.rest = &self.rest[at + 1..];
                     return Ok(text);
                 }
-                '\\' => chars.next().ok_or("unclosed quoted-string")?.1,
+                '\\' => chars.next().ok_or(AddressError::UnclosedQuote)?.1,
                 c => c,
             };
             if c.is_control() && c != '\t' {
-                return Err("a control character in a quoted-string".to_string());
+                return Err(AddressError::ControlCharacter);
             }
             text.push(c);
         }
-        Err("unclosed quoted-string".to_string())
+        Err(AddressError::UnclosedQuote)
     }
 
     fn atom(&mut self) -> String {
@@ -203,12 +242,12 @@ impl Scan<'_> {
     }
 
     /// Skips whitespace, line folds and comments.
-    fn skip_whitespace(&mut self) -> Result<(), String> {
+    fn skip_whitespace(&mut self) -> Result<(), AddressError> {
         let mut depth = 0_usize;
         let mut chars = self.rest.char_indices();
         while let Some((at, c)) = chars.next() {
             match c {
-                '(' if depth == MAIL_COMMENTS_MAX => return Err("too many comments".to_string()),
+                '(' if depth == MAIL_COMMENTS_MAX => return Err(AddressError::TooManyComments),
                 '(' => depth += 1,
                 ')' if depth > 0 => depth -= 1,
                 '\\' if depth > 0 => drop(chars.next()),
@@ -221,7 +260,7 @@ impl Scan<'_> {
             }
         }
         self.rest = "";
-        if depth == 0 { Ok(()) } else { Err("unclosed comment".to_string()) }
+        if depth == 0 { Ok(()) } else { Err(AddressError::UnclosedComment) }
     }
 
     fn take(&mut self, c: char) -> bool {
@@ -243,12 +282,12 @@ fn is_atom(c: char) -> bool {
         || (!c.is_ascii() && !c.is_control() && !c.is_whitespace())
 }
 
-fn check_dots(text: &str, what: &str) -> Result<(), String> {
+fn check_dots(text: &str, part: &'static str) -> Result<(), AddressError> {
     if text.is_empty() {
-        return Err(format!("{what} is empty"));
+        return Err(AddressError::Empty { part });
     }
     if text.split('.').any(str::is_empty) {
-        Err(format!("misplaced dot in {what}"))
+        Err(AddressError::MisplacedDot { part })
     } else {
         Ok(())
     }
@@ -320,11 +359,11 @@ mod tests {
             ("\"a\r\nRCPT TO:<x>\"@b", "control"),
             ("a@b\r\nRCPT", "expected a comma"),
         ] {
-            let error = parse_list(text).expect_err(text);
+            let error = parse_list(text).expect_err(text).to_string();
             assert!(error.contains(part), "{text}: {error}");
         }
         let many = ["a@b"; MAIL_ADDRESSES_MAX + 1].join(",");
-        assert!(parse_list(&many).expect_err("too many").contains("more than"));
+        assert!(parse_list(&many).expect_err("too many").to_string().contains("more than"));
     }
 
     proptest! {

@@ -20,13 +20,22 @@ pub(super) struct Issue {
     pub(super) is_done: bool,
 }
 
+/// A search response that cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SearchError {
+    #[error("{0}")]
+    Json(serde_json::Error),
+    #[error("the issue in the search response has no key")]
+    MissingKey,
+}
+
 impl Issue {
     /// Parses a search response, and returns its first issue, if any.
-    pub(super) fn read(body: &[u8]) -> Result<Option<Self>, String> {
-        let json: Json = serde_json::from_slice(body).map_err(|error| error.to_string())?;
+    pub(super) fn read(body: &[u8]) -> Result<Option<Self>, SearchError> {
+        let json: Json = serde_json::from_slice(body).map_err(SearchError::Json)?;
         let Some(issue) = json["issues"].get(0) else { return Ok(None) };
         let key = issue["key"].as_str().filter(|key| !key.is_empty());
-        let key = key.ok_or("the issue in the search response has no key")?.to_string();
+        let key = key.ok_or(SearchError::MissingKey)?.to_string();
         let is_done = issue["fields"]["status"]["statusCategory"]["key"] == "done";
         Ok(Some(Self { key, is_done }))
     }
@@ -99,8 +108,8 @@ mod tests {
     #[test]
     fn the_first_search_result_is_used() {
         let read = |text: &str| Issue::read(text.as_bytes());
-        assert_eq!(read("{}"), Ok(None));
-        assert_eq!(read(r#"{"issues":[]}"#), Ok(None));
+        assert_eq!(read("{}").unwrap(), None);
+        assert_eq!(read(r#"{"issues":[]}"#).unwrap(), None);
         assert!(read("oh").is_err());
         assert!(read(r#"{"issues":[{}]}"#).is_err());
         let issue = read(r#"{"issues":[{"key":"a/b c"},{"key":"d"}]}"#).unwrap().unwrap();

@@ -9,6 +9,7 @@ use alloc::{
 use core::{net::IpAddr, time::Duration};
 
 use serde_json::Value as Json;
+use thiserror::Error;
 
 use super::{Sigv4, profile, xml};
 use crate::{
@@ -62,6 +63,36 @@ pub(super) enum Source {
     },
 }
 
+/// The reason why the provider chain found no region or no source of credentials.
+#[derive(Debug, Error)]
+pub(super) enum LookupError {
+    #[error("region not configured in sns.sigv4.region or in default credentials chain")]
+    NoRegion,
+    #[error("{0:?} is not a valid AWS region name")]
+    InvalidRegion(String),
+    #[error("AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN")]
+    WebIdentityWithoutRole,
+    #[error("there is no token in AWS_WEB_IDENTITY_TOKEN_FILE {path}")]
+    NoWebIdentityToken { path: String },
+    #[error("the profile {profile} uses {method}, which is not supported; {instead}")]
+    UnsupportedMethod { profile: String, method: &'static str, instead: &'static str },
+    #[error("the profile {profile} has an unsupported credential_source: {name}")]
+    UnsupportedSource { profile: String, name: String },
+    #[error("the source_profile chain is longer than {PROFILES_MAX} profiles")]
+    ProfileChainTooLong,
+    #[error("there are no AWS keys in the environment")]
+    NoKeysInEnvironment,
+    #[error("credential_source is EcsContainer, but no container credentials endpoint is set")]
+    NoContainerEndpoint,
+    #[error(
+        "AWS_CONTAINER_CREDENTIALS_FULL_URI {0} must use https, a loopback address or a \
+         container credentials host"
+    )]
+    InsecureContainerUrl(String),
+    #[error("no AWS credentials in sns.sigv4, the environment or the profile {profile}")]
+    NoCredentials { profile: String },
+}
+
 /// The container credentials endpoint on ECS.
 const CONTAINER: &str = "http://169.254.170.2";
 /// The hosts, other than localhost, that may serve container credentials without TLS: those of ECS
@@ -112,19 +143,18 @@ impl AwsEnvironment<'_> {
     }
 
     /// Returns the region to use.
-    pub(super) fn region(&self, settings: &Sigv4) -> Result<String, String> {
+    pub(super) fn region(&self, settings: &Sigv4) -> Result<String, LookupError> {
         let from_variable = self.variable(&["AWS_REGION", "AWS_DEFAULT_REGION"]);
         let region = match (&*settings.region, from_variable) {
             ("", "") => self.shared(self.profile(settings), "region").unwrap_or_default(),
             ("", region) | (region, _) => region,
         };
         if region.is_empty() {
-            let text = "region not configured in sns.sigv4.region or in default credentials chain";
-            return Err(text.to_string());
+            return Err(LookupError::NoRegion);
         }
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-';
         if !region.bytes().all(is_plain) {
-            return Err(format!("{region:?} is not a valid AWS region name"));
+            return Err(LookupError::InvalidRegion(region.into()));
         }
         Ok(region.to_string())
     }
@@ -141,7 +171,7 @@ impl AwsEnvironment<'_> {
 
     /// Returns the source of credentials, in the order of the AWS SDKs: the settings, the profile
     /// that they name, the environment, the default profile, the container, the EC2 instance.
-    pub(super) fn source(&self, settings: &Sigv4) -> Result<Source, String> {
+    pub(super) fn source(&self, settings: &Sigv4) -> Result<Source, LookupError> {
         let source = self.first_source(settings)?;
         if settings.role_arn.is_empty() {
             return Ok(source);
@@ -154,7 +184,7 @@ impl AwsEnvironment<'_> {
         })
     }
 
-    fn first_source(&self, settings: &Sigv4) -> Result<Source, String> {
+    fn first_source(&self, settings: &Sigv4) -> Result<Source, LookupError> {
         if !settings.access_key.is_empty() {
             return Ok(Source::Keys(Keys {
                 access: settings.access_key.clone(),
@@ -184,14 +214,14 @@ impl AwsEnvironment<'_> {
         })
     }
 
-    fn web_identity(&self, path: &str) -> Result<Source, String> {
+    fn web_identity(&self, path: &str) -> Result<Source, LookupError> {
         let role = self.variable(&["AWS_ROLE_ARN"]);
         if role.is_empty() {
-            return Err("AWS_WEB_IDENTITY_TOKEN_FILE requires AWS_ROLE_ARN".to_string());
+            return Err(LookupError::WebIdentityWithoutRole);
         }
         let token = (self.file)(path);
         if token.is_empty() {
-            return Err(format!("there is no token in AWS_WEB_IDENTITY_TOKEN_FILE {path}"));
+            return Err(LookupError::NoWebIdentityToken { path: path.into() });
         }
         Ok(Source::WebIdentity {
             role: role.to_string(),
@@ -201,17 +231,15 @@ impl AwsEnvironment<'_> {
     }
 
     /// Returns a profile's source of credentials, following at most `left` further profiles.
-    fn source_of_profile(&self, profile: &str, left: usize) -> Result<Source, String> {
+    fn source_of_profile(&self, profile: &str, left: usize) -> Result<Source, LookupError> {
         let get = |key| self.shared(profile, key).unwrap_or_default();
-        let refuse = |key: &str, instead: &str| {
-            Err(format!("the profile {profile} uses {key}, which is not supported; {instead}"))
+        let refuse = |method, instead| {
+            Err(LookupError::UnsupportedMethod { profile: profile.into(), method, instead })
         };
         let before = get("source_profile");
         let source = if !before.is_empty() && before != profile {
             if left == 0 {
-                return Err(format!(
-                    "the source_profile chain is longer than {PROFILES_MAX} profiles"
-                ));
+                return Err(LookupError::ProfileChainTooLong);
             }
             self.source_of_profile(before, left - 1)?
         } else if let Some(keys) = self.keys_of_profile(profile) {
@@ -220,21 +248,20 @@ impl AwsEnvironment<'_> {
             match get("credential_source") {
                 "Environment" => match self.keys_of_environment() {
                     Some(keys) => Source::Keys(keys),
-                    None => return Err("there are no AWS keys in the environment".to_string()),
+                    None => return Err(LookupError::NoKeysInEnvironment),
                 },
                 "EcsContainer" => match self.container()? {
                     Some(container) => container,
                     None => {
-                        return Err("credential_source is EcsContainer, but no container \
-                            credentials endpoint is set"
-                            .to_string());
+                        return Err(LookupError::NoContainerEndpoint);
                     }
                 },
                 "Ec2InstanceMetadata" => self.instance(profile)?,
                 other => {
-                    return Err(format!(
-                        "the profile {profile} has an unsupported credential_source: {other}"
-                    ));
+                    return Err(LookupError::UnsupportedSource {
+                        profile: profile.into(),
+                        name: other.into(),
+                    });
                 }
             }
         } else if !get("web_identity_token_file").is_empty() {
@@ -272,7 +299,7 @@ impl AwsEnvironment<'_> {
     }
 
     /// Returns the container credentials endpoint, if one is configured.
-    fn container(&self) -> Result<Option<Source>, String> {
+    fn container(&self) -> Result<Option<Source>, LookupError> {
         let path = self.variable(&["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"]);
         let full = self.variable(&["AWS_CONTAINER_CREDENTIALS_FULL_URI"]);
         let url = match (path, full) {
@@ -284,10 +311,7 @@ impl AwsEnvironment<'_> {
         let address = host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>();
         let is_local = host == "localhost" || address.is_ok_and(|address| address.is_loopback());
         if !url.starts_with("https://") && !is_local && !CONTAINER_HOSTS.contains(&host) {
-            return Err(format!(
-                "AWS_CONTAINER_CREDENTIALS_FULL_URI {url} must use https, a loopback address or a \
-                 container credentials host"
-            ));
+            return Err(LookupError::InsecureContainerUrl(url));
         }
         let token = match self.variable(&["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"]) {
             "" => self.variable(&["AWS_CONTAINER_AUTHORIZATION_TOKEN"]),
@@ -297,9 +321,8 @@ impl AwsEnvironment<'_> {
     }
 
     /// Returns the EC2 instance metadata service as a source.
-    fn instance(&self, profile: &str) -> Result<Source, String> {
-        let searched =
-            format!("no AWS credentials in sns.sigv4, the environment or the profile {profile}");
+    fn instance(&self, profile: &str) -> Result<Source, LookupError> {
+        let searched = LookupError::NoCredentials { profile: profile.into() };
         if self.variable(&["AWS_EC2_METADATA_DISABLED"]).eq_ignore_ascii_case("true") {
             return Err(searched);
         }
@@ -309,7 +332,7 @@ impl AwsEnvironment<'_> {
             "" => IMDS,
             endpoint => endpoint.trim_end_matches('/'),
         };
-        Ok(Source::Instance { endpoint: endpoint.to_string(), searched })
+        Ok(Source::Instance { endpoint: endpoint.to_string(), searched: searched.to_string() })
     }
 }
 

@@ -6,6 +6,7 @@ use alloc::{
 };
 use core::fmt::Write as _;
 
+use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::{Digest as _, Sha256};
 
 use super::credentials::Keys;
@@ -13,9 +14,6 @@ use crate::{
     hash::hex,
     time::{Timestamp, civil::Civil},
 };
-
-/// The block size of SHA-256.
-const BLOCK: usize = 64;
 
 /// The signed parts of a request.
 pub(super) struct Canonical<'a> {
@@ -89,15 +87,8 @@ fn canonical(request: &Canonical<'_>) -> (String, String) {
 
 /// HMAC with SHA-256, as RFC 2104 defines it.
 fn hmac(key: &[u8], text: &[u8]) -> [u8; 32] {
-    let mut block = [0_u8; BLOCK];
-    if key.len() > BLOCK {
-        block[..32].copy_from_slice(&Sha256::digest(key));
-    } else {
-        block[..key.len()].copy_from_slice(key);
-    }
-    let inner = Sha256::new().chain_update(block.map(|byte| byte ^ 0x36)).chain_update(text);
-    let outer = Sha256::new().chain_update(block.map(|byte| byte ^ 0x5c));
-    outer.chain_update(inner.finalize()).finalize().into()
+    let mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC accepts a key of any length");
+    mac.chain_update(text).finalize().into_bytes().into()
 }
 
 #[cfg(test)]
