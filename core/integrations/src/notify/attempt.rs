@@ -230,7 +230,7 @@ impl Attempt {
 
     fn login(&self, job: &Job) -> Option<LoginState> {
         let Kind::Email(config) = &job.integration.kind else { return None };
-        LoginState::of(config, &self.conversation.files)
+        config.login_state(&self.conversation.files)
     }
 
     /// Records the login result of a mail session. Returns whether the session is to be repeated

@@ -32,8 +32,11 @@ use super::{
 use crate::{
     client::{
         Answer, HttpConfig, Outcome, Secret,
+        files::Files,
         header::{canonical, is_token},
         http::{Auth, OAuth2, TlsConfig},
+        memory::Account,
+        oauth2,
         outcome::{fail, retry},
         smtp::{self, Login, Mail, Mechanism, Security, Session, Settings},
     },
@@ -110,6 +113,29 @@ schema! {
 }
 
 impl EmailConfig {
+    /// Returns the state of the login, or `None` if the integration does not log in. All files
+    /// must have been read.
+    pub(super) fn login_state(&self, files: &Files) -> Option<LoginState> {
+        if self.auth_username.is_empty() {
+            return None;
+        }
+        let (host, port) = (self.smarthost.host.to_ascii_lowercase(), &self.smarthost.port);
+        let port = port_number(port)?.to_string();
+        let account = Account::new(&["smtp", &host, &port, &self.auth_username]);
+        let client = self.auth_oauth2.as_ref().map(|it| oauth2::Client::new(it, files));
+        let credentials = match &client {
+            Some(client) => client.fingerprint(),
+            None => format!(
+                "{}\n{}\n{}\n{}",
+                files.find(&self.auth_password_file).unwrap_or(self.auth_password.expose()),
+                files.find(&self.auth_secret_file).unwrap_or(self.auth_secret.expose()),
+                self.auth_identity,
+                self.auth_mechanism
+            ),
+        };
+        Some(LoginState::new(account, client.map(|it| it.account()), &credentials))
+    }
+
     fn check(&mut self, at: &At<'_>, context: &Context<'_>) -> Result<(), Abort> {
         if self.to.is_empty() {
             return Err(at.fail("missing to address in email config"));
@@ -482,7 +508,7 @@ impl Service for EmailConfig {
             return Ok(conclude(context, response));
         }
         let mut mail = self.mail(context)?;
-        let login = LoginState::of(self, context.files);
+        let login = self.login_state(context.files);
         if let Some(until) = login.and_then(|it| it.paused_until(context.memory, context.now)) {
             let wait = until.since(context.now).as_secs() + 1;
             return Err(retry(format!(

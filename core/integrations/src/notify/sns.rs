@@ -6,7 +6,9 @@
 mod credentials;
 mod metadata;
 mod profile;
+mod progress;
 mod sign;
+mod sigv4;
 mod xml;
 
 use alloc::{
@@ -17,8 +19,10 @@ use alloc::{
 };
 use core::fmt::Write as _;
 
+pub use self::sigv4::Sigv4;
 use self::{
     credentials::{AwsEnvironment, Keys, Source},
+    progress::Progress,
     sign::{Canonical, Scope, authorize},
 };
 use super::{
@@ -29,15 +33,13 @@ use super::{
 };
 use crate::{
     client::{
-        Answer, Cause, Environment, HttpConfig, Outcome, Request, Secret,
+        Answer, Cause, Environment, HttpConfig, Outcome, Request,
         http::Auth,
-        memory::Memory,
         outcome::{fail, retry},
     },
     hash::hex,
     limits::FACTS_BYTES_MAX,
     schema::{Context, schema, url},
-    time::Timestamp,
     yaml::{Abort, At},
 };
 
@@ -79,76 +81,10 @@ schema! {
     }
 }
 
-schema! {
-    /// The settings for signing AWS requests with Signature Version 4.
-    pub struct Sigv4 check Self::check {
-        /// The region; if empty, it comes from the environment or the profile.
-        pub region: String,
-        /// The access key ID; if empty, it comes from the environment or the profile.
-        pub access_key: String,
-        /// The secret access key.
-        pub secret_key: Secret,
-        /// The profile in the shared AWS configuration files.
-        pub profile: String,
-        /// The role to assume.
-        pub role_arn: String,
-        /// The external ID that the role's owner requires.
-        pub external_id: String,
-        /// Whether to use the FIPS 140 endpoint of STS.
-        pub use_fips_sts_endpoint: bool,
-        /// Ignored, as in Alertmanager.
-        pub service_name: String,
-    }
-}
-
-impl Sigv4 {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
-        if self.access_key.is_empty() != self.secret_key.is_empty() {
-            return Err(at.fail(
-                "must provide a AWS SigV4 Access key and Secret Key if credentials are specified \
-                 in the SigV4 config",
-            ));
-        }
-        if !self.external_id.is_empty() && self.role_arn.is_empty() {
-            return Err(at.fail("external_id can only be used with role_arn"));
-        }
-        Ok(())
-    }
-}
-
 /// The rendered `Publish` request.
 struct Message {
     api_url: String,
     form: BTreeMap<String, String>,
-}
-
-/// The progress of an attempt through its requests.
-struct Progress<'t> {
-    responses: &'t [Answer],
-    memory: Memory,
-    /// The cache keys of the temporary credentials in use.
-    cache_keys: Vec<String>,
-}
-
-impl<'t> Progress<'t> {
-    /// Returns the next response, if it has arrived.
-    fn next(&mut self) -> Option<&'t Answer> {
-        let (response, responses) = self.responses.split_first()?;
-        self.responses = responses;
-        Some(response)
-    }
-
-    /// Returns cached temporary credentials that are still valid.
-    fn recall(&mut self, context: &Talk<'_>, name: &str) -> Option<Keys> {
-        let keys = Keys::of_secret(self.memory.recall(name, context.now)?)?;
-        self.cache_keys.push(name.to_string());
-        Some(keys)
-    }
-
-    fn remember(&mut self, name: String, keys: &Keys, until: Timestamp) {
-        self.memory = self.memory.with(&name, keys.to_secret(), until);
-        self.cache_keys.push(name);
-    }
 }
 
 /// The STS endpoint that issues temporary credentials.
@@ -560,7 +496,7 @@ fn escape(out: &mut String, text: &str) {
 mod tests {
     use super::*;
     use crate::{
-        client::Fed,
+        client::{Fed, Secret},
         notify::{
             Kind, Step,
             fixture::{attempt, firing, job},

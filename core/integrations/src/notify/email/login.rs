@@ -3,18 +3,12 @@
 //! Servers lock an account after a few wrong passwords. So a refused login pauses the account, and
 //! unless a login has recently worked, one session tests it while the others wait.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-};
+use alloc::string::String;
 
-use super::EmailConfig;
 use crate::{
     client::{
         Secret,
-        files::Files,
         memory::{Account, Exclusive, Memory},
-        oauth2,
     },
     hash::sha256_hex,
     limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
@@ -33,28 +27,12 @@ pub(in crate::notify) struct LoginState {
 }
 
 impl LoginState {
-    /// Returns `None` if the integration does not log in. All files must have been read.
-    pub(in crate::notify) fn of(config: &EmailConfig, files: &Files) -> Option<Self> {
-        if config.auth_username.is_empty() {
-            return None;
-        }
-        let (host, port) = (config.smarthost.host.to_ascii_lowercase(), &config.smarthost.port);
-        let port = super::port_number(port)?.to_string();
-        let account = Account::new(&["smtp", &host, &port, &config.auth_username]);
-        let client = config.auth_oauth2.as_ref().map(|it| oauth2::Client::new(it, files));
-        let credentials = match &client {
-            Some(client) => client.fingerprint(),
-            None => format!(
-                "{}\n{}\n{}\n{}",
-                files.find(&config.auth_password_file).unwrap_or(config.auth_password.expose()),
-                files.find(&config.auth_secret_file).unwrap_or(config.auth_secret.expose()),
-                config.auth_identity,
-                config.auth_mechanism
-            ),
-        };
+    /// `credentials` is a string that changes with any of them. `token_account` is the account
+    /// at the token server, for an OAuth 2.0 login.
+    pub(super) fn new(account: Account, token_account: Option<Account>, credentials: &str) -> Self {
         // The name is printed by `Debug`, so it has too little of the hash to confirm a guess.
-        let entry = account.entry(&sha256_hex(&credentials)[..8]);
-        Some(Self { account, token_account: client.map(|it| it.account()), entry })
+        let entry = account.entry(&sha256_hex(credentials)[..8]);
+        Self { account, token_account, entry }
     }
 
     /// Returns the end of the pause, if the account is paused.

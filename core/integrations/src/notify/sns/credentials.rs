@@ -11,7 +11,7 @@ use core::{net::IpAddr, time::Duration};
 use serde_json::Value as Json;
 use thiserror::Error;
 
-use super::{Sigv4, profile, xml};
+use super::{profile, sigv4::Sigv4, xml};
 use crate::{
     client::{Environment, Secret, url},
     time::{Timestamp, rfc3339::parse_rfc3339},

@@ -9,8 +9,8 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
-    Progress,
     credentials::{Keys, from_metadata},
+    progress::Progress,
 };
 use crate::{
     client::{Answer, Outcome, Request, Secret, outcome::retry},
