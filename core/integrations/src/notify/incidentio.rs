@@ -98,7 +98,7 @@ impl Service for IncidentioConfig {
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [response, ..] = context.answers {
-            return Ok(context.judge(response, &[429], &detail(&response.body)).into());
+            return Ok(context.judge(response, &[], &detail(&response.body)).into());
         }
         let mut render = context.render(self.max_alerts);
         let mut metadata = render.texts(&self.metadata);

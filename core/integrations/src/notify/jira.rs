@@ -343,7 +343,7 @@ fn write_prefix(found: Option<&Issue>) -> String {
 
 /// Returns the attempt's outcome as an error unless the response is a success.
 fn require_success(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<(), Outcome> {
-    match context.judge_body(response, &[429]) {
+    match context.judge_body(response, &[]) {
         Outcome::Delivered => Ok(()),
         outcome => Err(outcome.with_prefix(prefix)),
     }

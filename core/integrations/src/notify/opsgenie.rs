@@ -221,7 +221,7 @@ impl Service for OpsgenieConfig {
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [.., response] = context.answers {
-            let outcome = context.judge_body(response, &[429]);
+            let outcome = context.judge_body(response, &[]);
             let requests = if self.update_alerts && context.is_firing() { 3 } else { 1 };
             if outcome != Outcome::Delivered || context.answers.len() >= requests {
                 return Ok(outcome.into());

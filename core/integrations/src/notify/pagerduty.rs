@@ -178,7 +178,7 @@ impl Service for PagerdutyConfig {
         if let [response, ..] = context.answers {
             let detail =
                 if response.status == 400 { detail(&response.body) } else { String::new() };
-            let outcome = context.judge(response, &[if is_v1 { 403 } else { 429 }], &detail);
+            let outcome = context.judge(response, if is_v1 { &[403] } else { &[] }, &detail);
             return Ok(match outcome {
                 // API v1 reports a rate limit with 403 instead of 429.
                 Outcome::Retry { error, retry_after, .. } if is_v1 && response.status == 403 => {

@@ -173,7 +173,7 @@ impl SlackConfig {
     /// Classifies a response, and returns the message that it identifies. Slack may respond with
     /// 200 and report an error in the body.
     fn classify(&self, context: &Talk<'_>, response: &Answer) -> (Outcome, Option<PostedMessage>) {
-        let outcome = context.judge_body(response, &[429]);
+        let outcome = context.judge_body(response, &[]);
         if outcome != Outcome::Delivered || response.is_see_other_without("ok") {
             return (outcome, None);
         }

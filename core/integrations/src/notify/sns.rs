@@ -392,7 +392,7 @@ const THROTTLED: [&str; 7] = [
 fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
     let body = String::from_utf8_lossy(&response.body);
     let message = xml::element(&body, "Message");
-    let outcome = context.judge(response, &[429], message.as_deref().unwrap_or(&body));
+    let outcome = context.judge(response, &[], message.as_deref().unwrap_or(&body));
     let code = xml::element(&body, "Code").unwrap_or_default();
     match outcome {
         Outcome::Fail { error, .. } | Outcome::Retry { error, .. }

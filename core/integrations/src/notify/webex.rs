@@ -57,7 +57,7 @@ impl Service for WebexConfig {
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [response, ..] = context.answers {
-            return Ok(context.judge_body(response, &[429]).into());
+            return Ok(context.judge_body(response, &[]).into());
         }
         let mut render = context.render(0);
         let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);

@@ -92,7 +92,7 @@ fn new_request(method: &'static str, url: String, prefix: &str) -> Request {
 }
 
 fn text_of(context: &Talk<'_>, response: &Answer, prefix: &str) -> Result<String, Outcome> {
-    match context.judge_body(response, &[429]) {
+    match context.judge_body(response, &[]) {
         Outcome::Delivered => Ok(String::from_utf8_lossy(&response.body).trim().to_string()),
         outcome => Err(outcome.with_prefix(prefix)),
     }
