@@ -1,9 +1,8 @@
 //! Constraints that services put on fields, and the repair for each.
 //!
-//! [`table`] declares them. [`Render`](super::render::Render) applies them to every field that it
-//! renders by name, and logs each repair, so an integration has no limits of its own to enforce.
+//! Each integration declares its own in `Service::CONSTRAINTS`. `Render` applies them to every
+//! field that it renders by name, and logs each repair, so an integration need not enforce them.
 
-mod table;
 #[cfg(test)]
 mod tests;
 
@@ -15,7 +14,6 @@ use alloc::{
 };
 use core::fmt;
 
-pub(super) use self::table::rules;
 use super::facts::Markup;
 use crate::template::{truncate_bytes, truncate_chars};
 
@@ -28,7 +26,8 @@ pub(super) type Rule = (&'static str, &'static [Constraint]);
 /// A condition on a field's value. "The substitute" is the value that replaces a failed template:
 /// the fallback message, or the field's default.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Constraint {
+#[non_exhaustive]
+pub enum Constraint {
     /// Not blank; otherwise the substitute.
     Required,
     /// Not blank; otherwise this placeholder.

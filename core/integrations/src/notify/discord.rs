@@ -7,6 +7,10 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
+    constraint::{
+        Constraint::{Chars, RequiredUnless, StartsWith, Valid},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     json::{self, Object},
@@ -20,7 +24,8 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The size limits for a fallback message in the title, the description and the content.
+/// Discord's limits for the title, the description and the content. They also size a fallback
+/// message.
 const TITLE_MAX: usize = 256;
 const DESCRIPTION_MAX: usize = 4096;
 const CONTENT_MAX: usize = 2000;
@@ -59,8 +64,27 @@ impl DiscordConfig {
     }
 }
 
+fn is_discord_name(name: &str) -> bool {
+    let name = name.trim().to_lowercase();
+    !name.is_empty() && !name.contains("discord") && !name.contains("clyde")
+}
+
 impl Service for DiscordConfig {
     const NAME: &'static str = "discord";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("title", &[Chars(TITLE_MAX)]),
+        ("content", &[Chars(CONTENT_MAX)]),
+        ("message", &[RequiredUnless(&["title", "content"]), Chars(DESCRIPTION_MAX)]),
+        ("username", &[Valid("a name without discord or clyde", is_discord_name), Chars(80)]),
+        (
+            "avatar_url",
+            &[
+                StartsWith(&["http://", "https://"]),
+                Valid("at most 2048 bytes", |it| it.len() <= 2048),
+            ],
+        ),
+    ];
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("webhook_url_file", &*self.webhook_url_file)].into()

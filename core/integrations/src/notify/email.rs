@@ -23,6 +23,10 @@ use sha2::{Digest as _, Sha256};
 
 pub(super) use self::login::LoginState;
 use super::{
+    constraint::{
+        Constraint::{OneLine, RequiredUnless},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -437,6 +441,11 @@ fn boundary(context: &Talk<'_>) -> String {
 
 impl Service for EmailConfig {
     const NAME: &'static str = "email";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("headers.Subject", &[OneLine]),
+        ("html", &[RequiredUnless(&["headers.Subject", "text"])]),
+    ];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         if self.smarthost == Smarthost::default() {

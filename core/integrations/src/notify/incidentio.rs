@@ -79,6 +79,7 @@ impl IncidentioConfig {
     }
 }
 
+// It has no field constraints: only the size of the whole body is limited.
 impl Service for IncidentioConfig {
     const NAME: &'static str = "incidentio";
     const PAGES: bool = true;

@@ -3,6 +3,7 @@
 use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
 
 use super::{
+    constraint::Rule,
     destination::Identity,
     service::{Service, Talk, Turn},
     *,
@@ -48,9 +49,7 @@ impl Integration {
     }
 }
 
-/// Defines `Kind` and the registry. A row has the variant with its settings, its key in a receiver,
-/// its position in [`BUILD_ORDER`], and `no_http` if it has no `http_config`. The order of the rows
-/// is Alertmanager's for keys in a receiver, and for printing.
+/// Defines `Kind` and its tables from the rows of the registry in `notify.rs`.
 macro_rules! kinds {
     ($(
         $(#[$doc:meta])+
@@ -74,6 +73,11 @@ macro_rules! kinds {
                 has_metrics: <$config as Service>::HAS_METRICS,
             },
         )*];
+
+        /// The name and the constraints of every kind.
+        #[cfg(test)]
+        pub(super) const CONSTRAINTS: [(&str, &[Rule]); LISTS.len()] =
+            [$( (<$config as Service>::NAME, <$config as Service>::CONSTRAINTS), )*];
 
         impl Kind {
             /// Returns the name of the kind in metrics and the notification log.
@@ -204,6 +208,12 @@ macro_rules! kinds {
                 }
             }
 
+            pub(super) const fn constraints(&self) -> &'static [Rule] {
+                match self {
+                    $( Self::$kind(_) => <$config as Service>::CONSTRAINTS, )*
+                }
+            }
+
             pub(super) fn address(&self, id: &mut Identity<'_>) {
                 match self {
                     $( Self::$kind(config) => config.identify_address(id), )*
@@ -240,46 +250,7 @@ macro_rules! kinds {
     (@take $config:ident, $global:ident $without:ident) => {};
 }
 
-kinds! {
-    /// Posts to a Discord channel.
-    Discord(discord::DiscordConfig), "discord_configs", 10;
-    /// Sends email through an SMTP server.
-    Email(email::EmailConfig), "email_configs", 1, no_http;
-    /// Posts to incident.io.
-    Incidentio(incidentio::IncidentioConfig), "incidentio_configs", 15;
-    /// Manages a PagerDuty incident.
-    Pagerduty(pagerduty::PagerdutyConfig), "pagerduty_configs", 2;
-    /// Posts to a Slack channel.
-    Slack(slack::SlackConfig), "slack_configs", 5;
-    /// Posts JSON to a URL.
-    Webhook(WebhookConfig), "webhook_configs", 0;
-    /// Creates and closes an OpsGenie alert.
-    Opsgenie(opsgenie::OpsgenieConfig), "opsgenie_configs", 3;
-    /// Sends a message on WeChat Work.
-    Wechat(wechat::WechatConfig), "wechat_configs", 4;
-    /// Sends a message over Pushover.
-    Pushover(pushover::PushoverConfig), "pushover_configs", 7;
-    /// Posts to VictorOps.
-    Victorops(victorops::VictoropsConfig), "victorops_configs", 6;
-    /// Publishes to Amazon SNS.
-    Sns(sns::SnsConfig), "sns_configs", 8;
-    /// Sends to a Telegram chat.
-    Telegram(telegram::TelegramConfig), "telegram_configs", 9;
-    /// Posts to a Webex room.
-    Webex(webex::WebexConfig), "webex_configs", 11;
-    /// Posts a card to Microsoft Teams.
-    MsTeams(msteams::MsTeamsConfig), "msteams_configs", 12;
-    /// Posts an adaptive card to Teams.
-    MsTeamsV2(msteamsv2::MsTeamsV2Config), "msteamsv2_configs", 13;
-    /// Creates and updates a Jira issue.
-    Jira(jira::JiraConfig), "jira_configs", 14;
-    /// Posts to a Rocket.Chat channel.
-    Rocketchat(rocketchat::RocketchatConfig), "rocketchat_configs", 16;
-    /// Posts to a Mattermost channel.
-    Mattermost(mattermost::MattermostConfig), "mattermost_configs", 17;
-    /// Writes to campana's own log.
-    Log(log::LogConfig), "log_configs", 18, no_http;
-}
+registry!(kinds);
 
 /// The properties of a kind that do not depend on its settings.
 #[derive(Clone, Copy)]

@@ -19,6 +19,10 @@ use serde_json::Value as Json;
 pub use self::field::JiraText;
 use self::issue::Issue;
 use super::{
+    constraint::{
+        Constraint::{OneLine, OneWord, Required, Utf16},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -287,7 +291,7 @@ impl JiraConfig {
     }
 }
 
-/// The size limits for a fallback message in the summary and in the description.
+/// Jira's limits for the summary and the description. They also size a fallback message.
 const SUMMARY_MAX: usize = 255;
 const DESCRIPTION_MAX: usize = 32_767;
 /// The label that replaces one whose template failed.
@@ -297,6 +301,12 @@ const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to 
 
 impl Service for JiraConfig {
     const NAME: &'static str = "jira";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("summary", &[OneLine, Required, Utf16(SUMMARY_MAX)]),
+        ("description", &[Utf16(DESCRIPTION_MAX)]),
+        ("labels", &[OneWord, Utf16(255)]),
+    ];
     const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {

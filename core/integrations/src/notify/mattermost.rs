@@ -7,6 +7,10 @@ use alloc::{
 };
 
 use super::{
+    constraint::{
+        Constraint::{Chars, OneOfOr, StartsWith},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -275,6 +279,15 @@ impl MattermostConfig {
 
 impl Service for MattermostConfig {
     const NAME: &'static str = "mattermost";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("text (with attachments)", &[Chars(16_383)]),
+        ("pretext", &[Chars(100_000)]),
+        ("fields", &[Chars(100_000)]),
+        ("props.card", &[Chars(100_000)]),
+        ("type", &[StartsWith(&["custom_", "slack_attachment"])]),
+        ("priority", &[OneOfOr(&["urgent", "important", "standard", ""], "standard")]),
+    ];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         let url = (&global.mattermost_webhook_url.0, &global.mattermost_webhook_url_file);

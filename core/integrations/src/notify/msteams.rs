@@ -6,6 +6,10 @@ use alloc::{
 };
 
 use super::{
+    constraint::{
+        Constraint::{Chars, RequiredUnless},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     json::Object,
@@ -55,6 +59,12 @@ impl MsTeamsConfig {
 
 impl Service for MsTeamsConfig {
     const NAME: &'static str = "msteams";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("title", &[Chars(1024)]),
+        ("summary", &[Chars(1024)]),
+        ("text", &[RequiredUnless(&["summary"])]),
+    ];
 
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("webhook_url_file", &*self.webhook_url_file)].into()

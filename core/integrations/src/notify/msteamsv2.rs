@@ -6,6 +6,10 @@ use alloc::{
 };
 
 use super::{
+    constraint::{
+        Constraint::{Chars, RequiredUnless},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -60,6 +64,9 @@ impl MsTeamsV2Config {
 
 impl Service for MsTeamsV2Config {
     const NAME: &'static str = "msteamsv2";
+
+    const CONSTRAINTS: &'static [Rule] =
+        &[("title", &[Chars(1024)]), ("text", &[RequiredUnless(&["title"])])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         // Since Alertmanager 0.34, an own `http_config` also inherits the global proxy.

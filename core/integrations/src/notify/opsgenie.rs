@@ -9,6 +9,10 @@ use alloc::{
 };
 
 use super::{
+    constraint::{
+        Constraint::{Chars, List, OneOf, Required, TotalChars},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -25,7 +29,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The size limit for a fallback message.
+/// Opsgenie's limit for the message. It also sizes a fallback message.
 const MESSAGE_MAX: usize = 130;
 /// The priority if the intended one is unknown: the most urgent, so that someone is paged.
 const MOST_URGENT: &str = "P1";
@@ -191,6 +195,19 @@ impl OpsgenieConfig {
 
 impl Service for OpsgenieConfig {
     const NAME: &'static str = "opsgenie";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("message", &[Required, Chars(MESSAGE_MAX)]),
+        ("description", &[Chars(15_000)]),
+        ("source", &[Chars(100)]),
+        ("entity", &[Chars(512)]),
+        ("note", &[Chars(25_000)]),
+        ("tags", &[List(20, 50)]),
+        ("actions", &[List(10, 50)]),
+        ("details", &[TotalChars(8000)]),
+        ("priority", &[OneOf(&["P1", "P2", "P3", "P4", "P5", ""])]),
+        ("responders.type", &[OneOf(&["team", "teams", "user", "escalation", "schedule"])]),
+    ];
     const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {

@@ -13,6 +13,10 @@ use serde_json::{Map, Value as Json};
 
 pub use self::config::PagerdutyConfig;
 use super::{
+    constraint::{
+        Constraint::{Chars, OneOfOr, Required, StartsWith},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -24,7 +28,7 @@ use crate::client::{Cause, Outcome, Request, outcome::fail};
 
 /// The URL of Events API v1; `url` applies to v2 only.
 const V1: &str = "https://events.pagerduty.com/generic/2010-04-15/create_event.json";
-/// The size limit for a fallback message.
+/// PagerDuty's limit for the summary. It also sizes a fallback message.
 const SUMMARY_MAX: usize = 1024;
 /// The maximum size of an event in bytes.
 const EVENT_MAX: usize = 512_000;
@@ -150,6 +154,13 @@ impl Texts {
 
 impl Service for PagerdutyConfig {
     const NAME: &'static str = "pagerduty";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("description", &[Required, Chars(SUMMARY_MAX)]),
+        ("source", &[Required]),
+        ("severity", &[OneOfOr(&["critical", "error", "warning", "info"], "error")]),
+        ("images.src", &[StartsWith(&["https://"])]),
+    ];
     const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {

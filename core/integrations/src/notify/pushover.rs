@@ -7,6 +7,10 @@ use alloc::{
 };
 
 use super::{
+    constraint::{
+        Constraint::{Chars, OneOf, Range, RequiredOr},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     pair,
@@ -26,7 +30,7 @@ const CANCEL: &str = "https://api.pushover.net/1/receipts/cancel_by_tag/";
 const EMERGENCY: &str = "2";
 /// The notification log key that records that an emergency message may still be repeating.
 const EMERGENCY_ACTIVE: &str = "rings";
-/// The size limits for a fallback message in the title and in the message.
+/// Pushover's limits for the title and the message. They also size a fallback message.
 const TITLE_MAX: usize = 250;
 const MESSAGE_MAX: usize = 1024;
 const SECOND: i64 = 1_000_000_000;
@@ -89,6 +93,16 @@ impl PushoverConfig {
 
 impl Service for PushoverConfig {
     const NAME: &'static str = "pushover";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("title", &[Chars(TITLE_MAX)]),
+        ("message", &[RequiredOr("(no details)"), Chars(MESSAGE_MAX)]),
+        ("url", &[Chars(512)]),
+        ("url_title", &[Chars(100)]),
+        ("priority", &[OneOf(&["-2", "-1", "0", "1", "2", ""])]),
+        ("retry", &[Range(30, i64::MAX)]),
+        ("expire", &[Range(1, 10_800)]),
+    ];
     const PAGES: bool = true;
 
     fn files(&self) -> Vec<(&'static str, &str)> {

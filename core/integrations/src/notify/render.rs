@@ -129,8 +129,8 @@ impl<'a> Render<'a> {
 
     /// Applies the constraints of an integration to the fields that are rendered from now on.
     #[must_use]
-    pub(super) fn constrained(mut self, integration: &str) -> Self {
-        self.rules = constraint::rules(integration);
+    pub(super) fn constrained(mut self, rules: &'static [Rule]) -> Self {
+        self.rules = rules;
         self
     }
 

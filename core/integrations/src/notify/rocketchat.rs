@@ -10,6 +10,10 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
+    constraint::{
+        Constraint::{Chars, RequiredOr, StartsWith, Utf16},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -28,7 +32,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The size limit for a fallback message in the title.
+/// The limit for the title. It also sizes a fallback message.
 const TITLE_CHARS_MAX: usize = 1024;
 
 /// The default colour.
@@ -177,8 +181,21 @@ impl RocketchatConfig {
     }
 }
 
+/// The prefixes of the URLs that Rocket.Chat accepts.
+const URL_PREFIXES: &[&str] = &["http://", "https://", "data:", "/file-upload/"];
+
 impl Service for RocketchatConfig {
     const NAME: &'static str = "rocketchat";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("message_text", &[Utf16(5000)]),
+        ("title", &[Chars(TITLE_CHARS_MAX)]),
+        ("fields", &[RequiredOr("-")]),
+        ("title_link", &[StartsWith(URL_PREFIXES)]),
+        ("image_url", &[StartsWith(URL_PREFIXES)]),
+        ("thumb_url", &[StartsWith(URL_PREFIXES)]),
+        ("actions.url", &[StartsWith(URL_PREFIXES)]),
+    ];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         if self.api_url.0.is_empty() {

@@ -12,6 +12,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::{
     Job,
+    constraint::Rule,
     data::Data,
     destination::Identity,
     global::Global,
@@ -51,6 +52,11 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
 
     /// Whether the notification metrics have series for it.
     const HAS_METRICS: bool = true;
+
+    /// The constraints that the service puts on fields. docs/FIELDS.md lists them with their
+    /// sources, and [`Talk::render`] enforces them.
+    #[doc(hidden)]
+    const CONSTRAINTS: &'static [Rule] = &[];
 
     /// Adjusts the HTTP client settings, after [`inherit`](Self::inherit).
     fn adjust_http(&self, _http: &mut HttpConfig) {}
@@ -186,7 +192,9 @@ impl<'a> Talk<'a> {
     pub fn render(&self, max_alerts: u64) -> Render<'a> {
         let data = Data::new(self.job, max_alerts);
         let render = Render::new(data, &self.job.templates, self.now);
-        render.with_diagnostics(self.diagnostics).constrained(self.job.integration.name)
+        render
+            .with_diagnostics(self.diagnostics)
+            .constrained(self.job.integration.kind.constraints())
     }
 
     /// Returns whether any alert of the notification fires.

@@ -14,6 +14,10 @@ use serde_json::Value as Json;
 pub use self::config::SlackConfig;
 use self::config::{POST_MESSAGE, SlackAction, SlackField};
 use super::{
+    constraint::{
+        Constraint::{Chars, RequiredUnless},
+        Rule,
+    },
     destination::Identity,
     facts::{self, Form, Markup},
     global::Global,
@@ -32,7 +36,7 @@ use crate::{
 
 /// The endpoint that updates a message.
 const UPDATE: &str = "https://slack.com/api/chat.update";
-/// The size limit for a fallback message in the title.
+/// The limit for the title. It also sizes a fallback message.
 const TITLE_MAX: usize = 1024;
 /// The notification log keys for the ID and the channel of the message that later notifications
 /// update or reply to.
@@ -259,8 +263,15 @@ fn is_authorized(http: &HttpConfig) -> bool {
     matches!(http.auth, Auth::Scheme { .. })
 }
 
+/// The fields that make a message non-empty without `text`.
+const CONTENT_FIELDS: &[&str] =
+    &["message_text", "title", "pretext", "fields", "actions", "image_url", "footer"];
+
 impl Service for SlackConfig {
     const NAME: &'static str = "slack";
+
+    const CONSTRAINTS: &'static [Rule] =
+        &[("title", &[Chars(TITLE_MAX)]), ("text", &[RequiredUnless(CONTENT_FIELDS)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         if self.app_url.0.is_empty() {

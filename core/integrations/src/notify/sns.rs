@@ -26,6 +26,10 @@ use self::{
     sign::{Canonical, Scope, authorize},
 };
 use super::{
+    constraint::{
+        Constraint::{Ascii, OneLine, Required, Valid},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     render::Render,
@@ -46,7 +50,7 @@ use crate::{
 /// The maximum size in bytes of a message, as documented by SNS, and of an SMS.
 const MESSAGE_BYTES_MAX: usize = 262_144;
 const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
-/// The size limit for a fallback message in the subject.
+/// The limit of SNS for the subject. It also sizes a fallback message.
 const SUBJECT_MAX: usize = 99;
 const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
                                topic_arn, target_arn and phone_number is notified";
@@ -278,8 +282,21 @@ fn assume_role(
 /// The version of the STS API.
 const STS_VERSION: &str = "2011-06-15";
 
+fn is_sns_attribute(name: &str) -> bool {
+    // The reserved attributes for SMS and mobile push begin with `AWS.`, and are valid.
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
+    name.len() <= 256
+        && name.split('.').all(|part| !part.is_empty() && part.chars().all(is_allowed))
+}
+
 impl Service for SnsConfig {
     const NAME: &'static str = "sns";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("message", &[Required]),
+        ("subject", &[OneLine, Ascii(SUBJECT_MAX)]),
+        ("attributes (name)", &[Valid("a valid SNS attribute name", is_sns_attribute)]),
+    ];
 
     fn adjust_http(&self, http: &mut HttpConfig) {
         if self.use_aws_http_client {

@@ -11,6 +11,10 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
+    constraint::{
+        Constraint::{Chars, Required},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -140,6 +144,9 @@ impl TelegramConfig {
 
 impl Service for TelegramConfig {
     const NAME: &'static str = "telegram";
+
+    const CONSTRAINTS: &'static [Rule] =
+        &[("message", &[Required]), ("message (visible text)", &[Chars(MESSAGE_CHARS_MAX)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.telegram_api_url, "Telegram")?;

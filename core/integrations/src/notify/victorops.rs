@@ -9,6 +9,10 @@ use alloc::{
 use core::fmt::Write as _;
 
 use super::{
+    constraint::{
+        Constraint::{Chars, Exactly},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -87,6 +91,12 @@ impl VictoropsConfig {
 
 impl Service for VictoropsConfig {
     const NAME: &'static str = "victorops";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        // Correcting the case would turn `warning`, which pages as CRITICAL, into a type that may not.
+        ("message_type", &[Exactly(&["INFO", "WARNING", "CRITICAL"])]),
+        ("state_message", &[Chars(20_480)]),
+    ];
     const PAGES: bool = true;
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {

@@ -3,6 +3,10 @@
 use alloc::string::{String, ToString as _};
 
 use super::{
+    constraint::{
+        Constraint::{Bytes, Required},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -46,6 +50,8 @@ impl WebexConfig {
 
 impl Service for WebexConfig {
     const NAME: &'static str = "webex";
+
+    const CONSTRAINTS: &'static [Rule] = &[("message", &[Required, Bytes(7439)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.webex_api_url, "Webex")

@@ -11,6 +11,10 @@ use core::time::Duration;
 use serde_json::Value as Json;
 
 use super::{
+    constraint::{
+        Constraint::{Bytes, Required},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -29,7 +33,7 @@ use crate::{
     yaml::{Abort, At},
 };
 
-/// The size limit for a fallback message.
+/// WeChat's limit for the message. It also sizes a fallback message.
 const MESSAGE_MAX: usize = 2048;
 /// How long a token is used; WeChat's own limit.
 const TOKEN_TTL: Duration = Duration::from_secs(2 * 3600);
@@ -228,6 +232,8 @@ fn rate_limit_outcome(context: &Talk<'_>, response: &Answer, code: i64) -> Outco
 
 impl Service for WechatConfig {
     const NAME: &'static str = "wechat";
+
+    const CONSTRAINTS: &'static [Rule] = &[("message", &[Required, Bytes(MESSAGE_MAX)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.wechat_api_url, "Wechat")?;

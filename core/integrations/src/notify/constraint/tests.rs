@@ -2,17 +2,20 @@ use alloc::{collections::BTreeMap, format, string::ToString as _, vec::Vec};
 
 use proptest::prelude::*;
 
-use super::{table::TABLE, *};
-use crate::notify::integration::LISTS;
+use super::*;
+use crate::notify::integration::{CONSTRAINTS, LISTS};
 
 const MANUAL: &str = include_str!("../../../../../docs/FIELDS.md");
 
 #[test]
-fn every_integration_is_in_the_table() {
-    let mut lists: Vec<&str> = LISTS.to_vec();
-    lists.sort_unstable();
-    let known: Vec<String> = TABLE.iter().map(|(name, _)| format!("{name}_configs")).collect();
-    assert_eq!(known, lists);
+fn every_integration_is_in_the_manual() {
+    let known: Vec<String> =
+        CONSTRAINTS.iter().map(|(name, _)| format!("{name}_configs")).collect();
+    assert_eq!(known, LISTS);
+    // The default is no constraints, so the manual must confirm that an integration has none.
+    for (name, _) in CONSTRAINTS {
+        assert!(MANUAL.contains(&format!("`{name}`")), "docs/FIELDS.md does not mention {name}");
+    }
 }
 
 #[test]
@@ -23,8 +26,10 @@ fn the_manual_lists_exactly_these_constraints() {
         .map(|row| row.replace('`', "").split(" | ").take(3).collect::<Vec<_>>().join(" | "))
         .collect();
     let mut declared = Vec::new();
-    for (integration, rules) in TABLE {
-        for (field, constraints) in *rules {
+    let mut by_name = CONSTRAINTS;
+    by_name.sort_unstable_by_key(|(name, _)| *name);
+    for (integration, rules) in by_name {
+        for (field, constraints) in rules {
             declared
                 .extend(constraints.iter().map(|it| format!("| {integration} | {field} | {it}")));
         }
@@ -62,7 +67,7 @@ proptest! {
     fn a_repaired_value_satisfies_all_constraints_of_its_field(
         text in "(https://|p1|[ \t\n\r,.a_ü🔥\u{0}\u{2028}]){0,300}",
     ) {
-        for (field, constraints) in TABLE.iter().flat_map(|(_, rules)| *rules) {
+        for (field, constraints) in CONSTRAINTS.iter().flat_map(|(_, rules)| *rules) {
             let repaired = constraints.iter().try_fold(text.clone(), |text, constraint| {
                 match constraint.check(&text, &[]) {
                     None => Some(text),
