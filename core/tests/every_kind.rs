@@ -17,7 +17,7 @@ use campana_core::{
 
 /// For each kind: its list, the minimal settings with `s3cret` in every secret, and one more
 /// templated field to break, typically one whose default is not a template.
-const KINDS: [(&str, &str, &str); 19] = [
+const KINDS: &[(&str, &str, &str)] = &[
     ("discord_configs", "webhook_url: 'http://h.example/s3cret'", "content"),
     (
         "email_configs",
@@ -57,7 +57,7 @@ const KINDS: [(&str, &str, &str); 19] = [
 const BROKEN: &str = "'{{ .Nope }}'";
 
 /// The required fields, which decide where a notification goes and who receives it.
-const REQUIRED: [(&str, &[&str]); 10] = [
+const REQUIRED: &[(&str, &[&str])] = &[
     ("email_configs", &["to", "from"]),
     ("slack_configs", &["channel"]),
     ("webhook_configs", &["payload"]),

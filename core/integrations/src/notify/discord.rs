@@ -72,6 +72,8 @@ fn is_discord_name(name: &str) -> bool {
 impl Service for DiscordConfig {
     const NAME: &'static str = "discord";
 
+    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("title", &[Chars(TITLE_MAX)]),
         ("content", &[Chars(CONTENT_MAX)]),

@@ -442,6 +442,9 @@ fn boundary(context: &Talk<'_>) -> String {
 impl Service for EmailConfig {
     const NAME: &'static str = "email";
 
+    const PLACEHOLDER: &'static str =
+        "to: a@x.invalid, from: a@x.invalid, smarthost: 'x.invalid:25'";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("headers.Subject", &[OneLine]),
         ("html", &[RequiredUnless(&["headers.Subject", "text"])]),

@@ -82,6 +82,8 @@ impl IncidentioConfig {
 // It has no field constraints: only the size of the whole body is limited.
 impl Service for IncidentioConfig {
     const NAME: &'static str = "incidentio";
+
+    const PLACEHOLDER: &'static str = "url: 'http://x.invalid/', alert_source_token: <secret>";
     const PAGES: bool = true;
 
     fn files(&self) -> Vec<(&'static str, &str)> {

@@ -69,6 +69,7 @@ macro_rules! kinds {
                 list: $list,
                 position: $position,
                 name: <$config as Service>::NAME,
+                placeholder: <$config as Service>::PLACEHOLDER,
                 pages: <$config as Service>::PAGES,
                 has_metrics: <$config as Service>::HAS_METRICS,
             },
@@ -258,6 +259,7 @@ struct Row {
     list: &'static str,
     position: usize,
     name: &'static str,
+    placeholder: &'static str,
     pages: bool,
     has_metrics: bool,
 }
@@ -317,6 +319,13 @@ pub const METRIC_NAMES: [&str; WITH_METRICS] = {
 #[doc(hidden)]
 pub fn pagers() -> impl Iterator<Item = &'static str> {
     REGISTRY.iter().filter(|row| row.pages).map(|row| row.name)
+}
+
+/// Returns the minimal settings of the integrations under the key `list` of a receiver, or `None`
+/// if that key holds no integrations.
+#[doc(hidden)]
+pub fn placeholder(list: &str) -> Option<&'static str> {
+    REGISTRY.iter().find(|row| row.list == list).map(|row| row.placeholder)
 }
 
 #[cfg(test)]

@@ -302,6 +302,8 @@ const SEARCH_PREFIX: &str = "failed to look up existing issues: HTTP request to 
 impl Service for JiraConfig {
     const NAME: &'static str = "jira";
 
+    const PLACEHOLDER: &'static str = "api_url: 'http://x.invalid/', project: x, issue_type: x";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("summary", &[OneLine, Required, Utf16(SUMMARY_MAX)]),
         ("description", &[Utf16(DESCRIPTION_MAX)]),

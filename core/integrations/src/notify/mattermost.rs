@@ -280,6 +280,8 @@ impl MattermostConfig {
 impl Service for MattermostConfig {
     const NAME: &'static str = "mattermost";
 
+    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("text (with attachments)", &[Chars(16_383)]),
         ("pretext", &[Chars(100_000)]),

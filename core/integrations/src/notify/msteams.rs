@@ -60,6 +60,8 @@ impl MsTeamsConfig {
 impl Service for MsTeamsConfig {
     const NAME: &'static str = "msteams";
 
+    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("title", &[Chars(1024)]),
         ("summary", &[Chars(1024)]),

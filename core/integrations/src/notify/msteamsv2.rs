@@ -65,6 +65,8 @@ impl MsTeamsV2Config {
 impl Service for MsTeamsV2Config {
     const NAME: &'static str = "msteamsv2";
 
+    const PLACEHOLDER: &'static str = "webhook_url: <secret>";
+
     const CONSTRAINTS: &'static [Rule] =
         &[("title", &[Chars(1024)]), ("text", &[RequiredUnless(&["title"])])];
 

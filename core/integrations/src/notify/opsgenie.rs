@@ -196,6 +196,8 @@ impl OpsgenieConfig {
 impl Service for OpsgenieConfig {
     const NAME: &'static str = "opsgenie";
 
+    const PLACEHOLDER: &'static str = "api_key: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("message", &[Required, Chars(MESSAGE_MAX)]),
         ("description", &[Chars(15_000)]),

@@ -155,6 +155,8 @@ impl Texts {
 impl Service for PagerdutyConfig {
     const NAME: &'static str = "pagerduty";
 
+    const PLACEHOLDER: &'static str = "routing_key: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("description", &[Required, Chars(SUMMARY_MAX)]),
         ("source", &[Required]),

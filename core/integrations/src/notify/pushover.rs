@@ -94,6 +94,8 @@ impl PushoverConfig {
 impl Service for PushoverConfig {
     const NAME: &'static str = "pushover";
 
+    const PLACEHOLDER: &'static str = "user_key: <secret>, token: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("title", &[Chars(TITLE_MAX)]),
         ("message", &[RequiredOr("(no details)"), Chars(MESSAGE_MAX)]),

@@ -187,6 +187,8 @@ const URL_PREFIXES: &[&str] = &["http://", "https://", "data:", "/file-upload/"]
 impl Service for RocketchatConfig {
     const NAME: &'static str = "rocketchat";
 
+    const PLACEHOLDER: &'static str = "token: <secret>, token_id: <secret>";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("message_text", &[Utf16(5000)]),
         ("title", &[Chars(TITLE_CHARS_MAX)]),

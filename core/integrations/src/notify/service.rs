@@ -53,6 +53,11 @@ pub trait Service: Field + Default + Clone + PartialEq + fmt::Debug {
     /// Whether the notification metrics have series for it.
     const HAS_METRICS: bool = true;
 
+    /// The minimal settings with which the integration loads, as entries of a YAML flow mapping.
+    /// They replace its real settings in a configuration that is reduced for sharing.
+    #[doc(hidden)]
+    const PLACEHOLDER: &'static str = "";
+
     /// The constraints that the service puts on fields. docs/FIELDS.md lists them with their
     /// sources, and [`Talk::render`] enforces them.
     #[doc(hidden)]

@@ -270,6 +270,8 @@ const CONTENT_FIELDS: &[&str] =
 impl Service for SlackConfig {
     const NAME: &'static str = "slack";
 
+    const PLACEHOLDER: &'static str = "api_url: <secret>";
+
     const CONSTRAINTS: &'static [Rule] =
         &[("title", &[Chars(TITLE_MAX)]), ("text", &[RequiredUnless(CONTENT_FIELDS)])];
 

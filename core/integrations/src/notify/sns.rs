@@ -292,6 +292,9 @@ fn is_sns_attribute(name: &str) -> bool {
 impl Service for SnsConfig {
     const NAME: &'static str = "sns";
 
+    const PLACEHOLDER: &'static str = "api_url: 'http://x.invalid/', phone_number: '+1', \
+         sigv4: {region: x, access_key: x, secret_key: <secret>}";
+
     const CONSTRAINTS: &'static [Rule] = &[
         ("message", &[Required]),
         ("subject", &[OneLine, Ascii(SUBJECT_MAX)]),

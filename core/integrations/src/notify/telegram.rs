@@ -145,6 +145,8 @@ impl TelegramConfig {
 impl Service for TelegramConfig {
     const NAME: &'static str = "telegram";
 
+    const PLACEHOLDER: &'static str = "bot_token: <secret>, chat_id: 1";
+
     const CONSTRAINTS: &'static [Rule] =
         &[("message", &[Required]), ("message (visible text)", &[Chars(MESSAGE_CHARS_MAX)])];
 

@@ -92,6 +92,8 @@ impl VictoropsConfig {
 impl Service for VictoropsConfig {
     const NAME: &'static str = "victorops";
 
+    const PLACEHOLDER: &'static str = "api_key: <secret>, routing_key: x";
+
     const CONSTRAINTS: &'static [Rule] = &[
         // Correcting the case would turn `warning`, which pages as CRITICAL, into a type that may not.
         ("message_type", &[Exactly(&["INFO", "WARNING", "CRITICAL"])]),

@@ -51,6 +51,9 @@ impl WebexConfig {
 impl Service for WebexConfig {
     const NAME: &'static str = "webex";
 
+    const PLACEHOLDER: &'static str =
+        "room_id: x, http_config: {authorization: {credentials: <secret>}}";
+
     const CONSTRAINTS: &'static [Rule] = &[("message", &[Required, Bytes(7439)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {

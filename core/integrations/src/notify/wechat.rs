@@ -233,6 +233,8 @@ fn rate_limit_outcome(context: &Talk<'_>, response: &Answer, code: i64) -> Outco
 impl Service for WechatConfig {
     const NAME: &'static str = "wechat";
 
+    const PLACEHOLDER: &'static str = "api_secret: <secret>, corp_id: x";
+
     const CONSTRAINTS: &'static [Rule] = &[("message", &[Required, Bytes(MESSAGE_MAX)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {

@@ -45,6 +45,8 @@ impl WebhookConfig {
 impl Service for WebhookConfig {
     const NAME: &'static str = "webhook";
 
+    const PLACEHOLDER: &'static str = "url: <secret>";
+
     fn files(&self) -> Vec<(&'static str, &str)> {
         [("url_file", &*self.url_file)].into()
     }
