@@ -41,12 +41,14 @@ pub struct Flag {
     pub required: bool,
     /// Whether help and completions omit the flag.
     pub hidden: bool,
-    /// For an unimplemented feature, the reason why non-default values are rejected.
+    /// The reason why the feature of the flag is not implemented. Nothing reads it.
+    #[deprecated(note = "it has no effect")]
     pub missing: Option<&'static str>,
 }
 
 impl Flag {
     /// Creates an optional, non-repeatable flag.
+    #[allow(deprecated)]
     pub const fn new(
         name: &'static str,
         kind: Kind,
@@ -92,7 +94,9 @@ impl Flag {
         Self { hidden: true, ..self }
     }
 
-    /// Rejects non-default values with the reason `why`.
+    /// Sets the reason why the feature of the flag is not implemented.
+    #[deprecated(note = "it has no effect")]
+    #[allow(deprecated)]
     pub const fn missing(self, why: &'static str) -> Self {
         Self { missing: Some(why), ..self }
     }

@@ -1,14 +1,16 @@
-//! The flag table: the single source of flag names, defaults and help texts.
+//! The flag table: the single source of flag names, defaults, setters and help texts.
 
 use alloc::string::{String, ToString as _};
 
 use self::InHistory::{Recorded, Unrecorded};
 use super::{
-    Options,
     command::{
         Command, Flag,
         Kind::{self, Choice, Duration, Integer, Number, Switch, Text},
     },
+    options::Options,
+    parsers,
+    value::{Value, ValueError},
 };
 use crate::time::duration::format_go_span;
 
@@ -23,10 +25,21 @@ pub(super) enum InHistory {
     Unrecorded,
 }
 
+/// Validates a flag's value, and stores it in the options. It also runs for the default.
+type Setter = fn(&mut Options, Value<'_>) -> Result<(), ValueError>;
+
+/// Makes the [`Setter`] that stores the result of a parser in a field of [`Options`].
+macro_rules! set {
+    ($($field:ident).+, $parser:path) => {
+        |options, value| $parser(value).map(|parsed| options.$($field).+ = parsed)
+    };
+}
+
 /// A row of the table.
 #[derive(Clone, Copy)]
 pub(super) struct Row {
     pub(super) flag: Flag,
+    pub(super) set: Setter,
     pub(super) in_history: InHistory,
 }
 
@@ -44,16 +57,17 @@ const fn flag(
     name: &'static str,
     kind: Kind,
     default: &'static str,
+    set: Setter,
     in_history: InHistory,
     help: &'static str,
 ) -> Row {
-    Row { flag: Flag::new(name, kind, default, help), in_history }
+    Row { flag: Flag::new(name, kind, default, help), set, in_history }
 }
 
 /// An Alertmanager flag that is accepted without effect.
 const fn ignored(name: &'static str, kind: Kind, default: &'static str) -> Row {
     let flag = Flag::new(name, kind, default, "Accepted, without effect.").hidden();
-    Row { flag, in_history: Unrecorded }
+    Row { flag, set: |_, _| Ok(()), in_history: Unrecorded }
 }
 
 /// The address Alertmanager gossips on by default.
@@ -61,11 +75,20 @@ pub(super) const CLUSTER_ADDRESS: &str = "0.0.0.0:9094";
 
 /// Every flag, in the order of the help.
 pub(super) const TABLE: &[Row] = &[
-    flag("config.file", Text, "", Unrecorded, "Configuration file.").of("FILE"),
+    flag(
+        "config.file",
+        Text,
+        "",
+        set!(config_file, parsers::config_file),
+        Unrecorded,
+        "Configuration file.",
+    )
+    .of("FILE"),
     flag(
         "storage.path",
         Text,
         "data/",
+        set!(storage_path, Value::non_empty),
         Unrecorded,
         "Data directory. It is created if it does not exist.",
     ),
@@ -73,6 +96,7 @@ pub(super) const TABLE: &[Row] = &[
         "storage.sync",
         Choice(&["mixed", "always", "interval", "never"]),
         "mixed",
+        set!(storage_sync, parsers::sync),
         Unrecorded,
         "When changes are flushed to disk with fsync. mixed: silences and sent notifications \
          before they are acknowledged, alerts every second. always: everything before it is \
@@ -83,6 +107,7 @@ pub(super) const TABLE: &[Row] = &[
         "storage.journal",
         Switch,
         "true",
+        set!(storage_journal, Value::switch),
         Unrecorded,
         "Write every change to a journal. Without it, a crash loses all changes since the last \
          checkpoint.",
@@ -91,6 +116,7 @@ pub(super) const TABLE: &[Row] = &[
         "storage.repair",
         Switch,
         "false",
+        set!(storage_repair, Value::switch),
         Unrecorded,
         "Move damaged data files aside and start with the data that is readable.",
     ),
@@ -98,6 +124,7 @@ pub(super) const TABLE: &[Row] = &[
         "storage.export",
         Text,
         "",
+        set!(storage_export, Value::optional),
         Unrecorded,
         "Export silences and the notification log to this directory in Alertmanager's format, \
          then exit.",
@@ -107,6 +134,7 @@ pub(super) const TABLE: &[Row] = &[
         "data.retention",
         Duration,
         "120h",
+        set!(data_retention, parsers::data_retention),
         Recorded(|it| format_go_span(it.data_retention)),
         "How long to retain the notification log and expired silences. 0 means 24h, since less \
          would repeat notifications.",
@@ -115,6 +143,7 @@ pub(super) const TABLE: &[Row] = &[
         "data.maintenance-interval",
         Duration,
         "15m",
+        set!(maintenance_interval, parsers::maintenance_interval),
         Recorded(|it| format_go_span(it.maintenance_interval)),
         "Interval of garbage collection and checkpoints. 0: the default.",
     ),
@@ -122,6 +151,7 @@ pub(super) const TABLE: &[Row] = &[
         "history.retention",
         Duration,
         "14d",
+        set!(history_retention, Value::non_negative_duration),
         Unrecorded,
         "How long to retain alert and notification history. 0: no history.",
     ),
@@ -129,6 +159,7 @@ pub(super) const TABLE: &[Row] = &[
         "history.size-max",
         Text,
         "200MB",
+        set!(history_size_max, Value::size),
         Unrecorded,
         "Maximum disk space for history; the oldest files are deleted first. 0: no history.",
     )
@@ -137,6 +168,7 @@ pub(super) const TABLE: &[Row] = &[
         "silences.max-silences",
         Integer,
         "0",
+        set!(silences_max, Value::limit),
         Unrecorded,
         "Maximum number of silences, including expired ones. 0: no limit.",
     ),
@@ -144,6 +176,7 @@ pub(super) const TABLE: &[Row] = &[
         "silences.max-silence-size-bytes",
         Integer,
         "0",
+        set!(silence_size_max, Value::limit),
         Unrecorded,
         "Maximum encoded size of one silence in bytes. 0: no limit.",
     ),
@@ -151,6 +184,7 @@ pub(super) const TABLE: &[Row] = &[
         "log.silences",
         Switch,
         "false",
+        set!(log_silences, Value::switch),
         Unrecorded,
         "Log when silences are created, updated or expired.",
     ),
@@ -158,6 +192,7 @@ pub(super) const TABLE: &[Row] = &[
         "alerts.gc-interval",
         Duration,
         "30m",
+        set!(alerts_gc_interval, Value::interval),
         Recorded(|it| format_go_span(it.alerts_gc_interval)),
         "Interval at which resolved alerts are removed from memory.",
     ),
@@ -165,6 +200,7 @@ pub(super) const TABLE: &[Row] = &[
         "alerts.per-alertname-limit",
         Integer,
         "0",
+        set!(alerts_per_alertname_limit, Value::limit),
         Recorded(|it| it.alerts_per_alertname_limit.to_string()),
         "Maximum number of alerts with the same alertname. More are rejected. 0: no limit.",
     ),
@@ -172,6 +208,7 @@ pub(super) const TABLE: &[Row] = &[
         "dispatch.maintenance-interval",
         Duration,
         "30s",
+        set!(dispatch_maintenance_interval, Value::interval),
         Unrecorded,
         "Accepted, without effect: empty groups are removed at once.",
     ),
@@ -179,6 +216,7 @@ pub(super) const TABLE: &[Row] = &[
         "dispatch.start-delay",
         Duration,
         "0s",
+        set!(dispatch_start_delay, Value::duration),
         Recorded(|it| format_go_span(it.dispatch_start_delay)),
         "Minimum time from startup to the first notification. Set it to Prometheus' resend \
          delay.",
@@ -187,6 +225,7 @@ pub(super) const TABLE: &[Row] = &[
         "dispatch.flush-on-unmute",
         Switch,
         "true",
+        set!(dispatch_flush_on_unmute, Value::switch),
         Recorded(|it| it.dispatch_flush_on_unmute.to_string()),
         "Notify as soon as a silence expires. If off, its alerts wait for the group's next \
          flush, as in Alertmanager.",
@@ -195,6 +234,7 @@ pub(super) const TABLE: &[Row] = &[
         "dispatch.warm-up",
         Duration,
         "15s",
+        set!(dispatch_warm_up, Value::duration),
         Recorded(|it| format_go_span(it.dispatch_warm_up)),
         "How long after startup an older alert that an inhibit rule could mute waits for the \
          inhibiting alert.",
@@ -203,6 +243,7 @@ pub(super) const TABLE: &[Row] = &[
         "notify.deny-egress",
         Text,
         "",
+        set!(egress, parsers::denied_egress),
         Unrecorded,
         "Addresses that notifications must not be sent to, separated by commas: CIDR ranges \
          such as 10.0.0.0/8, addresses, or the words metadata, loopback, private. Any value \
@@ -215,6 +256,7 @@ pub(super) const TABLE: &[Row] = &[
         "notify.allow-egress",
         Text,
         "",
+        set!(egress, parsers::allowed_egress),
         Unrecorded,
         "Exceptions to --notify.deny-egress, in the same format. May be repeated.",
     )
@@ -224,15 +266,24 @@ pub(super) const TABLE: &[Row] = &[
         "web.systemd-socket",
         Switch,
         "false",
+        set!(web_systemd_socket, Value::switch),
         Unrecorded,
         "Use systemd socket activation instead of --web.listen-address.",
     ),
-    flag("web.listen-address", Text, ":9093", Unrecorded, "Address to listen on. May be repeated.")
-        .repeated(),
+    flag(
+        "web.listen-address",
+        Text,
+        ":9093",
+        parsers::set_listen_addresses,
+        Unrecorded,
+        "Address to listen on. May be repeated.",
+    )
+    .repeated(),
     flag(
         "web.config.file",
         Text,
         "",
+        set!(web_config_file, Value::optional),
         Unrecorded,
         "File with the TLS and authentication settings of the API and the web UI.",
     )
@@ -241,6 +292,7 @@ pub(super) const TABLE: &[Row] = &[
         "web.external-url",
         Text,
         "",
+        set!(web_external_url, parsers::external_url),
         Unrecorded,
         "HTTP or HTTPS URL at which users reach this server, for links to it. Its path is the \
          default of --web.route-prefix.",
@@ -250,6 +302,7 @@ pub(super) const TABLE: &[Row] = &[
         "web.route-prefix",
         Text,
         "",
+        set!(web_route_prefix, Value::optional),
         Unrecorded,
         "Prefix of all routes. Defaults to the path of --web.external-url.",
     )
@@ -258,6 +311,7 @@ pub(super) const TABLE: &[Row] = &[
         "web.cors.origin",
         Text,
         "",
+        set!(web_cors_origin, parsers::cors_origin),
         Unrecorded,
         "Regular expression for the other origins that may use the API from a browser (CORS). \
          It must match the whole origin, such as https://(a|b)\\.example\\.org. Empty: none.",
@@ -267,10 +321,18 @@ pub(super) const TABLE: &[Row] = &[
         "web.get-concurrency",
         Integer,
         "0",
+        set!(web_get_concurrency, parsers::get_concurrency),
         Unrecorded,
         "Maximum number of concurrent GET requests. 0: the number of cores, and at least 8.",
     ),
-    flag("web.timeout", Duration, "0s", Unrecorded, "Timeout of HTTP requests. 0: no limit."),
+    flag(
+        "web.timeout",
+        Duration,
+        "0s",
+        set!(web_timeout, parsers::web_timeout),
+        Unrecorded,
+        "Timeout of HTTP requests. 0: no limit.",
+    ),
     ignored("web.ui-path", Text, ""),
     ignored("api.connect.unary-concurrency", Integer, "0"),
     ignored("api.connect.stream-concurrency", Integer, "0"),
@@ -284,6 +346,7 @@ pub(super) const TABLE: &[Row] = &[
         "auto-gomemlimit",
         Switch,
         "false",
+        parsers::set_memory_limit,
         Unrecorded,
         "Limit the memory of Go's runtime. Accepted, without effect.",
     ),
@@ -291,6 +354,7 @@ pub(super) const TABLE: &[Row] = &[
         "auto-gomemlimit.ratio",
         Number,
         "0.9",
+        parsers::set_memory_ratio,
         Unrecorded,
         "Fraction of memory for --auto-gomemlimit. Validated, but without effect.",
     ),
@@ -298,6 +362,7 @@ pub(super) const TABLE: &[Row] = &[
         "auto-gomemlimit.refresh-interval",
         Duration,
         "0s",
+        |_, value| value.non_negative_duration().map(drop),
         Unrecorded,
         "Refresh interval of --auto-gomemlimit. Validated, but without effect.",
     ),
@@ -305,26 +370,43 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.listen-address",
         Text,
         CLUSTER_ADDRESS,
+        set!(cluster.listen_address, Value::optional),
         Unrecorded,
         "Address to gossip on. Empty: no clustering.",
     ),
-    flag("cluster.advertise-address", Text, "", Unrecorded, "Address to advertise to peers.")
-        .of("ADDRESS"),
+    flag(
+        "cluster.advertise-address",
+        Text,
+        "",
+        set!(cluster.advertise_address, Value::optional),
+        Unrecorded,
+        "Address to advertise to peers.",
+    )
+    .of("ADDRESS"),
     flag(
         "cluster.peer-name",
         Text,
         "",
+        set!(cluster.peer_name, Value::optional),
         Unrecorded,
         "Unique name among the peers. Empty: a random one.",
     )
     .of("NAME"),
-    flag("cluster.peer", Text, "", Unrecorded, "Peer to join at startup. May be repeated.")
-        .of("ADDRESS")
-        .repeated(),
+    flag(
+        "cluster.peer",
+        Text,
+        "",
+        set!(cluster.peers, parsers::peers),
+        Unrecorded,
+        "Peer to join at startup. May be repeated.",
+    )
+    .of("ADDRESS")
+    .repeated(),
     flag(
         "cluster.peer-timeout",
         Duration,
         "15s",
+        set!(cluster.peer_timeout, parsers::peer_timeout),
         Unrecorded,
         "Notification delay per position in the cluster. At least 200ms.",
     ),
@@ -332,6 +414,7 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.peers-resolve-timeout",
         Duration,
         "15s",
+        set!(cluster.peers_resolve_timeout, Value::duration),
         Unrecorded,
         "Timeout for resolving the peers' DNS names.",
     ),
@@ -339,6 +422,7 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.gossip-interval",
         Duration,
         "200ms",
+        set!(cluster.gossip_interval, Value::duration),
         Unrecorded,
         "Interval between gossip messages. 0: none.",
     ),
@@ -346,6 +430,7 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.pushpull-interval",
         Duration,
         "1m0s",
+        set!(cluster.pushpull_interval, Value::duration),
         Unrecorded,
         "Interval between full state synchronizations. 0: only at startup.",
     ),
@@ -353,14 +438,23 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.tcp-timeout",
         Duration,
         "10s",
+        set!(cluster.tcp_timeout, Value::timeout),
         Unrecorded,
         "Timeout of TCP connections to peers.",
     ),
-    flag("cluster.probe-timeout", Duration, "500ms", Unrecorded, "Timeout of one probe of a peer."),
+    flag(
+        "cluster.probe-timeout",
+        Duration,
+        "500ms",
+        set!(cluster.probe_timeout, Value::timeout),
+        Unrecorded,
+        "Timeout of one probe of a peer.",
+    ),
     flag(
         "cluster.probe-interval",
         Duration,
         "1s",
+        set!(cluster.probe_interval, Value::duration),
         Unrecorded,
         "Interval between probes of peers. 0: none.",
     ),
@@ -368,6 +462,7 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.settle-timeout",
         Duration,
         "1m0s",
+        set!(cluster.settle_timeout, Value::duration),
         Unrecorded,
         "Maximum wait for gossip to settle at startup. Extended, up to 10m in total, while the \
          state of peers is still arriving.",
@@ -376,6 +471,7 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.reconnect-interval",
         Duration,
         "10s",
+        set!(cluster.reconnect_interval, Value::duration),
         Unrecorded,
         "Interval between attempts to reconnect to a lost peer. 0: none.",
     ),
@@ -383,15 +479,24 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.reconnect-timeout",
         Duration,
         "6h0m0s",
+        set!(cluster.reconnect_timeout, Value::duration),
         Unrecorded,
         "How long to try to reconnect to a lost peer.",
     ),
-    flag("cluster.tls-config", Text, "", Unrecorded, "File with the TLS settings of gossip.")
-        .of("FILE"),
+    flag(
+        "cluster.tls-config",
+        Text,
+        "",
+        set!(cluster.tls_config, Value::optional),
+        Unrecorded,
+        "File with the TLS settings of gossip.",
+    )
+    .of("FILE"),
     flag(
         "cluster.allow-insecure-public-advertise-address-discovery",
         Switch,
         "false",
+        set!(cluster.allow_insecure_public_advertise_address_discovery, Value::switch),
         Unrecorded,
         "Advertise a public address if there is no private one.",
     ),
@@ -399,6 +504,7 @@ pub(super) const TABLE: &[Row] = &[
         "cluster.label",
         Text,
         "",
+        set!(cluster.label, Value::optional),
         Unrecorded,
         "Label that gossip packets and streams must carry.",
     )
@@ -407,6 +513,7 @@ pub(super) const TABLE: &[Row] = &[
         "enable-feature",
         Text,
         "",
+        set!(features, parsers::features),
         Recorded(|it| it.features.names().join(",")),
         "Features to enable, separated by commas. See below.",
     )
@@ -415,6 +522,7 @@ pub(super) const TABLE: &[Row] = &[
         "log.level",
         Choice(&["debug", "info", "warn", "error"]),
         "info",
+        set!(log_level, parsers::log_level),
         Unrecorded,
         "Minimum level to log. One of: debug, info, warn, error.",
     ),
@@ -422,10 +530,39 @@ pub(super) const TABLE: &[Row] = &[
         "log.format",
         Choice(&["logfmt", "json"]),
         "logfmt",
+        set!(log_format, parsers::log_format),
         Unrecorded,
         "Format of log lines. One of: logfmt, json.",
     ),
 ];
+
+/// The flags that are not parsed in table order, each list with the flag that it precedes.
+///
+/// The order matters if a setter reads the field of another flag, and it decides which of several
+/// invalid values is reported.
+const PARSED_BEFORE: [(&str, &[&str]); 2] = [
+    (
+        "config.file",
+        &[
+            "auto-gomemlimit.refresh-interval",
+            "web.systemd-socket",
+            "web.listen-address",
+            "web.external-url",
+            "enable-feature",
+        ],
+    ),
+    ("auto-gomemlimit", &["notify.deny-egress", "notify.allow-egress"]),
+];
+
+/// Returns all rows, in the order in which their setters run.
+pub(super) fn in_parse_order() -> impl Iterator<Item = &'static Row> {
+    let is_moved = |name| PARSED_BEFORE.iter().any(|(_, moved)| moved.contains(&name));
+    TABLE.iter().filter(move |row| !is_moved(row.flag.name)).flat_map(|row| {
+        let before = PARSED_BEFORE.iter().filter(|(next, _)| *next == row.flag.name);
+        let moved = before.flat_map(|(_, moved)| *moved);
+        moved.map(|name| find(name).expect("only flags of the table are moved")).chain([row])
+    })
+}
 
 /// The flags of [`TABLE`].
 pub(super) const FLAGS: &[Flag] = &{
@@ -437,6 +574,11 @@ pub(super) const FLAGS: &[Flag] = &{
     }
     flags
 };
+
+/// Returns every flag of the server, including the hidden ones, in the order of `--help`.
+pub const fn server_flags() -> &'static [Flag] {
+    FLAGS
+}
 
 /// The server's command line.
 pub(super) const SERVER: Command =
@@ -454,7 +596,7 @@ pub const FEATURES: &[(&str, &str)] = &[
     ("muted-alerts-in-nflog", "accepted, without effect"),
 ];
 
-/// Finds a flag by its long name.
-pub(super) fn find(name: &str) -> Option<&'static Flag> {
-    FLAGS.iter().find(|flag| flag.name == name)
+/// Finds the row of a flag by its long name.
+pub(super) fn find(name: &str) -> Option<&'static Row> {
+    TABLE.iter().find(|row| row.flag.name == name)
 }

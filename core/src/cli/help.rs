@@ -8,7 +8,7 @@ use alloc::{
 use super::{
     command::{Flag, Kind},
     flags::{FEATURES, FLAGS},
-    parse::{default, is_alertmanager},
+    program::{default, is_alertmanager},
 };
 use crate::metrics::Build;
 
@@ -52,9 +52,6 @@ pub(super) fn right(flag: &Flag, program: &str) -> String {
     let mut help = flag.help.to_string();
     if flag.name == "config.file" && !is_alertmanager(program) {
         help.push_str(" Without this flag, a built-in configuration logs every notification.");
-    }
-    if flag.missing.is_some() {
-        help.push_str(" Not available in this version.");
     }
     help
 }

@@ -3,9 +3,10 @@
 use alloc::{format, string::String, vec::Vec};
 
 use super::{
-    Invocation, Kind, Options,
+    command::Kind,
     flags::{InHistory, TABLE},
-    parse,
+    options::Options,
+    parse::{Invocation, parse},
 };
 use crate::history::local_zone;
 

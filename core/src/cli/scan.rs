@@ -9,6 +9,8 @@ use alloc::{
     vec::Vec,
 };
 
+use thiserror::Error;
+
 use super::command::{Command, Flag, Kind};
 use crate::limits::CLI_ARGUMENTS_MAX;
 
@@ -65,6 +67,38 @@ pub fn scan(
     read_file: ReadFile<'_>,
     scanned: &mut Scanned,
 ) -> Result<(), String> {
+    scan_arguments(program, words, read_file, scanned).map_err(|error| error.to_string())
+}
+
+/// Arguments that do not match the table. The messages are kingpin's.
+#[derive(Debug, Error)]
+pub(super) enum ScanError {
+    #[error("unexpected {0}")]
+    UnexpectedValue(String),
+    #[error("expected command but got {0:?}")]
+    UnknownCommand(String),
+    #[error("more than {CLI_ARGUMENTS_MAX} arguments")]
+    TooManyArguments,
+    #[error("open {path}: {cause}")]
+    UnreadableFile { path: String, cause: String },
+    #[error("unknown short flag '-{0}'")]
+    UnknownShortFlag(char),
+    #[error("unknown long flag '--{0}'")]
+    UnknownLongFlag(String),
+    /// The flag as it was written, with its dashes.
+    #[error("expected argument for flag '{0}'")]
+    MissingValue(String),
+    #[error("flag '{0}' cannot be repeated")]
+    Repeated(&'static str),
+}
+
+/// As [`scan`], with a typed error.
+pub(super) fn scan_arguments(
+    program: &Command,
+    words: &[String],
+    read_file: ReadFile<'_>,
+    scanned: &mut Scanned,
+) -> Result<(), ScanError> {
     let mut line = Scanner {
         program,
         arguments: words.iter().cloned().collect(),
@@ -95,7 +129,7 @@ enum Token {
 }
 
 impl Scanner<'_> {
-    fn scan(&mut self, read_file: ReadFile<'_>) -> Result<(), String> {
+    fn scan(&mut self, read_file: ReadFile<'_>) -> Result<(), ScanError> {
         while let Some(word) = self.next(read_file)? {
             match word {
                 Token::Flag(name, value) => self.flag(&name, value, read_file)?,
@@ -135,7 +169,7 @@ impl Scanner<'_> {
     }
 
     /// Handles a token that is not a flag: a subcommand or a positional argument.
-    fn value(&mut self, text: String) -> Result<(), String> {
+    fn value(&mut self, text: String) -> Result<(), ScanError> {
         loop {
             let command = self.command();
             if command.commands.is_empty() {
@@ -143,7 +177,7 @@ impl Scanner<'_> {
                     .values
                     .is_none_or(|values| values.single && !self.scanned.values.is_empty());
                 if full {
-                    return Err(format!("unexpected {text}"));
+                    return Err(ScanError::UnexpectedValue(text));
                 }
                 self.scanned.values.push(text);
                 return Ok(());
@@ -153,23 +187,24 @@ impl Scanner<'_> {
                 return Ok(());
             }
             if !self.enter_default() {
-                return Err(format!("expected command but got {text:?}"));
+                return Err(ScanError::UnknownCommand(text));
             }
         }
     }
 
     /// Returns the next token, expanding an `@file` argument to the lines of the file.
-    fn next(&mut self, read_file: ReadFile<'_>) -> Result<Option<Token>, String> {
+    fn next(&mut self, read_file: ReadFile<'_>) -> Result<Option<Token>, ScanError> {
         while let Some(argument) = self.arguments.pop_front() {
             self.read += 1;
             if self.read > CLI_ARGUMENTS_MAX {
-                return Err(format!("more than {CLI_ARGUMENTS_MAX} arguments"));
+                return Err(ScanError::TooManyArguments);
             }
             if self.only_values {
                 return Ok(Some(Token::Value(argument)));
             }
             if let Some(path) = argument.strip_prefix('@') {
-                let text = read_file(path).map_err(|err| format!("open {path}: {err}"))?;
+                let text = read_file(path)
+                    .map_err(|cause| ScanError::UnreadableFile { path: path.to_owned(), cause })?;
                 let lines = text.lines();
                 let lines = lines.filter(|line| !line.trim().is_empty() && !line.starts_with('#'));
                 for line in lines.rev() {
@@ -194,12 +229,17 @@ impl Scanner<'_> {
         Ok(None)
     }
 
-    fn short(&mut self, letter: char, rest: String, read_file: ReadFile<'_>) -> Result<(), String> {
+    fn short(
+        &mut self,
+        letter: char,
+        rest: String,
+        read_file: ReadFile<'_>,
+    ) -> Result<(), ScanError> {
         let flag = match letter {
             'h' => None,
             _ => {
                 let found = self.find(|flag| flag.short == Some(letter));
-                Some(found.ok_or_else(|| format!("unknown short flag '-{letter}'"))?)
+                Some(found.ok_or(ScanError::UnknownShortFlag(letter))?)
             }
         };
         if flag.is_none_or(|flag| flag.kind == Kind::Switch) {
@@ -223,14 +263,14 @@ impl Scanner<'_> {
         name: &str,
         value: Option<String>,
         read_file: ReadFile<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ScanError> {
         let (plain, on) = match name.strip_prefix("no-") {
             Some(plain) if self.is_switch(plain) => (plain, false),
             _ => (name, true),
         };
         if self.is_switch(plain) {
             if let Some(value) = value {
-                return Err(format!("unexpected {value}"));
+                return Err(ScanError::UnexpectedValue(value));
             }
             match plain {
                 "help" => self.scanned.help |= on,
@@ -243,7 +283,7 @@ impl Scanner<'_> {
             return Ok(());
         }
         let flag = self.find(|flag| flag.name == name);
-        let flag = flag.ok_or_else(|| format!("unknown long flag '--{name}'"))?;
+        let flag = flag.ok_or_else(|| ScanError::UnknownLongFlag(name.to_owned()))?;
         self.take(flag, value, &format!("--{name}"), read_file)
     }
 
@@ -259,21 +299,21 @@ impl Scanner<'_> {
         value: Option<String>,
         written: &str,
         read_file: ReadFile<'_>,
-    ) -> Result<(), String> {
+    ) -> Result<(), ScanError> {
         let value = match value {
             Some(value) => value,
             None => match self.next(read_file)? {
                 Some(Token::Value(value)) => value,
-                _ => return Err(format!("expected argument for flag '{written}'")),
+                _ => return Err(ScanError::MissingValue(written.to_owned())),
             },
         };
         self.keep(flag, value)
     }
 
-    fn keep(&mut self, flag: &'static Flag, value: String) -> Result<(), String> {
+    fn keep(&mut self, flag: &'static Flag, value: String) -> Result<(), ScanError> {
         let values = self.scanned.given.entry(flag.name).or_default();
         if !values.is_empty() && !flag.repeatable {
-            return Err(format!("flag '{}' cannot be repeated", flag.name));
+            return Err(ScanError::Repeated(flag.name));
         }
         values.push(value);
         Ok(())

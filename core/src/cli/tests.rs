@@ -8,7 +8,10 @@ use core::time::Duration;
 use proptest::prelude::*;
 
 use super::*;
-use crate::time::Timestamp;
+use crate::{
+    event::{Event, Format, Level},
+    time::Timestamp,
+};
 
 fn call(argv: &[&str]) -> Result<Invocation, String> {
     let argv: Vec<String> = argv.iter().map(|&word| word.to_owned()).collect();
@@ -138,7 +141,7 @@ fn the_help_of_a_flag_without_effect_says_so() {
         Event::SettingIgnored { setting, .. } => flags::find(&setting),
         _ => None,
     });
-    assert_eq!(ignored.filter(|flag| flag.help.contains("without effect")).count(), 2);
+    assert_eq!(ignored.filter(|row| row.flag.help.contains("without effect")).count(), 2);
 }
 
 #[test]
@@ -245,6 +248,28 @@ fn errors_use_kingpins_messages() {
     ] {
         error(&[argv]);
     }
+}
+
+#[test]
+fn every_flag_is_parsed_once() {
+    let mut parsed: Vec<&str> = flags::in_parse_order().map(|row| row.flag.name).collect();
+    let mut listed: Vec<&str> = server_flags().iter().map(|flag| flag.name).collect();
+    parsed.sort_unstable();
+    listed.sort_unstable();
+    assert_eq!(parsed, listed);
+}
+
+#[test]
+fn setters_see_the_flags_that_they_depend_on() {
+    assert!(options(&["--web.listen-address=9093", "--web.systemd-socket"]).web_systemd_socket);
+    assert_eq!(options(&["--auto-gomemlimit.ratio=2"]).auto_gomemlimit_ratio, 2.0);
+    let text = error(&["--auto-gomemlimit.ratio=2", "--enable-feature=auto-gomemlimit"]);
+    assert!(text.starts_with("--auto-gomemlimit.ratio must be"), "{text}");
+    let denied = options(&["--notify.deny-egress=private"]).egress;
+    let excepted = options(&["--notify.allow-egress=10.0.0.1", "--notify.deny-egress=private"]);
+    let address = [10, 0, 0, 1].into();
+    assert!(denied.check(address).is_err() && excepted.egress.check(address).is_ok());
+    assert!(excepted.egress.check([10, 0, 0, 2].into()).is_err());
 }
 
 #[test]

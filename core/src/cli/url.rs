@@ -8,8 +8,9 @@ use alloc::{
 };
 
 use serde::{Deserialize, Serialize};
+use thiserror::Error;
 
-use super::Options;
+use super::options::Options;
 
 /// The server's external URL and route prefix.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +39,10 @@ pub fn resolve_external_url(
     hostname: &str,
     bound_port: u16,
 ) -> Result<ExternalUrl, String> {
+    resolve(options, hostname, bound_port).map_err(|error| error.to_string())
+}
+
+fn resolve(options: &Options, hostname: &str, bound_port: u16) -> Result<ExternalUrl, UrlError> {
     let given = match &options.web_external_url {
         Some(text) => text.clone(),
         None => format!("http://{hostname}:{bound_port}/"),
@@ -46,7 +51,7 @@ pub fn resolve_external_url(
     let path = parts.path.trim_end_matches('/');
     let prefix = match &options.web_route_prefix {
         Some(prefix) => prefix.clone(),
-        None => decode(path).ok_or_else(|| refuse(&given, "its path is not valid"))?,
+        None => decode(path).ok_or_else(|| refuse(&given, Defect::Path))?,
     };
     // An unset variable leaves a URL such as `http://:9093`.
     let host =
@@ -83,9 +88,32 @@ pub fn unused(path: &str) -> String {
 }
 
 /// Validates an external URL before any listener is bound.
-pub(super) fn check(text: &str) -> Result<(), String> {
+pub(super) fn check(text: &str) -> Result<(), UrlError> {
     let parts = split(text)?;
-    decode(parts.path).map(drop).ok_or_else(|| refuse(text, "its path is not valid"))
+    decode(parts.path).map(drop).ok_or_else(|| refuse(text, Defect::Path))
+}
+
+/// An invalid `--web.external-url`.
+#[derive(Debug, Error)]
+#[error("cannot use --web.external-url {shown:?}: {defect}")]
+pub(super) struct UrlError {
+    /// The URL without its user info.
+    shown: String,
+    defect: Defect,
+}
+
+#[derive(Debug, Error)]
+enum Defect {
+    #[error("it has a control character")]
+    ControlCharacter,
+    #[error("invalid {0:?} scheme, only 'http' and 'https' are supported")]
+    Scheme(String),
+    #[error("its host has a space")]
+    SpaceInHost,
+    #[error("its port is not a number")]
+    Port,
+    #[error("its path is not valid")]
+    Path,
 }
 
 struct Parts<'a> {
@@ -96,9 +124,9 @@ struct Parts<'a> {
     rest: &'a str,
 }
 
-fn split(text: &str) -> Result<Parts<'_>, String> {
+fn split(text: &str) -> Result<Parts<'_>, UrlError> {
     if text.chars().any(|c| c.is_control()) {
-        return Err(refuse(text, "it has a control character"));
+        return Err(refuse(text, Defect::ControlCharacter));
     }
     let split = text.split_once(":/").map(|(scheme, tail)| {
         (scheme, tail.strip_prefix('/').unwrap_or(&text[scheme.len() + 1..]))
@@ -106,10 +134,7 @@ fn split(text: &str) -> Result<Parts<'_>, String> {
     let (scheme, tail) = split.unwrap_or(("", text));
     let scheme = scheme.to_ascii_lowercase();
     if !matches!(scheme.as_str(), "http" | "https") {
-        return Err(refuse(
-            text,
-            &format!("invalid {scheme:?} scheme, only 'http' and 'https' are supported"),
-        ));
+        return Err(refuse(text, Defect::Scheme(scheme)));
     }
     let (location, rest) = tail.split_at(tail.find(['?', '#']).unwrap_or(tail.len()));
     let (authority, path) = location.split_at(location.find('/').unwrap_or(location.len()));
@@ -117,21 +142,21 @@ fn split(text: &str) -> Result<Parts<'_>, String> {
     // A colon inside brackets belongs to an IPv6 address.
     let port = host_port.rsplit_once(':').map(|(_, port)| port).filter(|port| !port.contains(']'));
     if authority.contains(' ') {
-        return Err(refuse(text, "its host has a space"));
+        return Err(refuse(text, Defect::SpaceInHost));
     }
     if port.is_some_and(|port| !port.bytes().all(|byte| byte.is_ascii_digit())) {
-        return Err(refuse(text, "its port is not a number"));
+        return Err(refuse(text, Defect::Port));
     }
     Ok(Parts { scheme, authority, path, rest })
 }
 
-fn refuse(text: &str, why: &str) -> String {
+fn refuse(text: &str, defect: Defect) -> UrlError {
     // The URL may contain a password, so the user info is omitted.
     let shown = match text.rsplit_once('@') {
         Some((_, tail)) => format!("…@{tail}"),
         None => text.to_owned(),
     };
-    format!("cannot use --web.external-url {shown:?}: {why}")
+    UrlError { shown, defect }
 }
 
 /// Decodes `%XX` escapes; `None` if one is invalid.

@@ -1,6 +1,6 @@
 //! The local time zone, which the runtime passes to core as the variable `TZ`.
 
-use super::Options;
+use super::options::Options;
 use crate::{client::Secret, time::zone::LocalZone};
 
 const VARIABLE: &str = "TZ";
