@@ -95,7 +95,8 @@ impl Service for VictoropsConfig {
     const PLACEHOLDER: &'static str = "api_key: <secret>, routing_key: x";
 
     const CONSTRAINTS: &'static [Rule] = &[
-        // Correcting the case would turn `warning`, which pages as CRITICAL, into a type that may not.
+        // Correcting the case would turn `warning`, which pages as CRITICAL, into a type that may
+        // not.
         ("message_type", &[Exactly(&["INFO", "WARNING", "CRITICAL"])]),
         ("state_message", &[Chars(20_480)]),
     ];
