@@ -79,8 +79,11 @@ impl IncidentioConfig {
     }
 }
 
+// It has no field constraints: only the size of the whole body is limited.
 impl Service for IncidentioConfig {
     const NAME: &'static str = "incidentio";
+
+    const PLACEHOLDER: &'static str = "url: 'http://x.invalid/', alert_source_token: <secret>";
     const PAGES: bool = true;
 
     fn files(&self) -> Vec<(&'static str, &str)> {
@@ -98,7 +101,7 @@ impl Service for IncidentioConfig {
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [response, ..] = context.answers {
-            return Ok(context.judge(response, &[429], &detail(&response.body)).into());
+            return Ok(context.judge(response, &[], &detail(&response.body)).into());
         }
         let mut render = context.render(self.max_alerts);
         let mut metadata = render.texts(&self.metadata);

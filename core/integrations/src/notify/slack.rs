@@ -14,6 +14,10 @@ use serde_json::Value as Json;
 pub use self::config::SlackConfig;
 use self::config::{POST_MESSAGE, SlackAction, SlackField};
 use super::{
+    constraint::{
+        Constraint::{Chars, RequiredUnless},
+        Rule,
+    },
     destination::Identity,
     facts::{self, Form, Markup},
     global::Global,
@@ -32,7 +36,7 @@ use crate::{
 
 /// The endpoint that updates a message.
 const UPDATE: &str = "https://slack.com/api/chat.update";
-/// The size limit for a fallback message in the title.
+/// The limit for the title. It also sizes a fallback message.
 const TITLE_MAX: usize = 1024;
 /// The notification log keys for the ID and the channel of the message that later notifications
 /// update or reply to.
@@ -173,7 +177,7 @@ impl SlackConfig {
     /// Classifies a response, and returns the message that it identifies. Slack may respond with
     /// 200 and report an error in the body.
     fn classify(&self, context: &Talk<'_>, response: &Answer) -> (Outcome, Option<PostedMessage>) {
-        let outcome = context.judge_body(response, &[429]);
+        let outcome = context.judge_body(response, &[]);
         if outcome != Outcome::Delivered || response.is_see_other_without("ok") {
             return (outcome, None);
         }
@@ -217,7 +221,11 @@ impl SlackConfig {
     }
 
     /// Inherits the global app token if applicable, and authenticates with the token if one is set.
-    fn inherit_token(&mut self, global: &Global, http: &mut HttpConfig) -> Result<(), String> {
+    fn inherit_token(
+        &mut self,
+        global: &Global,
+        http: &mut HttpConfig,
+    ) -> Result<(), AuthorizationConflict> {
         let has_own_credentials = self.has_token()
             || !self.api_url.0.is_empty()
             // Alertmanager ignores the file, and posts as the global app.
@@ -238,7 +246,7 @@ impl SlackConfig {
         let auth = Auth::Scheme { kind: "Bearer".into(), credentials: Some(credentials) };
         // A printed configuration shows the token in both places.
         if is_authorized(http) && (http.auth != auth || !self.is_printed()) {
-            return Err("http authorization can't be set when using Slack App tokens".into());
+            return Err(AuthorizationConflict);
         }
         http.auth = auth;
         self.api_url = SecretUrl(Secret::new(self.app_url.0.as_str()));
@@ -246,12 +254,26 @@ impl SlackConfig {
     }
 }
 
+/// Both an app token and `http_config.authorization` are set.
+#[derive(Debug, thiserror::Error)]
+#[error("http authorization can't be set when using Slack App tokens")]
+struct AuthorizationConflict;
+
 fn is_authorized(http: &HttpConfig) -> bool {
     matches!(http.auth, Auth::Scheme { .. })
 }
 
+/// The fields that make a message non-empty without `text`.
+const CONTENT_FIELDS: &[&str] =
+    &["message_text", "title", "pretext", "fields", "actions", "image_url", "footer"];
+
 impl Service for SlackConfig {
     const NAME: &'static str = "slack";
+
+    const PLACEHOLDER: &'static str = "api_url: <secret>";
+
+    const CONSTRAINTS: &'static [Rule] =
+        &[("title", &[Chars(TITLE_MAX)]), ("text", &[RequiredUnless(CONTENT_FIELDS)])];
 
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         if self.app_url.0.is_empty() {
@@ -261,7 +283,7 @@ impl Service for SlackConfig {
             Some(http) => http.clone(),
             None => global.http()?,
         };
-        self.inherit_token(global, &mut http)?;
+        self.inherit_token(global, &mut http).map_err(|error| error.to_string())?;
         self.http_config = Some(http);
         if self.api_url.0.is_empty() && self.api_url_file.is_empty() {
             self.api_url = global.slack_api_url.clone();

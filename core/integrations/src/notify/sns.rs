@@ -6,7 +6,9 @@
 mod credentials;
 mod metadata;
 mod profile;
+mod progress;
 mod sign;
+mod sigv4;
 mod xml;
 
 use alloc::{
@@ -17,11 +19,17 @@ use alloc::{
 };
 use core::fmt::Write as _;
 
+pub use self::sigv4::Sigv4;
 use self::{
     credentials::{AwsEnvironment, Keys, Source},
+    progress::Progress,
     sign::{Canonical, Scope, authorize},
 };
 use super::{
+    constraint::{
+        Constraint::{Ascii, OneLine, Required, Valid},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     render::Render,
@@ -29,22 +37,20 @@ use super::{
 };
 use crate::{
     client::{
-        Answer, Cause, Environment, HttpConfig, Outcome, Request, Secret,
+        Answer, Cause, Environment, HttpConfig, Outcome, Request,
         http::Auth,
-        memory::Memory,
         outcome::{fail, retry},
     },
     hash::hex,
     limits::FACTS_BYTES_MAX,
     schema::{Context, schema, url},
-    time::Timestamp,
     yaml::{Abort, At},
 };
 
 /// The maximum size in bytes of a message, as documented by SNS, and of an SMS.
 const MESSAGE_BYTES_MAX: usize = 262_144;
 const SHORT_MESSAGE_BYTES_MAX: usize = 1600;
-/// The size limit for a fallback message in the subject.
+/// The limit of SNS for the subject. It also sizes a fallback message.
 const SUBJECT_MAX: usize = 99;
 const SEVERAL_TARGETS: &str = "SNS accepts one destination; only the first non-empty one of \
                                topic_arn, target_arn and phone_number is notified";
@@ -79,76 +85,10 @@ schema! {
     }
 }
 
-schema! {
-    /// The settings for signing AWS requests with Signature Version 4.
-    pub struct Sigv4 check Self::check {
-        /// The region; if empty, it comes from the environment or the profile.
-        pub region: String,
-        /// The access key ID; if empty, it comes from the environment or the profile.
-        pub access_key: String,
-        /// The secret access key.
-        pub secret_key: Secret,
-        /// The profile in the shared AWS configuration files.
-        pub profile: String,
-        /// The role to assume.
-        pub role_arn: String,
-        /// The external ID that the role's owner requires.
-        pub external_id: String,
-        /// Whether to use the FIPS 140 endpoint of STS.
-        pub use_fips_sts_endpoint: bool,
-        /// Ignored, as in Alertmanager.
-        pub service_name: String,
-    }
-}
-
-impl Sigv4 {
-    fn check(&mut self, at: &At<'_>, _: &Context<'_>) -> Result<(), Abort> {
-        if self.access_key.is_empty() != self.secret_key.is_empty() {
-            return Err(at.fail(
-                "must provide a AWS SigV4 Access key and Secret Key if credentials are specified \
-                 in the SigV4 config",
-            ));
-        }
-        if !self.external_id.is_empty() && self.role_arn.is_empty() {
-            return Err(at.fail("external_id can only be used with role_arn"));
-        }
-        Ok(())
-    }
-}
-
 /// The rendered `Publish` request.
 struct Message {
     api_url: String,
     form: BTreeMap<String, String>,
-}
-
-/// The progress of an attempt through its requests.
-struct Progress<'t> {
-    responses: &'t [Answer],
-    memory: Memory,
-    /// The cache keys of the temporary credentials in use.
-    cache_keys: Vec<String>,
-}
-
-impl<'t> Progress<'t> {
-    /// Returns the next response, if it has arrived.
-    fn next(&mut self) -> Option<&'t Answer> {
-        let (response, responses) = self.responses.split_first()?;
-        self.responses = responses;
-        Some(response)
-    }
-
-    /// Returns cached temporary credentials that are still valid.
-    fn recall(&mut self, context: &Talk<'_>, name: &str) -> Option<Keys> {
-        let keys = Keys::of_secret(self.memory.recall(name, context.now)?)?;
-        self.cache_keys.push(name.to_string());
-        Some(keys)
-    }
-
-    fn remember(&mut self, name: String, keys: &Keys, until: Timestamp) {
-        self.memory = self.memory.with(&name, keys.to_secret(), until);
-        self.cache_keys.push(name);
-    }
 }
 
 /// The STS endpoint that issues temporary credentials.
@@ -342,8 +282,24 @@ fn assume_role(
 /// The version of the STS API.
 const STS_VERSION: &str = "2011-06-15";
 
+fn is_sns_attribute(name: &str) -> bool {
+    // The reserved attributes for SMS and mobile push begin with `AWS.`, and are valid.
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '-');
+    name.len() <= 256
+        && name.split('.').all(|part| !part.is_empty() && part.chars().all(is_allowed))
+}
+
 impl Service for SnsConfig {
     const NAME: &'static str = "sns";
+
+    const PLACEHOLDER: &'static str = "api_url: 'http://x.invalid/', phone_number: '+1', \
+         sigv4: {region: x, access_key: x, secret_key: <secret>}";
+
+    const CONSTRAINTS: &'static [Rule] = &[
+        ("message", &[Required]),
+        ("subject", &[OneLine, Ascii(SUBJECT_MAX)]),
+        ("attributes (name)", &[Valid("a valid SNS attribute name", is_sns_attribute)]),
+    ];
 
     fn adjust_http(&self, http: &mut HttpConfig) {
         if self.use_aws_http_client {
@@ -456,7 +412,7 @@ const THROTTLED: [&str; 7] = [
 fn classify(context: &Talk<'_>, response: &Answer) -> Outcome {
     let body = String::from_utf8_lossy(&response.body);
     let message = xml::element(&body, "Message");
-    let outcome = context.judge(response, &[429], message.as_deref().unwrap_or(&body));
+    let outcome = context.judge(response, &[], message.as_deref().unwrap_or(&body));
     let code = xml::element(&body, "Code").unwrap_or_default();
     match outcome {
         Outcome::Fail { error, .. } | Outcome::Retry { error, .. }
@@ -560,7 +516,7 @@ fn escape(out: &mut String, text: &str) {
 mod tests {
     use super::*;
     use crate::{
-        client::Fed,
+        client::{Fed, Secret},
         notify::{
             Kind, Step,
             fixture::{attempt, firing, job},

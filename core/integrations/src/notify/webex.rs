@@ -3,6 +3,10 @@
 use alloc::string::{String, ToString as _};
 
 use super::{
+    constraint::{
+        Constraint::{Bytes, Required},
+        Rule,
+    },
     destination::Identity,
     facts::{Form, Markup},
     global::Global,
@@ -47,6 +51,11 @@ impl WebexConfig {
 impl Service for WebexConfig {
     const NAME: &'static str = "webex";
 
+    const PLACEHOLDER: &'static str =
+        "room_id: x, http_config: {authorization: {credentials: <secret>}}";
+
+    const CONSTRAINTS: &'static [Rule] = &[("message", &[Required, Bytes(7439)])];
+
     fn inherit(&mut self, global: &Global) -> Result<(), String> {
         self.api_url.or_global(&global.webex_api_url, "Webex")
     }
@@ -57,7 +66,7 @@ impl Service for WebexConfig {
 
     fn turn(&self, context: &Talk<'_>) -> Result<Turn, Outcome> {
         if let [response, ..] = context.answers {
-            return Ok(context.judge_body(response, &[429]).into());
+            return Ok(context.judge_body(response, &[]).into());
         }
         let mut render = context.render(0);
         let form = Form::lines(Markup::Markdown, FACTS_BYTES_MAX);
