@@ -9,34 +9,10 @@ use alloc::{
     vec::Vec,
 };
 
-use crate::yaml::{self, Node, Out, Value, emit::Key};
-
-/// The minimal settings with which each kind of integration loads.
-const PLACEHOLDERS: [(&str, &str); 19] = [
-    ("discord_configs", "webhook_url: <secret>"),
-    ("email_configs", "to: a@x.invalid, from: a@x.invalid, smarthost: 'x.invalid:25'"),
-    ("incidentio_configs", "url: 'http://x.invalid/', alert_source_token: <secret>"),
-    ("jira_configs", "api_url: 'http://x.invalid/', project: x, issue_type: x"),
-    ("log_configs", ""),
-    ("mattermost_configs", "webhook_url: <secret>"),
-    ("msteams_configs", "webhook_url: <secret>"),
-    ("msteamsv2_configs", "webhook_url: <secret>"),
-    ("opsgenie_configs", "api_key: <secret>"),
-    ("pagerduty_configs", "routing_key: <secret>"),
-    ("pushover_configs", "user_key: <secret>, token: <secret>"),
-    ("rocketchat_configs", "token: <secret>, token_id: <secret>"),
-    ("slack_configs", "api_url: <secret>"),
-    (
-        "sns_configs",
-        "api_url: 'http://x.invalid/', phone_number: '+1', \
-         sigv4: {region: x, access_key: x, secret_key: <secret>}",
-    ),
-    ("telegram_configs", "bot_token: <secret>, chat_id: 1"),
-    ("victorops_configs", "api_key: <secret>, routing_key: x"),
-    ("webex_configs", "room_id: x, http_config: {authorization: {credentials: <secret>}}"),
-    ("webhook_configs", "url: <secret>"),
-    ("wechat_configs", "api_secret: <secret>, corp_id: x"),
-];
+use crate::{
+    notify::integration::placeholder,
+    yaml::{self, Node, Out, Value, emit::Key},
+};
 
 /// Reduces an [effective configuration](super::Config::original) to its routes, inhibit rules, time
 /// intervals and receivers. Each integration keeps its kind, position and `send_resolved`.
@@ -66,8 +42,8 @@ fn route(node: &Node) -> Out {
 }
 
 fn receiver(node: &Node) -> Out {
-    map(node, |key, value| match PLACEHOLDERS.iter().find(|(list, _)| *list == key) {
-        Some((_, settings)) => Some(list(value, |it| integration(it, settings))),
+    map(node, |key, value| match placeholder(key) {
+        Some(settings) => Some(list(value, |it| integration(it, settings))),
         None => matches!(key, "name" | "on_failure" | "resolve_muted").then(|| value.into()),
     })
 }
