@@ -14,6 +14,7 @@ use std::{
 use campana_core::{
     api::{Response, Rest},
     limits::{ANSWER_PIECE_BYTES, ANSWER_TURN_PIECES},
+    metrics::Traffic,
 };
 use campana_host::caught::caught;
 use hyper::{
@@ -21,16 +22,25 @@ use hyper::{
     body::{Body, Bytes, Frame, SizeHint},
 };
 
-use crate::{
-    pace::ActiveRequest,
-    serve::{Aborted, Server},
-};
+use crate::pace::ActiveRequest;
 
 /// The maximum number of pooled buffers: as many as one streamed response has in flight.
 const POOLED_MAX: usize = 8;
 
 /// Extra capacity for the alert that overflows a chunk.
 const SLACK_BYTES: usize = 8 << 10;
+
+/// An error that closes the connection without a complete response.
+#[derive(Debug)]
+pub(crate) struct Aborted;
+
+impl std::fmt::Display for Aborted {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("the request was incomplete, or its response could not be generated")
+    }
+}
+
+impl std::error::Error for Aborted {}
 
 /// A response body for hyper.
 pub(crate) struct ResponseBody {
@@ -42,11 +52,24 @@ pub(crate) struct ResponseBody {
 
 /// The part of a response that is not generated yet. The client applies backpressure: hyper asks
 /// for no more chunks while its buffer is full.
-struct Tail {
+pub(crate) struct Tail {
     rest: Box<Rest>,
     /// The number of chunks generated since the task last yielded.
     chunks: usize,
-    metrics_guard: MetricsGuard,
+    buffer_pool: &'static BufferPool,
+    /// Records the response when the tail is complete or abandoned.
+    _metrics_guard: MetricsGuard,
+}
+
+impl Tail {
+    /// Creates the tail that generates `rest` into buffers of a pool.
+    pub(crate) fn new(
+        rest: Rest,
+        metrics_guard: MetricsGuard,
+        buffer_pool: &'static BufferPool,
+    ) -> Self {
+        Self { rest: Box::new(rest), chunks: 0, buffer_pool, _metrics_guard: metrics_guard }
+    }
 }
 
 impl ResponseBody {
@@ -56,14 +79,8 @@ impl ResponseBody {
         Self { next, tail: None, _serving: serving }
     }
 
-    /// Creates a streamed body that starts with `body` and continues with `rest`.
-    pub(crate) fn long(
-        body: Vec<u8>,
-        rest: Rest,
-        metrics_guard: MetricsGuard,
-        serving: ActiveRequest,
-    ) -> Self {
-        let tail = Tail { rest: Box::new(rest), chunks: 0, metrics_guard };
+    /// Creates a streamed body that starts with `body` and continues with `tail`.
+    pub(crate) fn long(body: Vec<u8>, tail: Tail, serving: ActiveRequest) -> Self {
         Self { next: Some(body.into()), tail: Some(tail), _serving: serving }
     }
 }
@@ -89,7 +106,7 @@ impl Body for ResponseBody {
         tail.chunks += 1;
         // Otherwise, threads that were woken on this core would wait for milliseconds.
         thread::yield_now();
-        let mut chunk = PooledBuffer::new(&tail.metrics_guard.server.buffer_pool);
+        let mut chunk = PooledBuffer::new(tail.buffer_pool);
         match caught(|| tail.rest.write(&mut chunk.bytes, ANSWER_PIECE_BYTES)) {
             Ok(true) => {}
             Ok(false) => self.tail = None,
@@ -158,7 +175,7 @@ impl Drop for PooledBuffer {
 
 /// Records a response in the HTTP metrics on drop: after its last chunk, or when it is abandoned.
 pub(crate) struct MetricsGuard {
-    server: &'static Server,
+    traffic: &'static Mutex<Traffic>,
     handler: std::borrow::Cow<'static, str>,
     method: Method,
     status: u16,
@@ -169,14 +186,14 @@ pub(crate) struct MetricsGuard {
 impl MetricsGuard {
     /// Creates the guard for a response.
     pub(crate) fn new(
-        server: &'static Server,
+        traffic: &'static Mutex<Traffic>,
         method: Method,
         response: &Response,
         begun: Instant,
     ) -> Self {
         let handler = response.handler.clone();
         let bytes = response.body.len() as u64;
-        Self { server, handler, method, status: response.status, bytes, begun }
+        Self { traffic, handler, method, status: response.status, bytes, begun }
     }
 }
 
@@ -184,6 +201,7 @@ impl Drop for MetricsGuard {
     fn drop(&mut self) {
         let method = self.method.as_str();
         let seconds = self.begun.elapsed().as_secs_f64();
-        self.server.traffic().record(&self.handler, method, self.status, seconds, self.bytes);
+        let mut traffic = self.traffic.lock().unwrap_or_else(PoisonError::into_inner);
+        traffic.record(&self.handler, method, self.status, seconds, self.bytes);
     }
 }

@@ -30,7 +30,7 @@ use smol::{
 
 use crate::{
     dialer::{self, Stream},
-    node::Mailbox,
+    mailbox::Mailbox,
     resolver::Resolver,
 };
 

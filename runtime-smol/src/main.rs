@@ -7,6 +7,7 @@ mod dialogue;
 mod exchange;
 mod gossip;
 mod listen;
+mod mailbox;
 mod node;
 mod pace;
 mod resolver;
@@ -31,6 +32,7 @@ use campana_core::{
     node::Node,
 };
 use campana_host::{
+    event_loop::Resources,
     ready,
     refusals::Refusals,
     start::{self, Started, unfit},
@@ -40,15 +42,8 @@ use campana_host::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::BufferPool,
-    connections::Connections,
-    dialer::Dialer,
-    dialogue::Mailer,
-    exchange::Client,
-    gossip::Gossip,
-    listen::Listeners,
-    node::{Mailbox, Runtime},
-    resolver::Resolver,
+    body::BufferPool, connections::Connections, dialer::Dialer, dialogue::Mailer, exchange::Client,
+    gossip::Gossip, listen::Listeners, mailbox::Mailbox, node::Runtime, resolver::Resolver,
     serve::Server,
 };
 
@@ -115,8 +110,10 @@ fn serve(started: Started) -> Result<(), Event> {
     gossip.inspect(|gossip| gossip.start());
     let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
     let dialer: &'static Dialer = leak(Dialer { resolver, egress: options.egress.clone(), log });
+    let journal = journal.map_err(|e| unfit("threads", &e))?;
+    let resources =
+        Resources { clock, log, journal, storage: options.storage_path.as_str().into() };
     let runtime = Runtime {
-        journal: journal.map_err(|e| unfit("threads", &e))?,
         senders,
         compute,
         mailbox,
@@ -124,11 +121,9 @@ fn serve(started: Started) -> Result<(), Event> {
         mailer: leak(Mailer::new(dialer)),
         gossip,
         clock,
-        log,
-        storage: options.storage_path.as_str().into(),
     };
-    node::run(node, &runtime);
-    runtime.journal.finish();
+    node::run(node, &runtime, &resources);
+    resources.journal.finish();
     if let Some(gossip) = gossip {
         async_io::block_on(gossip.finish());
     }

@@ -24,8 +24,8 @@ use hyper::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::{BufferPool, MetricsGuard, ResponseBody},
-    node::Mailbox,
+    body::{Aborted, BufferPool, MetricsGuard, ResponseBody, Tail},
+    mailbox::Mailbox,
     pace::ActiveRequest,
 };
 
@@ -60,18 +60,6 @@ impl Server {
     }
 }
 
-/// An error that closes the connection without a complete response.
-#[derive(Debug)]
-pub(crate) struct Aborted;
-
-impl std::fmt::Display for Aborted {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the request was incomplete, or its response could not be generated")
-    }
-}
-
-impl std::error::Error for Aborted {}
-
 /// Serves one request. An error closes the connection.
 pub(crate) async fn respond(
     server: &'static Server,
@@ -101,8 +89,8 @@ pub(crate) async fn respond(
         }
     };
     server.observe_refusal(&head, &response);
-    let metrics_guard = MetricsGuard::new(server, head.method.clone(), &response, begun);
-    let rest = rest.map(|rest| (rest, metrics_guard));
+    let metrics_guard = MetricsGuard::new(&server.traffic, head.method.clone(), &response, begun);
+    let tail = rest.map(|rest| Tail::new(rest, metrics_guard, &server.buffer_pool));
     if server.mailbox.is_traced.load(Relaxed) {
         let served = head.with(|head| Served::new(head, &response, begun.elapsed()));
         server.mailbox.push(Input::Served(Box::new(served)));
@@ -111,7 +99,7 @@ pub(crate) async fn respond(
         Some(web) => web.dress(response),
         None => response,
     };
-    Ok(assemble(response, rest, is_head, serving))
+    Ok(assemble(response, tail, is_head, serving))
 }
 
 /// Authenticates a request. The error is the response that rejects it.
@@ -268,18 +256,16 @@ async fn discard(head: &OwnedHead, mut body: Incoming) {
 
 fn assemble(
     response: Response,
-    rest: Option<(Rest, MetricsGuard)>,
+    tail: Option<Tail>,
     is_head: bool,
     serving: ActiveRequest,
 ) -> hyper::Response<ResponseBody> {
     // A streamed response has no known length.
-    let length = rest.is_none().then_some(response.body.len());
-    let body = match rest {
+    let length = tail.is_none().then_some(response.body.len());
+    let body = match tail {
         _ if is_head => ResponseBody::whole(Vec::new(), serving),
         None => ResponseBody::whole(response.body, serving),
-        Some((rest, metrics_guard)) => {
-            ResponseBody::long(response.body, rest, metrics_guard, serving)
-        }
+        Some(tail) => ResponseBody::long(response.body, tail, serving),
     };
     let mut assembled = hyper::Response::new(body);
     *assembled.status_mut() =

@@ -10,7 +10,7 @@ use campana_core::{
 use campana_host::{log::Log, ready};
 use smol::stream::StreamExt as _;
 
-use crate::node::Mailbox;
+use crate::mailbox::Mailbox;
 
 /// Installs the handlers, so that these signals no longer terminate the process directly.
 pub(crate) fn take() -> io::Result<Signals> {

@@ -602,7 +602,7 @@ mod tests {
     };
 
     use super::*;
-    use crate::{inner::INNER_MAX, node::Mailbox};
+    use crate::{inner::INNER_MAX, mailbox::Mailbox};
 
     /// Starts a front end without a node, and returns it with its address.
     fn start(connections_max: usize) -> (Arc<FrontEnd>, std::net::SocketAddr) {

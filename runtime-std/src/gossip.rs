@@ -28,7 +28,7 @@ use campana_host::{
 use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
 
 use crate::{
-    node::Mailbox,
+    mailbox::Mailbox,
     stream::{Stream, StreamUpdate},
 };
 
@@ -311,7 +311,7 @@ mod tests {
     use campana_host::gossip::bind;
 
     use super::*;
-    use crate::node::Message;
+    use crate::mailbox::Message;
 
     const WAIT: Duration = Duration::from_secs(10);
 

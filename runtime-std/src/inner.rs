@@ -26,7 +26,7 @@ use campana_core::{
 use campana_host::clock;
 use tiny_http::{Response, Server};
 
-use crate::{line::ClientStream, serve::StreamingResponse};
+use crate::{line::ClientStream, streaming::StreamingResponse};
 
 /// The number of requests served concurrently; further ones wait. This is enough to keep the cores
 /// of a small host busy while some requests wait for the node.

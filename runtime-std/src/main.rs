@@ -5,10 +5,12 @@ mod front_end;
 mod gossip;
 mod inner;
 mod line;
+mod mailbox;
 mod node;
 mod serve;
 mod signal;
 mod stream;
+mod streaming;
 
 use std::{
     net::TcpListener,
@@ -27,6 +29,7 @@ use campana_core::{
 };
 use campana_host::{
     client::{Client, Mailer},
+    event_loop::Resources,
     pool::Pool,
     process, ready,
     start::{self, Started, unfit},
@@ -35,10 +38,7 @@ use campana_host::{
 use socket2::SockRef;
 
 use crate::{
-    front_end::FrontEnd,
-    gossip::Gossip,
-    inner::Inner,
-    node::{Mailbox, Runtime},
+    front_end::FrontEnd, gossip::Gossip, inner::Inner, mailbox::Mailbox, node::Runtime,
     serve::Server,
 };
 
@@ -70,8 +70,10 @@ fn serve(started: Started) -> Result<(), Event> {
         .map_err(|e| unfit("the HTTP server", &e))?;
     server.start(requests).map_err(|e| unfit("threads", &e))?;
     let gossip = started.sockets.map(|sockets| Gossip::start(sockets, mailbox.clone(), log));
+    let journal = writer(&options, mailbox.clone())?;
+    let resources =
+        Resources { clock, log, journal, storage: options.storage_path.as_str().into() };
     let runtime = Runtime {
-        journal: writer(&options, mailbox.clone())?,
         compute: Pool::new("compute", cores, COMPUTE_STACK).map_err(|e| unfit("threads", &e))?,
         disk: waiting("disk", cores, DISK_STACK)?,
         senders: waiting("sender", cores, SENDER_STACK)?,
@@ -80,8 +82,6 @@ fn serve(started: Started) -> Result<(), Event> {
         gossip: gossip.transpose().map_err(|e| unfit("threads", &e))?,
         mailbox: mailbox.clone(),
         clock,
-        log,
-        storage: options.storage_path.as_str().into(),
     };
     let front_end =
         Arc::new(FrontEnd::new(inner, server.clone(), connections_max(files_max), clock, log));
@@ -106,8 +106,8 @@ fn serve(started: Started) -> Result<(), Event> {
     })?;
     ready::assure(log, move || matches!(watched.view(None), Ok(Some(_))))
         .map_err(|e| unfit("threads", &e))?;
-    node::run(node, &inbox, &runtime, &front_end);
-    runtime.journal.finish();
+    node::run(node, &inbox, &runtime, &resources, &front_end);
+    resources.journal.finish();
     let duration = stopping.get_or_init(Instant::now).elapsed();
     if !front_end.is_empty() {
         log.write(&Event::ShutdownCut { sends: 0, requests: front_end.len() });

@@ -20,7 +20,7 @@ use campana_core::{
 use campana_host::{answer, caught::caught, log::Log, refusals::Refusals, web::WebConfig};
 use tiny_http::{HTTPVersion, Header, Request, StatusCode};
 
-use crate::{inner::INNER_MAX, node::Mailbox};
+use crate::{inner::INNER_MAX, mailbox::Mailbox, streaming::StreamingResponse};
 
 /// The stack size of a request thread. Nesting in decoding and queries is bounded.
 pub(crate) const STACK: usize = 1 << 20;
@@ -35,16 +35,6 @@ pub(crate) struct Server {
     web: Option<WebConfig>,
     /// Streamed responses by connection id, until the connection picks them up.
     streaming: Mutex<BTreeMap<u64, StreamingResponse>>,
-}
-
-/// A streamed response. The front end writes it at the client's pace and bypasses tiny_http, which
-/// would copy it four times.
-pub(crate) struct StreamingResponse {
-    /// The part that is not generated yet.
-    pub(crate) rest: Rest,
-    response: Response,
-    method: String,
-    begun: Instant,
 }
 
 impl Server {

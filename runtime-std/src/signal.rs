@@ -12,7 +12,7 @@ use signal_hook::{
     iterator::Signals,
 };
 
-use crate::node::Mailbox;
+use crate::mailbox::Mailbox;
 
 /// Installs the handlers, so that these signals no longer terminate the process directly.
 pub(crate) fn take() -> io::Result<Signals> {

@@ -13,6 +13,7 @@ pub mod caught;
 pub mod client;
 pub mod clock;
 pub mod dial;
+pub mod event_loop;
 pub mod fault;
 pub mod files;
 pub mod gossip;

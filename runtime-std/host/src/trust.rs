@@ -4,6 +4,7 @@ mod cache;
 mod leaf;
 mod pem;
 mod provider;
+mod report;
 mod roots;
 mod system;
 mod verify;
@@ -25,6 +26,7 @@ use rustls::{
     version::{TLS12, TLS13},
 };
 
+pub use self::report::Report;
 use self::{
     cache::Cache,
     pem::{KeyPair, Pem},
@@ -35,9 +37,6 @@ use crate::files;
 
 /// The ALPN identifier of HTTP/1.1.
 pub const HTTP1: &[u8] = b"http/1.1";
-
-/// Logs that a changed file cannot be used.
-pub type Report<'a> = &'a dyn Fn(&Event);
 
 // The caches belong to the process: loading a configuration fills them, so that a file that breaks
 // before its first use has a previous content, and all users of a file share one log line.

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use campana_core::event::Event;
 
-use super::Report;
+use super::report::Report;
 
 /// Entries of one cache: more than a configuration has in practice. The least recently used one is
 /// evicted.

@@ -13,7 +13,7 @@ use std::{
 use campana_core::{event::Event, limits::TLS_RELOAD_INTERVAL};
 use rustls::pki_types::CertificateDer;
 
-use super::{Report, pem::Pem, roots::Roots};
+use super::{pem::Pem, report::Report, roots::Roots};
 
 /// Where distributions keep their bundle; the first that exists is used.
 const BUNDLES: [&str; 6] = [

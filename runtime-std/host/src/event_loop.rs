@@ -1,0 +1,288 @@
+//! The event loop: one thread that owns the node, feeds it inputs and executes its outputs.
+//!
+//! A runtime supplies the input queue, waits between turns, and implements [`Backend`] for the
+//! operations that depend on its concurrency model.
+
+use std::{cell::RefCell, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
+
+use campana_core::{
+    api::{Call, Reply},
+    client::{Exchange, dialogue::Dialogue},
+    cluster::StreamCommand,
+    drive::{self, Execute},
+    id::{CallId, ResolveId, SendId, StreamId},
+    node::{Done, Input, Node, Output, Work},
+    time::Instant,
+    view::View,
+};
+
+use crate::{
+    caught::finish,
+    clock::Clock,
+    files,
+    lanes::Lanes,
+    log::Log,
+    memory::{self, Tidy},
+    storage::Writer,
+    trust,
+};
+
+/// A message to the event loop. `R` and `V` are the channels that return a reply and a snapshot.
+pub enum Message<R, V> {
+    /// An I/O result or a signal.
+    Input(Input),
+    /// Input from a cluster peer, if the runtime's queue has a separate capacity for peers.
+    Gossip(Input),
+    /// An API call that changes state.
+    Call(Call, R),
+    /// A request for a snapshot that includes all changes queued before it.
+    View(V),
+}
+
+impl<R, V> Message<R, V> {
+    /// Appends the message to its lane, depending on whether a client waits for it.
+    pub fn enqueue(self, lanes: &mut Lanes<Self>) {
+        match &self {
+            Self::Call(..) | Self::View(_) | Self::Input(Input::Appended(..)) => {
+                lanes.push_awaited(self);
+            }
+            Self::Input(_) | Self::Gossip(_) => lanes.push_other(self),
+        }
+    }
+}
+
+/// The operations that each runtime implements in its own concurrency model. Results return to the
+/// node through the runtime's input queue.
+pub trait Backend {
+    /// The channel that returns the reply to an API call.
+    type ReplySender;
+    /// The channel that returns a snapshot.
+    type ViewSender;
+    /// The handle of a request in flight to a receiver. It is dropped when the result arrives.
+    type Delivery;
+
+    /// Sends a reply. It is discarded if the client has disconnected.
+    fn send_reply(sender: Self::ReplySender, reply: Reply);
+
+    /// Sends a snapshot. It is discarded if the reader has disconnected.
+    fn send_view(sender: Self::ViewSender, view: Arc<View>);
+
+    /// Runs blocking disk I/O on another thread and queues its result.
+    fn spawn_disk_io(&self, job: impl FnOnce() -> Input + Send + 'static);
+
+    /// Runs CPU-bound work on a compute thread and queues its result.
+    fn spawn_compute(&self, job: impl FnOnce() -> Input + Send + 'static);
+
+    /// Starts an HTTP request, whose result is an [`Input::Sent`].
+    fn start_request(
+        &self,
+        id: SendId,
+        exchange: Box<Exchange>,
+        deadline: Instant,
+    ) -> Self::Delivery;
+
+    /// Starts an SMTP session or a gRPC call, whose result is an [`Input::Sent`].
+    fn start_dialogue(
+        &self,
+        id: SendId,
+        dialogue: Box<dyn Dialogue>,
+        deadline: Instant,
+    ) -> Self::Delivery;
+
+    /// Cancels a delivery, if that is still possible.
+    fn cancel(delivery: Self::Delivery);
+
+    /// Sends a gossip packet.
+    fn send_datagram(&self, to: SocketAddr, bytes: &[u8]);
+
+    /// Starts the DNS lookup of a peer.
+    fn resolve(&self, id: ResolveId, host: String);
+
+    /// Executes a command on a gossip stream.
+    fn command_stream(&self, id: StreamId, command: StreamCommand);
+
+    /// Sets whether served requests are reported to the node, which traces them.
+    fn set_tracing(&self, is_on: bool);
+}
+
+/// The resources that are the same in every runtime.
+pub struct Resources {
+    /// The source of the node's time.
+    pub clock: Clock,
+    /// The destination of the node's log events.
+    pub log: Log,
+    /// Writes the journal.
+    pub journal: Writer,
+    /// The data directory.
+    pub storage: Arc<str>,
+}
+
+/// A node with its operations in progress.
+pub struct EventLoop<'a, B: Backend> {
+    backend: &'a B,
+    resources: &'a Resources,
+    /// Both the input source and the output executor of a turn use this.
+    pending: RefCell<Pending<B>>,
+    node: Node,
+    tidy: Tidy,
+    stopped_at: Option<std::time::Instant>,
+}
+
+impl<'a, B: Backend> EventLoop<'a, B> {
+    /// Creates the event loop of a node.
+    pub fn new(mut node: Node, backend: &'a B, resources: &'a Resources) -> Self {
+        node.let_writes_overtake_syncs();
+        let pending = RefCell::new(Pending {
+            last_call: 0,
+            calls: BTreeMap::new(),
+            deliveries: BTreeMap::new(),
+            views: Vec::new(),
+            compute_jobs: 0,
+        });
+        Self { backend, resources, pending, node, tidy: Tidy::default(), stopped_at: None }
+    }
+
+    /// Runs one iteration: handles messages from `next_message`, executes the node's outputs and
+    /// serves the requested snapshots. Returns the node's next deadline.
+    pub fn turn(
+        &mut self,
+        mut next_message: impl FnMut() -> Option<Message<B::ReplySender, B::ViewSender>>,
+    ) -> Option<Instant> {
+        let Self { backend, resources, pending, node, tidy, stopped_at } = self;
+        let next_input = || pending.borrow_mut().next_input(&mut next_message);
+        let mut executor = OutputExecutor { backend: *backend, resources, pending, stopped_at };
+        let now = resources.clock.now();
+        let deadline = drive::turn(node, now, next_input, &mut executor);
+        tidy.poll(now.instant, deadline);
+        let readers = std::mem::take(&mut pending.get_mut().views);
+        if !readers.is_empty() {
+            let view = node.view();
+            for reader in readers {
+                B::send_view(reader, view.clone());
+            }
+        }
+        deadline.map(|deadline| deadline.at)
+    }
+
+    /// Returns the maximum wait before the next turn while compute jobs run, see [`memory::PACE`].
+    pub fn poll_interval(&self) -> Option<Duration> {
+        (self.pending.borrow().compute_jobs > 0).then_some(memory::PACE)
+    }
+
+    /// Returns when the node finished its shutdown, or `None` while it runs.
+    pub fn stopped_at(&self) -> Option<std::time::Instant> {
+        self.stopped_at
+    }
+}
+
+/// The operations in progress.
+struct Pending<B: Backend> {
+    last_call: u64,
+    calls: BTreeMap<CallId, B::ReplySender>,
+    deliveries: BTreeMap<SendId, B::Delivery>,
+    views: Vec<B::ViewSender>,
+    /// The number of jobs running on compute threads.
+    compute_jobs: usize,
+}
+
+impl<B: Backend> Pending<B> {
+    /// Takes messages until one is an input for the node.
+    fn next_input(
+        &mut self,
+        mut next_message: impl FnMut() -> Option<Message<B::ReplySender, B::ViewSender>>,
+    ) -> Option<Input> {
+        loop {
+            match next_message()? {
+                Message::Input(input) | Message::Gossip(input) => {
+                    match &input {
+                        Input::Sent(id, _) => drop(self.deliveries.remove(id)),
+                        Input::Worked(..) => self.compute_jobs -= 1,
+                        _ => {}
+                    }
+                    return Some(input);
+                }
+                Message::Call(call, sender) => {
+                    self.last_call += 1;
+                    let id = CallId(self.last_call);
+                    self.calls.insert(id, sender);
+                    return Some(Input::Call(id, call));
+                }
+                Message::View(sender) => self.views.push(sender),
+            }
+        }
+    }
+}
+
+struct OutputExecutor<'a, B: Backend> {
+    backend: &'a B,
+    resources: &'a Resources,
+    pending: &'a RefCell<Pending<B>>,
+    stopped_at: &'a mut Option<std::time::Instant>,
+}
+
+impl<B: Backend> Execute for OutputExecutor<'_, B> {
+    fn execute(&mut self, output: Output) {
+        let backend = self.backend;
+        let Resources { log, journal, storage, .. } = self.resources;
+        let mut pending = self.pending.borrow_mut();
+        match output {
+            Output::Append(append) => journal.append(append),
+            Output::Cancel(id) => {
+                if let Some(delivery) = pending.deliveries.remove(&id) {
+                    B::cancel(delivery);
+                }
+            }
+            Output::Datagram { to, bytes } => backend.send_datagram(to, &bytes),
+            Output::Glob(id, needs) => {
+                let log = *log;
+                backend.spawn_disk_io(move || {
+                    Input::Globbed(id, trust::gather(&needs, |event| log.write(event)))
+                });
+            }
+            Output::Grpc(id, call, at) => {
+                pending.deliveries.insert(id, backend.start_dialogue(id, call, at));
+            }
+            Output::Log(event) => log.write(&event),
+            Output::Mail(id, session, at) => {
+                pending.deliveries.insert(id, backend.start_dialogue(id, session, at));
+            }
+            Output::Read(id, path) => {
+                backend.spawn_disk_io(move || Input::Read(id, files::read(&path)));
+            }
+            Output::Record(id, path, bytes) => {
+                backend.spawn_disk_io(move || {
+                    Input::Recorded(id, files::record(path.as_deref(), &bytes))
+                });
+            }
+            Output::Remove(name) => journal.remove(name),
+            Output::Reply(id, reply) => {
+                if let Some(sender) = pending.calls.remove(&id) {
+                    B::send_reply(sender, reply);
+                }
+            }
+            Output::Resolve(id, host) => backend.resolve(id, host),
+            Output::Save(id, name, bytes) => {
+                let storage = storage.clone();
+                backend
+                    .spawn_disk_io(move || Input::Saved(id, files::save(&storage, name, &bytes)));
+            }
+            Output::Send(id, exchange, at) => {
+                pending.deliveries.insert(id, backend.start_request(id, exchange, at));
+            }
+            Output::Stopped => *self.stopped_at = Some(std::time::Instant::now()),
+            Output::Stream(id, command) => backend.command_stream(id, command),
+            Output::Trace(is_on) => backend.set_tracing(is_on),
+            Output::Work(id, work) => {
+                pending.compute_jobs += 1;
+                backend.spawn_compute(move || {
+                    memory::share_heap();
+                    Input::Worked(id, finish(work))
+                });
+            }
+        }
+    }
+
+    fn run(&mut self, work: Work) -> Done {
+        finish(work)
+    }
+}
