@@ -1,5 +1,7 @@
 //! The server's URL, and percent-encoding.
 
+use campana_core::{client::url::decode, template::escape_query};
+
 use crate::session::Failure;
 
 /// The address of a server.
@@ -49,44 +51,9 @@ impl Address {
     }
 }
 
-/// Decodes `%XX` escapes; anything else is kept unchanged.
-fn decode(text: &str) -> String {
-    let digit = |at: usize| text.as_bytes().get(at).and_then(|b| char::from(*b).to_digit(16));
-    let mut bytes = Vec::new();
-    let mut at = 0;
-    while let Some(&byte) = text.as_bytes().get(at) {
-        match (byte, digit(at + 1), digit(at + 2)) {
-            (b'%', Some(high), Some(low)) => {
-                bytes.push((high * 16 + low) as u8);
-                at += 3;
-            }
-            _ => {
-                bytes.push(byte);
-                at += 1;
-            }
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
-/// Appends a string, percent-encoded for a query.
-pub(crate) fn percent(out: &mut String, text: &str) {
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                out.push(char::from(byte));
-            }
-            b' ' => out.push('+'),
-            byte => out.push_str(&format!("%{byte:02X}")),
-        }
-    }
-}
-
 /// Returns a string, percent-encoded as one path segment.
 pub(crate) fn segment(text: &str) -> String {
-    let mut out = String::new();
-    percent(&mut out, text);
-    out.replace('+', "%20")
+    escape_query(text).replace('+', "%20")
 }
 
 #[cfg(test)]
@@ -115,7 +82,7 @@ mod tests {
         #[test]
         fn arbitrary_input_does_not_panic(text in "\\PC{0,40}|(https?://)?[a-z:@/%\\[\\]0-9]{0,30}") {
             Address::parse(&text).ok();
-            percent(&mut String::new(), &text);
+            segment(&text);
         }
     }
 }

@@ -18,6 +18,7 @@ use campana_core::{
     config::{self, Origin},
     label::quote::quote,
     limits::IDLE_SEND_AGE,
+    template::escape_query,
 };
 use campana_host::{
     client::{self, Style},
@@ -27,7 +28,7 @@ use serde::Deserialize;
 use ureq::{Agent, http::Request};
 
 use crate::{
-    address::{Address, percent},
+    address::Address,
     date,
     session::{Failure, Session, now},
     source,
@@ -356,7 +357,7 @@ impl Query {
         self.0.push(if self.0.is_empty() { '?' } else { '&' });
         self.0.push_str(name);
         self.0.push('=');
-        percent(&mut self.0, value);
+        self.0.push_str(&escape_query(value));
     }
 }
 
