@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use campana_core::time::{Instant, Now, Timestamp};
 
-use crate::world::START;
-
+/// Where the monotonic clock begins; not zero, so that nothing relies on that.
+pub(crate) const START: Instant = Instant::from_nanos(1_000_000_000_000);
 /// The wall time at the start of a simulation: 2026-01-05T09:00:00Z, a Monday.
 const WALL_START: Timestamp = Timestamp::from_parts(1_767_603_600, 0);
 

@@ -8,22 +8,12 @@ mod check;
 mod generate;
 mod play;
 mod sender;
+mod trial;
 
 use std::time::Duration;
 
 pub use self::sender::{Ending, Sender};
-use crate::{
-    compare::{Comparison, Report, describe_attempts},
-    schedule::Schedule,
-};
-
-/// A schedule, and the settings for it that only campana has.
-#[derive(Clone, Debug)]
-struct Trial {
-    schedule: Schedule,
-    /// `on_failure.after`, if the receiver has a fallback receiver.
-    fallback_after: Option<f64>,
-}
+use crate::compare::{Comparison, Report, describe_attempts};
 
 /// The result of one schedule.
 #[derive(Clone, Debug)]

@@ -3,6 +3,7 @@
 use std::{
     cell::Cell,
     collections::{BTreeMap, BTreeSet, VecDeque},
+    net::SocketAddr,
     sync::Arc,
     time::Duration,
 };
@@ -25,7 +26,7 @@ use campana_core::{
     time::{Instant, Now, Reason, Timestamp, zone::LocalZone},
 };
 
-use crate::{clock::Clock, disk::Disk, streams::address};
+use crate::{clock::Clock, disk::Disk};
 
 /// Where a host keeps its configuration.
 const CONFIG_FILE: &str = "config.yml";
@@ -36,6 +37,20 @@ const BATCH_DURATION: Duration = Duration::from_millis(1);
 /// The id of a simulated host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HostId(pub u32);
+
+/// Returns the gossip address of a host.
+pub(crate) fn address(host: HostId) -> SocketAddr {
+    let [_, b, c, d] = (host.0 + 1).to_be_bytes();
+    SocketAddr::from(([10, b, c, d], 9094))
+}
+
+/// Returns the host of an address.
+pub(crate) fn host_at(address: SocketAddr) -> Option<HostId> {
+    let SocketAddr::V4(v4) = address else { return None };
+    let [a, b, c, d] = v4.ip().octets();
+    let number = u32::from_be_bytes([0, b, c, d]).checked_sub(1)?;
+    (a == 10 && v4.port() == 9094).then_some(HostId(number))
+}
 
 /// What a host starts with.
 #[derive(Clone, Debug)]

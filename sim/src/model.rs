@@ -9,37 +9,16 @@
 //! `tests/tests/model.rs` compares it with the real Alertmanager.
 
 mod flush;
+mod state;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use self::flush::{Flush, Step};
-use crate::schedule::{Attempt, Event, Outage, OutageKind, Post, Responder, Schedule, Span};
+use self::state::{Entry, Group, Log, Member, Model, Task};
+pub use self::state::{Origin, Prediction};
+use crate::schedule::{Event, Outage, OutageKind, Post, Responder, Schedule, Span};
 
 /// How long the round trips of a join take. A partition that begins meanwhile cuts it off.
 const JOIN_TIME: f64 = 0.5;
-
-/// What Alertmanager would do with a schedule.
-#[derive(Clone, Debug, Default)]
-pub struct Prediction {
-    /// Every attempt with the flush that made it, in order.
-    pub attempts: Vec<(Attempt, Origin)>,
-    /// When the notification log recorded an alert as resolved, by webhook and alert. This also
-    /// happens without `send_resolved`.
-    pub resolutions: BTreeMap<(usize, usize), Vec<f64>>,
-    /// Since when a group's timer depends on more than its firing alerts: a flush failed or lasted
-    /// longer than `group_interval`, or a firing alert joined a group that a repeated post of a
-    /// resolved alert had created. campana creates no group for such a post.
-    pub phase_shifts: BTreeMap<usize, f64>,
-}
-
-/// The flush that made an attempt.
-#[derive(Clone, Copy, Debug)]
-pub struct Origin {
-    /// When the flush began.
-    pub flushed_at: f64,
-    /// Whether it was the group's first flush since the process started.
-    pub is_first: bool,
-}
 
 /// Plays a schedule. `random` returns numbers in `0.0..=1.0` for the jitter of the retry backoff.
 pub fn predict(schedule: &Schedule, random: &mut dyn FnMut() -> f64) -> Prediction {
@@ -74,84 +53,7 @@ pub fn predict(schedule: &Schedule, random: &mut dyn FnMut() -> f64) -> Predicti
     model.prediction
 }
 
-struct Model<'a> {
-    schedule: &'a Schedule,
-    random: &'a mut dyn FnMut() -> f64,
-    now: f64,
-    /// By time and id. The bits of a positive float sort like the float.
-    tasks: BTreeMap<(u64, u64), (usize, Task)>,
-    last_id: u64,
-    members: Vec<Member>,
-    responders: Vec<Responder>,
-    prediction: Prediction,
-}
-
-/// The notification log, by group and webhook.
-type Log = BTreeMap<(usize, usize), Entry>;
-
-#[derive(Default)]
-struct Member {
-    started_at: f64,
-    joined_at: f64,
-    paused_until: f64,
-    is_settled: bool,
-    clock_offset: f64,
-    /// `startsAt` and `endsAt` of each alert.
-    alerts: BTreeMap<usize, Span>,
-    groups: BTreeMap<usize, Group>,
-    /// The groups that were flushed since the start.
-    flushed: BTreeSet<usize>,
-    log: Log,
-    /// The log as of the last graceful shutdown.
-    snapshot: Log,
-}
-
-struct Group {
-    /// Distinguishes the group from an earlier one with the same labels.
-    id: u64,
-    /// Whether a resolved alert created the group.
-    began_resolved: bool,
-    /// `endsAt` and the time of the last post of each alert.
-    alerts: BTreeMap<usize, (f64, f64)>,
-    flush: Option<Flush>,
-}
-
-#[derive(Clone)]
-struct Entry {
-    at: f64,
-    firing: Vec<usize>,
-    resolved: Vec<usize>,
-}
-
-enum Task {
-    /// The timer of the group with this index and id expires.
-    Tick(usize, u64),
-    /// The flush with this group and id continues.
-    Flush(usize, u64, Step),
-    /// The process that started at `started_at` checks whether gossip has settled.
-    Settle { started_at: f64, peers: usize, stable_polls: u32 },
-    /// A peer's log entry arrives.
-    Gossip((usize, usize), Entry),
-    /// The member exchanges its whole log with its peers.
-    Exchange,
-}
-
 impl Model<'_> {
-    fn next_id(&mut self) -> u64 {
-        self.last_id += 1;
-        self.last_id
-    }
-
-    fn plan(&mut self, at: f64, member: usize, task: Task) {
-        let id = self.next_id();
-        self.tasks.insert((at.max(self.now).to_bits(), id), (member, task));
-    }
-
-    /// Returns when a timer of a member expires that was set at `from`.
-    fn timer(&self, member: usize, from: f64, duration: f64) -> f64 {
-        from + duration / (1.0 + self.schedule.timer_drift.get(member).unwrap_or(&0.0))
-    }
-
     fn run_until(&mut self, until: f64) {
         while let Some(first) = self.tasks.first_entry() {
             if f64::from_bits(first.key().0) > until {
@@ -257,16 +159,6 @@ impl Model<'_> {
                 self.prediction.phase_shifts.entry(group).or_insert(self.now);
             }
         }
-    }
-
-    /// Returns the running members that a member can reach.
-    fn peers(&self, member: usize) -> impl Iterator<Item = usize> {
-        (0..self.members.len()).filter(move |&peer| {
-            let is_cut = self.schedule.partitions.iter().any(|(inside, span)| {
-                span.contains(self.now) && inside.contains(&member) != inside.contains(&peer)
-            });
-            peer != member && !is_cut && self.schedule.is_running(peer, self.now)
-        })
     }
 
     fn exchange(&mut self, member: usize) {

@@ -1,9 +1,26 @@
-//! Notifications as a webhook received them.
+//! Requests as a receiver got them, and the webhook notifications in them.
+
+use std::sync::Arc;
 
 use campana_core::time::Instant;
 use serde_json::Value;
 
-use crate::{host::HostId, receivers::Received};
+use crate::host::HostId;
+
+/// A request that a receiver got.
+#[derive(Clone, Debug)]
+pub struct Received {
+    /// The time of arrival.
+    pub at: Instant,
+    /// The sender.
+    pub from: HostId,
+    /// The path of the URL; mails have none.
+    pub path: String,
+    /// The body.
+    pub body: Arc<[u8]>,
+    /// The response status; 0 if there is no response.
+    pub status: u16,
+}
 
 /// A notification that reached a receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,56 +1,23 @@
 //! Simulated receivers: servers by host name that record requests and respond as configured.
 
 mod attempts;
+mod behaviour;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::{
     client::{Answer, Exchange, SendError, SendErrorKind, smtp::Session},
     time::Instant,
 };
 
-use self::attempts::Request;
-use crate::{host::HostId, mail::submit, schedule::Responder};
-
-/// How a receiver treats requests.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Behaviour {
-    /// Responds after a delay.
-    Answers {
-        /// The status code.
-        status: u16,
-        /// Header lines; names in lower case.
-        headers: Vec<(String, String)>,
-        /// The response time.
-        after: Duration,
-    },
-    /// Accepts requests and never responds.
-    Hangs,
-    /// Refuses connections: the request is not received.
-    Refuses,
-}
-
-impl Behaviour {
-    /// Returns the behaviour that responds immediately with a status.
-    pub const fn answers(status: u16) -> Self {
-        Self::Answers { status, headers: Vec::new(), after: Duration::ZERO }
-    }
-}
-
-/// A request that a receiver got.
-#[derive(Clone, Debug)]
-pub struct Received {
-    /// The time of arrival.
-    pub at: Instant,
-    /// The sender.
-    pub from: HostId,
-    /// The path of the URL; mails have none.
-    pub path: String,
-    /// The body.
-    pub body: Arc<[u8]>,
-    /// The response status; 0 if there is no response.
-    pub status: u16,
-}
+use self::attempts::AttemptLog;
+pub use self::behaviour::Behaviour;
+use crate::{
+    host::HostId,
+    mail::submit,
+    notice::Received,
+    schedule::{Attempt, Responder, Schedule},
+};
 
 /// A receiver's reaction to a request.
 #[derive(Clone, Debug)]
@@ -70,10 +37,7 @@ pub struct Receivers {
     /// Behaviours for requests whose body contains a string: receiver, string and behaviour.
     body_overrides: Vec<(String, String, Behaviour)>,
     received: BTreeMap<String, Vec<Received>>,
-    /// The webhooks that respond as a schedule says, by URL.
-    scripts: BTreeMap<String, Responder>,
-    /// Every HTTP request, refused connections included.
-    requests: Vec<Request>,
+    attempt_log: AttemptLog,
 }
 
 impl Receivers {
@@ -107,11 +71,24 @@ impl Receivers {
         self.received.keys().map(String::as_str)
     }
 
+    /// Lets a webhook of a schedule respond to the requests for a URL.
+    pub(crate) fn script(&mut self, url: String, responder: Responder) {
+        self.attempt_log.script(url, responder);
+    }
+
+    /// Returns the requests for some URLs as attempts, in order. A URL's index is its webhook.
+    ///
+    /// # Panics
+    /// If a request has no alert, or one that is not in the schedule.
+    pub(crate) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
+        self.attempt_log.attempts(schedule, urls)
+    }
+
     pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Reaction {
         let name = host_name(exchange.url.expose());
-        let scripted = self.scripted(at, from, exchange);
+        let scripted = self.attempt_log.scripted(at, from, exchange);
         let behaviour = scripted.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
-        self.requests.push(Request::new(at, from, exchange, &behaviour));
+        self.attempt_log.record(at, from, exchange, &behaviour);
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),

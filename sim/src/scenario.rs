@@ -20,6 +20,7 @@
 //! ```
 
 mod alert;
+mod audience;
 pub mod coverage;
 mod expect;
 pub mod judge;
@@ -29,6 +30,7 @@ mod run_on;
 pub mod simulated;
 mod step;
 pub mod subset;
+pub mod time;
 
 use std::sync::Arc;
 
@@ -40,34 +42,12 @@ use serde_json::Value;
 
 pub use self::{
     alert::{AlertSpec, alert},
+    audience::Audience,
     expect::{
         ANY_TIME, Expected, Named, Told, Window, alerts_of, at, between, firing, key_of, resolved,
     },
     step::{Behaviour, Matcher, SilenceSpec, Step, Timed, eq, silence},
 };
-
-/// The drivers that a step or an expectation applies to.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Audience {
-    /// Every driver.
-    #[default]
-    All,
-    /// campana's binaries and the simulator.
-    Ours,
-    /// Alertmanager.
-    Oracle,
-}
-
-impl Audience {
-    /// Returns whether a driver is included. `oracle` is `true` for Alertmanager.
-    pub fn includes(self, oracle: bool) -> bool {
-        match self {
-            Self::All => true,
-            Self::Ours => !oracle,
-            Self::Oracle => oracle,
-        }
-    }
-}
 
 /// A configuration that a test file uses.
 #[derive(Clone, Debug)]

@@ -1,10 +1,7 @@
 //! Simulated TCP streams between hosts. Segments keep their order, and a partition delays them
 //! until a timeout.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    net::SocketAddr,
-};
+use std::collections::{BTreeMap, VecDeque};
 
 use campana_core::{id::StreamId, time::Instant};
 
@@ -154,18 +151,4 @@ impl Streams {
         let last = StreamId(u64::MAX);
         self.sides.range((host, run, first)..=(host, run, last)).map(|(_, &place)| place).collect()
     }
-}
-
-/// Returns the gossip address of a host.
-pub(crate) fn address(host: HostId) -> SocketAddr {
-    let [_, b, c, d] = (host.0 + 1).to_be_bytes();
-    SocketAddr::from(([10, b, c, d], 9094))
-}
-
-/// Returns the host of an address.
-pub(crate) fn host_at(address: SocketAddr) -> Option<HostId> {
-    let SocketAddr::V4(v4) = address else { return None };
-    let [a, b, c, d] = v4.ip().octets();
-    let number = u32::from_be_bytes([0, b, c, d]).checked_sub(1)?;
-    (a == 10 && v4.port() == 9094).then_some(HostId(number))
 }

@@ -6,23 +6,29 @@
 //! pending notifications. The checkers test the notifications against the ground truth and the
 //! posts that each member received, and [compare](crate::compare) them with the reference model.
 
+mod analysis;
 mod causes;
 mod check;
+mod deliveries;
 mod faults;
+mod findings;
 mod member;
 mod mix;
 mod prometheus;
 mod record;
 mod run;
+mod runner;
+mod schedule;
 mod settings;
 mod table;
 mod truth;
 
 pub use self::{
     causes::Cause,
-    check::Findings,
+    findings::Findings,
     mix::{Kind, Kinds, Mix},
-    run::{Outcome, Plan, run},
+    run::{Outcome, run},
+    runner::Plan,
     settings::{Integration, Settings},
     table::Table,
 };

@@ -18,6 +18,7 @@ use campana_core::{
 };
 
 use crate::{
+    clock::START,
     heap::Heap,
     host::{Host, HostId, HostOutput, HostSpec},
     network::Network,
@@ -27,8 +28,6 @@ use crate::{
     trace::Trace,
 };
 
-/// Where the monotonic clock begins; not zero, so that nothing relies on that.
-pub(crate) const START: Instant = Instant::from_nanos(1_000_000_000_000);
 /// The number of rounds without the clock advancing after which a run counts as stuck.
 const ROUNDS_MAX: u32 = 100_000;
 /// The timeout for an API call or a shutdown.

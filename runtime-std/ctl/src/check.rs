@@ -3,6 +3,7 @@
 use std::io::{self, IsTerminal as _, Read as _};
 
 use crate::{
+    configuration,
     session::{Failure, Session, print},
     source,
 };
@@ -34,7 +35,7 @@ fn check_one(session: &Session, file: &str) -> Result<u32, Failure> {
     let mut out = format!("Checking '{file}'");
     let mut failed = 0;
     let text = if file == STDIN { stdin() } else { source::read(file) };
-    let loaded = text.and_then(|text| Ok((source::parse(session, file, &text)?, text)));
+    let loaded = text.and_then(|text| Ok((configuration::parse(session, file, &text)?, text)));
     match loaded {
         Err(error) => {
             failed += 1;

@@ -20,7 +20,7 @@ use campana_core::{
     yaml::{Out, emit::Key},
 };
 use campana_host::files::glob;
-use campana_sim::scenario::{judge::Notice, notation, play::span_text, simulated};
+use campana_sim::scenario::{judge::Notice, notation, simulated, time::span_text};
 use serde_json::Value;
 
 use crate::{

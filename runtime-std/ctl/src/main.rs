@@ -8,6 +8,7 @@ mod args;
 mod check;
 mod client;
 mod complete;
+mod configuration;
 mod date;
 mod format;
 mod help;

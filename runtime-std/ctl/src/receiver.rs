@@ -22,10 +22,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     client::{Client, Query},
+    configuration,
     model::to_json,
     server::connect,
     session::{Failure, OutputFormat, Session, now, print},
-    source,
     tabs::align,
 };
 
@@ -146,7 +146,7 @@ impl Tester {
         if session.optional("config.file").is_none() {
             return connect(session).map(Self::Server);
         }
-        let config = source::load(session)?;
+        let config = configuration::load(session)?;
         let files = trust::gather(&config.needs(), |_| ())?;
         let config = config.complete(&files).map_err(|e| e.to_string())?;
         Ok(Self::Local(Arc::new(config)))

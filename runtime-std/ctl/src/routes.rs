@@ -7,14 +7,13 @@ use campana_core::{
 };
 
 use crate::{
-    args,
+    args, configuration,
     session::{Failure, Session, print},
-    source,
 };
 
 /// Shows the tree.
 pub(crate) fn show(session: &Session) -> Result<(), Failure> {
-    let tree = source::load(session)?.tree;
+    let tree = configuration::load(session)?.tree;
     print(&match session.text("format") {
         "mermaid" => mermaid(&tree),
         "dot" => dot(&tree),
@@ -29,7 +28,7 @@ pub(crate) fn show(session: &Session) -> Result<(), Failure> {
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {
     // amtool ends these messages with an extra line feed.
     let ended = |e: Failure| if session.is_amtool() { format!("{e}\n") } else { e };
-    let tree = source::load(session).map_err(ended)?.tree;
+    let tree = configuration::load(session).map_err(ended)?.tree;
     let labels = Labels::from_pairs(args::sample(session).map_err(ended)?);
     let mut ids = Vec::new();
     tree.matches(&labels, &mut ids);

@@ -16,6 +16,7 @@ use campana_sim::scenario::{
     simulated,
 };
 
+use self::report::{Outcome, Suite};
 use crate::session::{Failure, Session, print};
 
 /// How often `--watch` polls the files for changes.
@@ -23,20 +24,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 /// The files that the tests were loaded from, with their modification times.
 type Files = BTreeMap<String, Option<SystemTime>>;
-
-/// The result of one test.
-struct Outcome {
-    name: String,
-    took: Duration,
-    /// The timeline of the failure.
-    failure: Option<String>,
-}
-
-/// The results of one test file.
-struct Suite {
-    file: String,
-    outcomes: Vec<Outcome>,
-}
 
 /// Runs the tests of the given files and reports the results.
 pub(crate) fn test(session: &Session) -> Result<(), Failure> {

@@ -15,10 +15,9 @@ use campana_host::trust;
 
 use self::run::{Flush, Plan, Simulation};
 use crate::{
-    args,
+    args, configuration,
     model::{Pairs, to_json},
     session::{Failure, OutputFormat, Session, now, print},
-    source,
 };
 
 /// The maximum duration to simulate.
@@ -29,7 +28,7 @@ const FLUSHES_MAX: usize = 200_000;
 
 /// Prints when an alert's notifications would be sent.
 pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
-    let config = source::load(session)?;
+    let config = configuration::load(session)?;
     let labels = args::sample(session)?;
     let start = args::time(session, "from")?.map_or_else(now, |from| from.0.at);
     let resend = session.duration("resend").unwrap_or_default();

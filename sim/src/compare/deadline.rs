@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::{Allowance, Comparison, Release, last_status};
+use super::{
+    comparison::{Comparison, last_status},
+    report::{Allowance, Release},
+};
 use crate::{
     model::Origin,
     rules,

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Trial;
+use super::trial::Trial;
 use crate::{
     compare::{Comparison, Report, describe_attempts, last_status},
     rules,

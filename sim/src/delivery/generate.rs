@@ -2,7 +2,10 @@
 
 use std::ops::Range;
 
-use super::{Ending, Sender, Trial};
+use super::{
+    sender::{Ending, Sender},
+    trial::Trial,
+};
 use crate::{
     rng::Chance,
     rules,

@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::Trial;
+use super::trial::Trial;
 use crate::{
+    clock::START,
     fleet::{self, Fleet},
     host::{HostId, HostSpec},
     schedule::{Attempt, Event, Outage, OutageKind, Post, Responder, Schedule},
-    world::{START, World},
+    world::World,
 };
 
 /// The URL of the fallback receiver's webhook.

@@ -7,7 +7,7 @@ use std::{
     time::Instant,
 };
 
-use super::{Plan, report};
+use super::report::{Plan, report};
 
 const USAGE: &str = "usage: campana-sim membership [--nodes N]... [--seeds N] [--jobs N] [--write]";
 

@@ -3,7 +3,9 @@
 use std::{fmt::Write as _, time::Duration};
 
 use super::{
-    Crash, Errors, Fault, Lifecycle, Unfinished, count_false_positives, formula, measure_lifecycle,
+    formula,
+    measure::{Crash, Errors, Lifecycle, Unfinished, count_false_positives, measure_lifecycle},
+    net::Fault,
 };
 
 /// What to measure.

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use super::{Fault, count_false_positives, measure_lifecycle};
+use super::{
+    measure::{count_false_positives, measure_lifecycle},
+    net::Fault,
+};
 
 const fn s(n: u64) -> Duration {
     Duration::from_secs(n)

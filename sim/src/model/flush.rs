@@ -1,6 +1,6 @@
 //! The model's notification pipeline: from a group's timer to the notification log.
 
-use super::{Entry, Model, Origin, Task};
+use super::state::{Entry, Flush, Model, Origin, Step, Task};
 use crate::schedule::{Attempt, Response};
 
 /// The minimum time that a flush gets, in addition to the peer wait.
@@ -8,34 +8,6 @@ const FLUSH_TIMEOUT_MIN: f64 = 10.0;
 const BACKOFF_FIRST: f64 = 0.5;
 const BACKOFF_FACTOR: f64 = 1.5;
 const BACKOFF_MAX: f64 = 60.0;
-
-/// A flush in progress. The status of its alerts is fixed when it begins.
-pub(super) struct Flush {
-    id: u64,
-    origin: Origin,
-    deadline: f64,
-    firing: Vec<usize>,
-    resolved: Vec<usize>,
-    /// The resolved alerts, muted ones included, which a successful flush removes from the group.
-    finished: Vec<usize>,
-    /// The number of webhooks that are not done yet.
-    pending: usize,
-    has_failed: bool,
-}
-
-/// The next step of a flush.
-pub(super) enum Step {
-    /// The deadline passes, and the flush fails if gossip has not settled.
-    SettleDeadline,
-    /// The peer wait of a webhook is over.
-    Deduplicate(usize),
-    /// A request reaches a webhook. The number is the backoff after it, without jitter.
-    Request(usize, f64),
-    /// A webhook's success response arrives.
-    Succeed(usize),
-    /// A webhook's retries end without success.
-    Fail,
-}
 
 impl Model<'_> {
     fn flush(&mut self, member: usize, group: usize) -> Option<&mut Flush> {

@@ -5,17 +5,17 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use campana_core::{client::Exchange, time::Instant};
 
-use super::{Behaviour, Receivers};
+use super::behaviour::Behaviour;
 use crate::{
+    clock::START,
     host::HostId,
     notice,
     schedule::{Attempt, Responder, Response, Schedule},
-    world::START,
 };
 
 /// An HTTP request and the response to it.
 #[derive(Clone, Debug)]
-pub(super) struct Request {
+struct Request {
     at: Instant,
     from: HostId,
     url: String,
@@ -23,36 +23,29 @@ pub(super) struct Request {
     response: Response,
 }
 
-impl Request {
-    pub(super) fn new(
+/// The scripted webhooks and the requests to all receivers.
+#[derive(Clone, Debug, Default)]
+pub(super) struct AttemptLog {
+    /// The webhooks that respond as a schedule says, by URL.
+    scripts: BTreeMap<String, Responder>,
+    /// Every HTTP request, refused connections included.
+    requests: Vec<Request>,
+}
+
+impl AttemptLog {
+    /// Records a request and how it was treated.
+    pub(super) fn record(
+        &mut self,
         at: Instant,
         from: HostId,
         exchange: &Exchange,
         behaviour: &Behaviour,
-    ) -> Self {
+    ) {
         let (url, body) = (exchange.url.expose().to_owned(), exchange.body.clone());
-        Self { at, from, url, body, response: behaviour.response() }
+        self.requests.push(Request { at, from, url, body, response: behaviour.response() });
     }
-}
 
-impl Behaviour {
-    /// Returns the same behaviour in the terms of a schedule.
-    pub(crate) fn response(&self) -> Response {
-        match self {
-            Self::Hangs => Response::Hang,
-            Self::Refuses => Response::Refused,
-            Self::Answers { status, headers, after } => {
-                let header = headers.iter().find(|(name, _)| name == "retry-after");
-                let retry_after = header.and_then(|(_, value)| value.parse().ok());
-                Response::Status { code: *status, retry_after, after: after.as_secs_f64() }
-            }
-        }
-    }
-}
-
-impl Receivers {
-    /// Lets a webhook of a schedule respond to the requests for a URL.
-    pub(crate) fn script(&mut self, url: String, responder: Responder) {
+    pub(super) fn script(&mut self, url: String, responder: Responder) {
         self.scripts.insert(url, responder);
     }
 
@@ -77,11 +70,7 @@ impl Receivers {
         })
     }
 
-    /// Returns the requests for some URLs as attempts, in order. A URL's index is its webhook.
-    ///
-    /// # Panics
-    /// If a request has no alert, or one that is not in the schedule.
-    pub(crate) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
+    pub(super) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
         let labels = schedule.alerts.iter().enumerate().map(|(index, it)| (it.label(), index));
         let labels: BTreeMap<String, usize> = labels.collect();
         let indices = |alerts: Vec<String>| {

@@ -3,7 +3,7 @@
 use campana_core::time::Timestamp;
 use serde_json::{Map, Value, json};
 
-use super::play::{clock_text, shifted};
+use super::time::{clock_text, shifted};
 
 /// An alert to post; times are seconds from the moment of posting.
 #[derive(Clone, Debug)]

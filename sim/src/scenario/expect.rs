@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use serde_json::{Value, json};
 
-use super::{Audience, play::span_text, subset};
+use super::{audience::Audience, subset, time::span_text};
 
 /// The time window of an expectation, in seconds, including both bounds.
 #[derive(Clone, Copy, Debug, PartialEq)]

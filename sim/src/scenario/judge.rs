@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use super::{Expected, alerts_of, play::span_text};
+use super::{Expected, alerts_of, time::span_text};
 
 /// A notification that reached a sink.
 #[derive(Clone, Debug, PartialEq)]

@@ -6,8 +6,9 @@ use campana_core::{label::Op, time::Timestamp};
 use serde_json::{Value, json};
 
 use super::{
-    AlertSpec, Audience,
-    play::{clock_text, shifted},
+    alert::AlertSpec,
+    audience::Audience,
+    time::{clock_text, shifted},
 };
 
 /// A step with its time.

@@ -3,9 +3,9 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use super::{
-    check::Deliveries,
+    deliveries::Deliveries,
     mix::Mix,
-    run::Runner,
+    runner::Runner,
     truth::{Disruption, Span},
 };
 use crate::{host::HostId, notice::Notice, receivers::Behaviour, rules};

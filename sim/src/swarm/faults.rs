@@ -6,7 +6,7 @@ use campana_core::time::Instant;
 
 use super::{
     mix::Kind,
-    run::{self, Action, Runner},
+    runner::{self, Action, Runner},
     truth::Disruption,
 };
 use crate::{host::HostId, network::Fault, receivers::Behaviour};
@@ -79,7 +79,7 @@ impl Runner {
     fn draw_step(&mut self, at: Instant) {
         let (number, _) = self.draw_host();
         let ns = self.rng.below(20_000_000_000) as i64 - 10_000_000_000;
-        self.wrong[number] += run::ns(ns);
+        self.wrong[number] += runner::ns(ns);
         self.agenda.push(at, Action::Step(number, ns));
         self.disruption(at, at, Disruption::Step);
     }

@@ -1,35 +1,33 @@
-//! Records a swarm run as a [`Schedule`], which the reference model then plays.
+//! Records the events of a swarm run that only the reference model needs.
 
 use campana_core::time::{Instant, Timestamp};
 
 use super::{
     prometheus,
-    run::Runner,
-    truth::{self, Disruption, NEVER},
+    truth::{self, NEVER},
 };
 use crate::{
-    clock::Clock,
+    clock::{Clock, START},
     receivers::Behaviour,
-    schedule::{Alert, Fault, Outage, OutageKind, Post, Schedule, Settings, Span, Webhook},
-    world::START,
+    schedule::{Fault, Post, Span},
 };
 
 /// The posts and receiver outages of a run, as they happened.
 #[derive(Debug)]
 pub(super) struct Recording {
-    posts: Vec<Post>,
+    pub(super) posts: Vec<Post>,
     /// The outages of the first integration.
-    faults: Vec<Fault>,
-    timer_drift: Vec<f64>,
+    pub(super) faults: Vec<Fault>,
+    pub(super) timer_drift: Vec<f64>,
     /// When all partitions were lifted.
-    healed_at: f64,
+    pub(super) healed_at: f64,
 }
 
-fn seconds(at: Instant) -> f64 {
+pub(super) fn seconds(at: Instant) -> f64 {
     if at >= NEVER { f64::INFINITY } else { at.since(START).as_secs_f64() }
 }
 
-fn span(span: truth::Span) -> Span {
+pub(super) fn span(span: truth::Span) -> Span {
     Span::new(seconds(span.from), seconds(span.until))
 }
 
@@ -68,94 +66,5 @@ impl Recording {
     pub(super) fn heal(&mut self, at: Instant) {
         self.behave(at, None);
         self.healed_at = seconds(at);
-    }
-}
-
-impl Runner {
-    /// Returns what has happened to the cluster from outside.
-    pub(super) fn schedule(&self) -> Schedule {
-        let settings = &self.mix.settings;
-        let number = |name: &str| {
-            let digits = name.trim_start_matches(char::is_alphabetic);
-            digits.parse::<usize>().expect("group and instance names end with a number")
-        };
-        let alerts = self.truth.alerts.iter().map(|alert| Alert {
-            group: number(&alert.name),
-            instance: number(&alert.instance),
-            source: self.source(alert),
-            episodes: alert.fires.iter().copied().map(span).collect(),
-        });
-        let partitions = self.truth.disruptions.iter().filter_map(|(when, disruption)| {
-            let Disruption::Cut(inside) = disruption else { return None };
-            let until = seconds(when.until).min(self.recording.healed_at);
-            Some((inside.iter().map(|id| id.0 as usize).collect(), Span { until, ..span(*when) }))
-        });
-        Schedule {
-            settings: Settings {
-                group_wait: settings.timing.group_wait.as_secs_f64(),
-                group_interval: settings.timing.group_interval.as_secs_f64(),
-                repeat_interval: settings.repeat_interval.as_secs_f64(),
-                peer_timeout: settings.timing.peer_timeout.as_secs_f64(),
-                settle_timeout: settings.timing.settle_timeout.as_secs_f64(),
-                gossip_interval: settings.gossip_interval.as_secs_f64(),
-                tcp_timeout: settings.tcp_timeout.as_secs_f64(),
-                start_delay: settings.timing.start_delay.as_secs_f64(),
-                warm_up: settings.timing.warm_up.as_secs_f64(),
-            },
-            members: self.members.len(),
-            webhooks: self.webhooks(),
-            latency: self.mix.to_receiver.as_secs_f64(),
-            alerts: alerts.collect(),
-            posts: self.recording.posts.clone(),
-            silences: self
-                .truth
-                .silences
-                .iter()
-                .map(|it| (number(&it.name), span(it.span)))
-                .collect(),
-            outages: self.outages(),
-            reloads: Vec::new(),
-            partitions: partitions.collect(),
-            clock_skew: self.truth.skew.as_secs_f64(),
-            timer_drift: self.recording.timer_drift.clone(),
-            end: seconds(self.fleet.world.now()),
-        }
-    }
-
-    fn webhooks(&self) -> Vec<Webhook> {
-        let webhooks = self.mix.settings.integrations.iter().map(|integration| {
-            let faults = integration.fault.iter().map(|(behaviour, member)| Fault {
-                member: member.map(|member| member as usize),
-                ..Fault::new(Span::ALWAYS, behaviour.response())
-            });
-            Webhook {
-                send_resolved: integration.send_resolved,
-                response_time: integration.answer.as_secs_f64(),
-                faults: faults.collect(),
-                rate_limit: None,
-            }
-        });
-        let mut webhooks: Vec<Webhook> = webhooks.collect();
-        webhooks[0].faults.extend(self.recording.faults.iter().cloned());
-        webhooks
-    }
-
-    fn outages(&self) -> Vec<Outage> {
-        let mut outages = Vec::new();
-        for (member, state) in self.members.iter().enumerate() {
-            for (index, run) in
-                state.runs.iter().enumerate().filter(|(_, it)| it.span.until < NEVER)
-            {
-                let until = state.runs.get(index + 1).map_or(NEVER, |next| next.span.from);
-                outages.push(Outage {
-                    member,
-                    span: Span::new(seconds(run.span.until), seconds(until)),
-                    kind: if run.was_stopped { OutageKind::Stop } else { OutageKind::Kill },
-                    durable_until: seconds(run.safe_until),
-                });
-            }
-        }
-        outages.sort_by(|a, b| a.span.from.total_cmp(&b.span.from));
-        outages
     }
 }

@@ -5,19 +5,20 @@ use std::time::Duration;
 use campana_core::time::Instant;
 
 use super::{
-    check::{self, Findings},
+    check,
+    findings::Findings,
     member::{Member, Update},
-    mix::{Kind, Kinds, Mix},
-    prometheus::{Post, Prometheus},
+    mix::{Kind, Mix},
+    prometheus::Post,
     record::Recording,
-    truth::{Disruption, EVALUATION, Silence, Span, Truth},
+    runner::{Action, Plan, Runner, ns},
+    truth::{EVALUATION, Silence, Span, Truth},
 };
 use crate::{
     fleet::{self, Fleet, PAGER},
     heap::Heap,
     host::{HostId, HostSpec},
-    network::{Fault, FaultId, Link},
-    receivers::Behaviour,
+    network::Link,
     rng::Chance,
     rules, timing,
 };
@@ -38,25 +39,6 @@ inhibit_rules:
   equal: [instance]
 ";
 
-/// The parameters of a run.
-#[derive(Clone, Copy, Debug)]
-pub struct Plan {
-    /// The seed of all randomness.
-    pub seed: u64,
-    /// The number of hosts; random if `None`.
-    pub nodes: Option<u32>,
-    /// Whether flags and configuration are also random, instead of the defaults.
-    pub draws_settings: bool,
-    /// How long faults act.
-    pub duration: Duration,
-    /// The allowed kinds of faults.
-    pub faults: Kinds,
-    /// Whether the outcome has a timeline.
-    pub timeline: bool,
-    /// Whether the timeline has every packet, log line and file of the trace, too.
-    pub traces: bool,
-}
-
 /// The result of a run.
 #[derive(Clone, Debug)]
 pub struct Outcome {
@@ -76,55 +58,6 @@ pub struct Outcome {
     pub agreed_after: Option<Duration>,
     /// Bytes of gossip per host and second.
     pub bytes_per_second: f64,
-}
-
-/// Converts the absolute value of a number of nanoseconds to a duration.
-pub(super) const fn ns(ns: i64) -> Duration {
-    Duration::from_nanos(ns.unsigned_abs())
-}
-
-/// An external event. Its `Debug` form appears in the timeline.
-#[derive(Clone, Debug)]
-pub(super) enum Action {
-    Evaluate(usize),
-    Post { host: usize, posts: Vec<Post> },
-    Put { number: usize, faults: Vec<Fault> },
-    Lift(usize),
-    Kill(usize),
-    CutPower(usize),
-    Stop(usize),
-    Start(usize),
-    Behave(Option<Behaviour>),
-    Step(usize, i64),
-    Disk(usize, bool),
-    PrometheusDown(usize),
-    PrometheusUp(usize),
-    Deafen(usize, bool),
-    Silence { host: usize, group: u64, seconds: u64 },
-}
-
-/// A run in progress.
-#[derive(Debug)]
-pub(super) struct Runner {
-    pub(super) plan: Plan,
-    pub(super) mix: Mix,
-    pub(super) fleet: Fleet,
-    pub(super) truth: Truth,
-    pub(super) agenda: Heap<Action>,
-    pub(super) rng: Chance,
-    pub(super) problems: Vec<String>,
-    timeline: Vec<(Instant, String)>,
-    servers: [Prometheus; 2],
-    put: Vec<(usize, Vec<FaultId>)>,
-    drops_posts: Vec<bool>,
-    /// The maximum clock error of each host.
-    pub(super) wrong: Vec<Duration>,
-    /// The posts and uptime of each host.
-    pub(super) members: Vec<Member>,
-    /// When the cluster converged after healing.
-    pub(super) healed_at: Instant,
-    /// The inputs that the reference model needs and the other fields lack.
-    pub(super) recording: Recording,
 }
 
 /// Runs a plan.
@@ -481,14 +414,6 @@ impl Runner {
         if let Err(error) = result {
             self.problems.push(format!("no agreement at the end: {error}"));
         }
-    }
-
-    pub(super) fn note(&mut self, text: String) {
-        self.timeline.push((self.fleet.world.now(), text));
-    }
-
-    pub(super) fn disruption(&mut self, from: Instant, until: Instant, disruption: Disruption) {
-        self.truth.disruptions.push((Span { from, until }, disruption));
     }
 
     fn outcome(self, findings: Findings, agreed_after: Option<Duration>) -> Outcome {

@@ -11,9 +11,9 @@ use campana_core::{
 
 use super::{Scheduled, World};
 use crate::{
-    host::HostId,
+    host::{HostId, address, host_at},
     network::Verdict,
-    streams::{Segment, Side, address, host_at},
+    streams::{Segment, Side},
 };
 
 /// The retry interval for traffic that a fault holds back.
@@ -225,6 +225,6 @@ impl World {
 
     /// Returns when the world began.
     pub fn born_at(&self) -> Instant {
-        super::START
+        crate::clock::START
     }
 }

@@ -14,15 +14,12 @@ use std::collections::BTreeSet;
 
 use campana_core::config::declarations;
 
+pub(super) use self::{global::CONFIG_FILE, test_file::TEST_FILE};
 use super::{
     model::{Section, merge, split_type},
     types::{self, Form},
 };
 
-/// The top-level section of the configuration file.
-pub(super) const CONFIG_FILE: &str = "configuration";
-/// The top-level section of a test file.
-pub(super) const TEST_FILE: &str = "test_file";
 /// The top-level sections of the files that the server reads.
 pub(super) const SERVER_FILES: [&str; 3] = [CONFIG_FILE, "web_config", "cluster_tls_config"];
 

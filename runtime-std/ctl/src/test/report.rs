@@ -1,8 +1,20 @@
 //! The reports of `test`: text, TAP and JUnit.
 
-use std::fmt::Write as _;
+use std::{fmt::Write as _, time::Duration};
 
-use super::{Outcome, Suite};
+/// The result of one test.
+pub(super) struct Outcome {
+    pub(super) name: String,
+    pub(super) took: Duration,
+    /// The timeline of the failure.
+    pub(super) failure: Option<String>,
+}
+
+/// The results of one test file.
+pub(super) struct Suite {
+    pub(super) file: String,
+    pub(super) outcomes: Vec<Outcome>,
+}
 
 /// Writes the human-readable report.
 pub(super) fn text(suites: &[Suite], count: usize, failed: usize) -> String {

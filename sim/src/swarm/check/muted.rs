@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
-use super::{
-    super::{run::Runner, truth::Span},
-    Deliveries, Findings, SentStatus, seconds,
+use crate::swarm::{
+    analysis::seconds,
+    deliveries::{Deliveries, SentStatus},
+    findings::Findings,
+    runner::Runner,
+    truth::Span,
 };
 use crate::timing;
 

@@ -4,11 +4,11 @@ use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::time::Instant;
 
-use super::{
-    super::{causes::Cause, run::Runner, truth::Alert},
-    Deliveries, Findings, seconds,
-};
 use crate::notice::Notice;
+use crate::swarm::{
+    analysis::seconds, causes::Cause, deliveries::Deliveries, findings::Findings, runner::Runner,
+    truth::Alert,
+};
 
 pub(super) fn check(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     check_repeats(runner, deliveries, findings);

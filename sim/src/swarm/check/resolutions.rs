@@ -4,13 +4,13 @@ use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::time::Instant;
 
-use super::{
-    super::{
-        member::Member,
-        run::Runner,
-        truth::{Disruption, EVALUATION, Span},
-    },
-    Deliveries, Findings, SentStatus, seconds,
+use crate::swarm::{
+    analysis::seconds,
+    deliveries::{Deliveries, SentStatus},
+    findings::Findings,
+    member::Member,
+    runner::Runner,
+    truth::{Disruption, EVALUATION, Span},
 };
 use crate::{notice::Notice, receivers::Behaviour};
 

@@ -2,7 +2,7 @@
 
 use campana_core::time::Instant;
 
-use super::super::{run::Runner, truth::NEVER};
+use super::super::{runner::Runner, truth::NEVER};
 use crate::notice::Notice;
 
 pub(in super::super) fn story(runner: &Runner) -> Vec<(Instant, String)> {

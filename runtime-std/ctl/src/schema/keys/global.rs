@@ -1,7 +1,9 @@
 //! The top level of the configuration file, and `global`.
 
-use super::CONFIG_FILE;
 use crate::schema::model::{Section, file, key, typed};
+
+/// The top-level section of the configuration file.
+pub(crate) const CONFIG_FILE: &str = "configuration";
 
 #[rustfmt::skip]
 pub(super) fn sections() -> Vec<Section> {

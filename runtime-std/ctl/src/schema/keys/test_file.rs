@@ -1,7 +1,9 @@
 //! The files of `campanactl test`.
 
-use super::TEST_FILE;
 use crate::schema::model::{Section, typed};
+
+/// The top-level section of a test file.
+pub(crate) const TEST_FILE: &str = "test_file";
 
 #[rustfmt::skip]
 pub(super) fn sections() -> Vec<Section> {
