@@ -16,7 +16,7 @@ use campana_core::{
     limits::{ANSWER_PIECE_BYTES, ANSWER_TURN_PIECES},
     metrics::Traffic,
 };
-use campana_host::caught::caught;
+use campana_host::unwind::catch_panic;
 use hyper::{
     Method,
     body::{Body, Bytes, Frame, SizeHint},
@@ -107,7 +107,7 @@ impl Body for ResponseBody {
         // Otherwise, threads that were woken on this core would wait for milliseconds.
         thread::yield_now();
         let mut chunk = PooledBuffer::new(tail.buffer_pool);
-        match caught(|| tail.rest.write(&mut chunk.bytes, ANSWER_PIECE_BYTES)) {
+        match catch_panic(|| tail.rest.write(&mut chunk.bytes, ANSWER_PIECE_BYTES)) {
             Ok(true) => {}
             Ok(false) => self.tail = None,
             Err(_) => {

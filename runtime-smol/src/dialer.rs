@@ -16,9 +16,8 @@ use campana_core::{
 };
 use campana_host::{
     dial::{Race, Step},
-    fault,
     log::Log,
-    trust,
+    send_error, trust,
 };
 use futures_rustls::{TlsConnector, client::TlsStream};
 use rustls::{ClientConfig, pki_types::ServerName};
@@ -49,8 +48,8 @@ impl Dialer {
         port: u16,
     ) -> Result<Async<TcpStream>, SendError> {
         let found = self.resolver.look_up(host, port).await;
-        let addresses = self.egress.pass(found.map_err(|e| fault::lookup(host, port, &e))?)?;
-        race(addresses).await.map_err(|e| fault::connect(host, port, &e))
+        let addresses = self.egress.pass(found.map_err(|e| send_error::lookup(host, port, &e))?)?;
+        race(addresses).await.map_err(|e| send_error::connect(host, port, &e))
     }
 
     /// Returns the current client settings; their files are read on a thread that may block.
@@ -92,7 +91,7 @@ pub(crate) async fn encrypt(
     let name = ServerName::try_from(name.to_owned()).map_err(|_| "tls: invalid server name")?;
     let handshake = async {
         let result = TlsConnector::from(config).connect(name, stream).await;
-        result.map_err(|e| format!("tls: {}", fault::handshake(&e)))
+        result.map_err(|e| format!("tls: {}", send_error::handshake(&e)))
     };
     future::or(handshake, async {
         Timer::after(CONNECT_WAIT).await;

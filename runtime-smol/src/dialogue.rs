@@ -13,8 +13,8 @@ use campana_core::client::{
     http::TlsConfig,
 };
 use campana_host::{
-    fault::{self, connection, plain},
-    pack,
+    compress,
+    send_error::{self, connection, io_message},
 };
 use smol::{
     future,
@@ -48,12 +48,12 @@ impl Mailer {
                 Some(at) => Timer::at(at).await,
                 None => future::pending().await,
             };
-            fault::late()
+            send_error::deadline_exceeded()
         };
         let broken = future::or(self.run_session(&mut *session), async { Err(over.await) }).await;
         if let Err(broken) = broken {
             let (host, port) = session.place();
-            session.broken(&fault::at(host, port, broken));
+            session.broken(&send_error::at(host, port, broken));
         }
         session.result()
     }
@@ -66,11 +66,11 @@ impl Mailer {
         loop {
             match session.next() {
                 Want::Done(_) => return Ok(()),
-                Want::Pack(bytes) => session.feed(&pack::gzip(&bytes)),
+                Want::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
                 Want::Read(within) => {
                     let read = stream.read(&mut buffer);
                     let count =
-                        with_timeout(read, within).await.map_err(|e| connection(plain(&e)))?;
+                        with_timeout(read, within).await.map_err(|e| connection(io_message(&e)))?;
                     session.feed(&buffer[..count]);
                 }
                 Want::StartTls => {
@@ -82,7 +82,7 @@ impl Mailer {
                         stream.write_all(&bytes).await?;
                         stream.flush().await
                     };
-                    write.await.map_err(|e| connection(plain(&e)))?;
+                    write.await.map_err(|e| connection(io_message(&e)))?;
                 }
             }
         }

@@ -22,8 +22,9 @@ use campana_core::{
     limits::{ANSWER_BYTES_MAX, ANSWER_DRAIN_MAX, IDLE_SEND_AGE, IDLE_SENDS_MAX},
 };
 use campana_host::{
-    fault::{self, connection, invalid, plain},
-    pack, trust,
+    compress,
+    send_error::{self, connection, invalid, io_message},
+    trust,
 };
 use http_body_util::{BodyExt as _, Full};
 use hyper::{
@@ -113,7 +114,7 @@ impl Client {
     ) -> Result<Answer, SendError> {
         let own = exchange.timeout.and_then(|timeout| Instant::now().checked_add(timeout));
         let at = campana_core::time::earliest(at, own);
-        let mut redirects = Redirects::new(exchange.signed(trust::sign)?.packed(pack::gzip));
+        let mut redirects = Redirects::new(exchange.signed(trust::sign)?.packed(compress::gzip));
         loop {
             let rest = || at.map(|at| at.saturating_duration_since(Instant::now()));
             let at = redirects.time_limit(rest).map(|limit| Instant::now() + limit).or(at);
@@ -132,7 +133,7 @@ impl Client {
     ) -> Result<Answer, SendError> {
         let way = exchange.way()?;
         self.dialer.egress.check_target(&way)?;
-        self.send_over(exchange, &way, at).await.map_err(|e| fault::at(&way.host, way.port, e))
+        self.send_over(exchange, &way, at).await.map_err(|e| send_error::at(&way.host, way.port, e))
     }
 
     async fn send_over(
@@ -376,7 +377,7 @@ async fn with_deadline<T>(
 ) -> Result<T, SendError> {
     future::or(work, async move {
         late.await;
-        Err(fault::late())
+        Err(send_error::deadline_exceeded())
     })
     .await
 }
@@ -445,7 +446,7 @@ async fn open_tunnel(
     mut tunnel: Tunnel,
     way: &Way,
 ) -> Result<(), SendError> {
-    let broken = |e: io::Error| way.broken(&plain(&e));
+    let broken = |e: io::Error| way.broken(&io_message(&e));
     let mut buffer = [0; 512];
     let mut received = 0;
     loop {

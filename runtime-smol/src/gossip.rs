@@ -19,8 +19,8 @@ use campana_core::{
     node::Input,
 };
 use campana_host::{
-    fault,
-    gossip::{Sockets, Tls, canonical, named_by, resolved},
+    gossip::{Sockets, Tls, canonical, for_socket_family, resolved},
+    send_error,
 };
 use futures_rustls::{TlsAcceptor, TlsConnector};
 use smol::{
@@ -120,7 +120,7 @@ impl Gossip {
 
     /// Sends a packet, or drops it if the socket buffer is full.
     pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) {
-        let to = named_by(self.is_v6, to);
+        let to = for_socket_family(self.is_v6, to);
         // Errors are ignored: only the peer's acknowledgement proves delivery.
         self.packets.as_ref().map(|packets| packets.get_ref().send_to(bytes, to));
     }
@@ -326,7 +326,7 @@ impl Gossip {
 }
 
 fn handshake_failed(e: io::Error) -> io::Error {
-    io::Error::other(fault::handshake(&e))
+    io::Error::other(send_error::handshake(&e))
 }
 
 async fn timeout_after(span: Duration) -> bool {

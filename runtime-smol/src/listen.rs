@@ -197,14 +197,14 @@ async fn serve_tls(
         _ => return,
     }
     if web.is_due() {
-        smol::unblock(|| web.look()).await;
+        smol::unblock(|| web.reload()).await;
         tls = web.tls().unwrap_or(tls);
     }
     let paced = Paced::new(stream, phase.clone());
     let stream = match phase.unless_over(TlsAcceptor::from(tls).accept(paced)).await {
         Some(Ok(stream)) => stream,
         Some(Err(e)) => {
-            let err = campana_host::fault::handshake(&e);
+            let err = campana_host::send_error::handshake(&e);
             return listeners.server.log.write(&Event::HandshakeFailed { err });
         }
         None => return,

@@ -33,9 +33,9 @@ use campana_core::{
 };
 use campana_host::{
     event_loop::Resources,
-    ready,
     refusals::Refusals,
-    start::{self, Started, unfit},
+    service_manager,
+    start::{self, Started, startup_failed},
     storage::Writer,
     web::WebConfig,
 };
@@ -59,13 +59,13 @@ fn main() -> ExitCode {
 fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, .. } = started;
     let _lock = started.lock;
-    let signals = signal::take().map_err(|e| unfit("signals", &e))?;
+    let signals = signal::take().map_err(|e| startup_failed("signals", &e))?;
     let mut node = Node::new(clock.now(), started.start);
     campana_host::storage::restore_tokens(&mut node, &options);
 
     let [executor, senders, compute] = [(); 3].map(|()| leak(Executor::new()));
-    threads::wait(cores, [executor, senders]).map_err(|e| unfit("threads", &e))?;
-    threads::compute(cores, compute).map_err(|e| unfit("threads", &e))?;
+    threads::wait(cores, [executor, senders]).map_err(|e| startup_failed("threads", &e))?;
+    threads::compute(cores, compute).map_err(|e| startup_failed("threads", &e))?;
     let mailbox: &'static Mailbox = leak(Mailbox::new());
     let web: Option<&'static WebConfig> = started.web.map(|web| leak(web) as _);
     let server: &'static Server = leak(Server {
@@ -87,13 +87,14 @@ fn serve(started: Started) -> Result<(), Event> {
     let listeners: &'static Listeners = leak(Listeners { server, connections, stop: stopping });
     let (alive, gone) = channel::bounded::<()>(1);
     start::serve_at(started.listeners, web, &options, &external_url, log, |listener, address| {
-        let listener = Async::new(listener).map_err(|e| unfit(address, &e))?;
+        let listener = Async::new(listener).map_err(|e| startup_failed(address, &e))?;
         executor.spawn(listen::accept(listeners, listener, alive.clone())).detach();
         Ok(())
     })?;
     drop(alive);
     let is_responsive = || async_io::block_on(mailbox.view()).is_some();
-    ready::assure(log, is_responsive).map_err(|e| unfit("threads", &e))?;
+    service_manager::start_watchdog(log, is_responsive)
+        .map_err(|e| startup_failed("threads", &e))?;
     let stop_requested_at: &'static OnceLock<Instant> = leak(OnceLock::new());
     let on_signal = move || {
         stop.close();
@@ -101,16 +102,17 @@ fn serve(started: Started) -> Result<(), Event> {
     };
     executor.spawn(async move { signal::pass(signals, mailbox, &log, on_signal).await }).detach();
 
-    let resolver: &'static Resolver = leak(Resolver::new().map_err(|e| unfit("threads", &e))?);
+    let resolver: &'static Resolver =
+        leak(Resolver::new().map_err(|e| startup_failed("threads", &e))?);
     let write_timeout = options.cluster.tcp_timeout;
     let gossip =
         started.sockets.map(|it| Gossip::new(executor, mailbox, resolver, it, write_timeout));
-    let gossip = gossip.transpose().map_err(|e| unfit("--cluster.listen-address", &e))?;
+    let gossip = gossip.transpose().map_err(|e| startup_failed("--cluster.listen-address", &e))?;
     let gossip: Option<&'static Gossip> = gossip.map(|it| leak(it) as _);
     gossip.inspect(|gossip| gossip.start());
     let journal = Writer::start(&options.storage_path, |input| mailbox.push(input));
     let dialer: &'static Dialer = leak(Dialer { resolver, egress: options.egress.clone(), log });
-    let journal = journal.map_err(|e| unfit("threads", &e))?;
+    let journal = journal.map_err(|e| startup_failed("threads", &e))?;
     let resources =
         Resources { clock, log, journal, storage: options.storage_path.as_str().into() };
     let runtime = Runtime {

@@ -13,7 +13,9 @@ use campana_core::{
     node::{Input, Served},
     view::View,
 };
-use campana_host::{answer, caught::caught, clock, log::Log, refusals::Refusals, web::WebConfig};
+use campana_host::{
+    clock, log::Log, refusals::Refusals, response, unwind::catch_panic, web::WebConfig,
+};
 use http_body_util::BodyExt as _;
 use hyper::{
     HeaderMap, Method, Request, StatusCode,
@@ -96,7 +98,7 @@ pub(crate) async fn respond(
         server.mailbox.push(Input::Served(Box::new(served)));
     }
     let response = match server.web {
-        Some(web) => web.dress(response),
+        Some(web) => web.add_headers(response),
         None => response,
     };
     Ok(assemble(response, tail, is_head, serving))
@@ -109,7 +111,7 @@ async fn authenticate(
     head: &OwnedHead,
 ) -> Result<(), Response> {
     if web.is_due() {
-        smol::unblock(|| web.look()).await;
+        smol::unblock(|| web.reload()).await;
     }
     let proof = match head.with(|head| web.check(head)) {
         Checked::Pass => return Ok(()),
@@ -120,13 +122,13 @@ async fn authenticate(
     let prove = async move {
         let _permit = server.password_checks.acquire().await;
         // The result is cached even if the client has disconnected.
-        sender.try_send(caught(|| web.prove(&proof))).ok();
+        sender.try_send(catch_panic(|| web.verify_password(&proof))).ok();
     };
     // Detached, because every password check that was started must complete.
     server.compute.spawn(prove).detach();
     match verdict.recv().await {
         Ok(Ok(verdict)) => verdict,
-        _ => Err(answer::failed()),
+        _ => Err(response::internal_error()),
     }
 }
 
@@ -156,7 +158,9 @@ async fn dispatch(
     } else {
         handle(server, head, &body)
     };
-    let Ok(Handled { action, events }) = handled else { return Ok((answer::failed(), None)) };
+    let Ok(Handled { action, events }) = handled else {
+        return Ok((response::internal_error(), None));
+    };
     events.iter().for_each(|event| server.log.write(event));
     let response = match action {
         Action::Respond(response) => response,
@@ -170,7 +174,7 @@ async fn dispatch(
             Some(view) => {
                 let head = head.clone();
                 let reads_disk = query.wants_history(&server.site, clock::wall()).is_some();
-                let work = move || caught(|| look_up(server, &head, &query, &view));
+                let work = move || catch_panic(|| run_query(server, &head, &query, &view));
                 let result = if reads_disk {
                     // A slow disk must not occupy the threads that render notifications.
                     let permit = server.history_queries.acquire().await;
@@ -178,7 +182,7 @@ async fn dispatch(
                 } else {
                     server.compute.spawn(async move { work() }).await
                 };
-                return Ok(result.unwrap_or_else(|_| (answer::failed(), None)));
+                return Ok(result.unwrap_or_else(|_| (response::internal_error(), None)));
             }
         },
     };
@@ -186,10 +190,10 @@ async fn dispatch(
 }
 
 fn handle(server: &Server, head: &OwnedHead, body: &[u8]) -> Result<Handled, String> {
-    caught(|| head.with(|head| server.site.handle(head, body)))
+    catch_panic(|| head.with(|head| server.site.handle(head, body)))
 }
 
-fn look_up(
+fn run_query(
     server: &Server,
     head: &OwnedHead,
     query: &Query,
@@ -197,7 +201,7 @@ fn look_up(
 ) -> (Response, Option<Rest>) {
     let packets_dropped = server.mailbox.dropped();
     let traffic = || server.traffic().clone();
-    head.with(|head| answer::look_up(&server.site, head, query, view, packets_dropped, traffic))
+    head.with(|head| response::respond(&server.site, head, query, view, packets_dropped, traffic))
 }
 
 /// Reads a body of at most `limit` bytes; `None` if it is longer.

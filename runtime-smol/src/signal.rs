@@ -7,7 +7,7 @@ use campana_core::{
     event::{self, Event},
     node::Input,
 };
-use campana_host::{log::Log, ready};
+use campana_host::{log::Log, service_manager};
 use smol::stream::StreamExt as _;
 
 use crate::mailbox::Mailbox;
@@ -31,7 +31,7 @@ pub(crate) async fn pass(mut signals: Signals, mailbox: &Mailbox, log: &Log, sto
             Err(_) => continue,
         };
         log.write(&Event::SignalReceived { signal });
-        ready::tell(log, ready::STOPPING);
+        service_manager::notify(log, service_manager::STOPPING);
         match stop.take() {
             Some(stop) => {
                 stop();

@@ -2,7 +2,7 @@
 
 use std::{io, thread};
 
-use campana_host::caught::caught;
+use campana_host::unwind::catch_panic;
 use smol::{Executor, future};
 
 /// The number of ticks after which a busy thread polls the reactor. By default an executor does so
@@ -24,7 +24,7 @@ pub(crate) fn compute(cores: usize, executor: &'static Executor<'static>) -> io:
 fn start(cores: usize, name: &str, run: impl Fn() + Copy + Send + 'static) -> io::Result<()> {
     for _ in 0..cores.max(2) {
         // The panic hook has logged a panicking task; the thread continues with the others.
-        let work = move || while caught(run).is_err() {};
+        let work = move || while catch_panic(run).is_err() {};
         thread::Builder::new().name(name.into()).spawn(work)?;
     }
     Ok(())

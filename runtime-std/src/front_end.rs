@@ -27,7 +27,7 @@ use campana_core::{
     },
     time,
 };
-use campana_host::{caught::caught, clock::Clock, log::Log};
+use campana_host::{clock::Clock, log::Log, unwind::catch_panic};
 use rustix::net::{RecvFlags, recv};
 use tiny_http::StatusCode;
 
@@ -280,10 +280,11 @@ impl FrontEnd {
         }
         self.enter(id, Place::Head);
         if web.is_due() {
-            web.look();
+            web.reload();
         }
         if let Err(e) = line.secure(web.tls()?) {
-            self.log.write(&Event::HandshakeFailed { err: campana_host::fault::handshake(&e) });
+            self.log
+                .write(&Event::HandshakeFailed { err: campana_host::send_error::handshake(&e) });
             return None;
         }
         Some(line)
@@ -349,7 +350,7 @@ impl FrontEnd {
         loop {
             out.clear();
             out.extend_from_slice(&[0; ROOM]);
-            let written = caught(|| rest.write(&mut out, ROOM + chunk));
+            let written = catch_panic(|| rest.write(&mut out, ROOM + chunk));
             let has_more = written.map_err(|err| {
                 self.log.write(&Event::WorkPanicked { err: err.clone() });
                 io::Error::other(err)

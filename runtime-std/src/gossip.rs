@@ -22,7 +22,7 @@ use campana_core::{
     node::Input,
 };
 use campana_host::{
-    gossip::{Sockets, Tls, canonical, named_by, resolved},
+    gossip::{Sockets, Tls, canonical, for_socket_family, resolved},
     log::Log,
 };
 use rustix::event::{EventfdFlags, PollFd, PollFlags, Timespec, eventfd, poll};
@@ -105,7 +105,7 @@ impl Gossip {
     /// Sends a packet, or drops it if the socket buffer is full.
     pub(crate) fn send(&self, to: SocketAddr, bytes: &[u8]) {
         let Some(udp) = &self.udp else { return };
-        udp.send_to(bytes, named_by(self.is_v6, to)).ok();
+        udp.send_to(bytes, for_socket_family(self.is_v6, to)).ok();
     }
 
     /// Queues a stream command.

@@ -31,8 +31,8 @@ use campana_host::{
     client::{Client, Mailer},
     event_loop::Resources,
     pool::Pool,
-    process, ready,
-    start::{self, Started, unfit},
+    process, service_manager,
+    start::{self, Started, startup_failed},
     storage::Writer,
 };
 use socket2::SockRef;
@@ -59,7 +59,7 @@ fn main() -> ExitCode {
 fn serve(started: Started) -> Result<(), Event> {
     let Started { clock, log, cores, files_max, options, external_url, listeners, .. } = started;
     let _lock = started.lock;
-    let signals = signal::take().map_err(|e| unfit("signals", &e))?;
+    let signals = signal::take().map_err(|e| startup_failed("signals", &e))?;
     let mut node = Node::new(clock.now(), started.start);
     campana_host::storage::restore_tokens(&mut node, &options);
 
@@ -67,19 +67,20 @@ fn serve(started: Started) -> Result<(), Event> {
     let site = Site::new(&options, &external_url, cores);
     let server = Arc::new(Server::new(site, mailbox.clone(), log, started.web));
     let (inner, requests) = Inner::start(&[Path::new(&options.storage_path)])
-        .map_err(|e| unfit("the HTTP server", &e))?;
-    server.start(requests).map_err(|e| unfit("threads", &e))?;
+        .map_err(|e| startup_failed("the HTTP server", &e))?;
+    server.start(requests).map_err(|e| startup_failed("threads", &e))?;
     let gossip = started.sockets.map(|sockets| Gossip::start(sockets, mailbox.clone(), log));
     let journal = writer(&options, mailbox.clone())?;
     let resources =
         Resources { clock, log, journal, storage: options.storage_path.as_str().into() };
     let runtime = Runtime {
-        compute: Pool::new("compute", cores, COMPUTE_STACK).map_err(|e| unfit("threads", &e))?,
+        compute: Pool::new("compute", cores, COMPUTE_STACK)
+            .map_err(|e| startup_failed("threads", &e))?,
         disk: waiting("disk", cores, DISK_STACK)?,
         senders: waiting("sender", cores, SENDER_STACK)?,
         client: Client::new(options.egress.clone(), log).into(),
         mailer: Mailer::new(options.egress.clone(), log).into(),
-        gossip: gossip.transpose().map_err(|e| unfit("threads", &e))?,
+        gossip: gossip.transpose().map_err(|e| startup_failed("threads", &e))?,
         mailbox: mailbox.clone(),
         clock,
     };
@@ -100,12 +101,12 @@ fn serve(started: Started) -> Result<(), Event> {
         }
     };
     let watched = mailbox.clone();
-    signal::pass(signals, mailbox, log, on_signal).map_err(|e| unfit("threads", &e))?;
+    signal::pass(signals, mailbox, log, on_signal).map_err(|e| startup_failed("threads", &e))?;
     start::serve_at(listeners, server.web(), &options, &external_url, log, |listener, _| {
-        front_end.open(listener).map_err(|e| unfit("threads", &e))
+        front_end.open(listener).map_err(|e| startup_failed("threads", &e))
     })?;
-    ready::assure(log, move || matches!(watched.view(None), Ok(Some(_))))
-        .map_err(|e| unfit("threads", &e))?;
+    service_manager::start_watchdog(log, move || matches!(watched.view(None), Ok(Some(_))))
+        .map_err(|e| startup_failed("threads", &e))?;
     node::run(node, &inbox, &runtime, &resources, &front_end);
     resources.journal.finish();
     let duration = stopping.get_or_init(Instant::now).elapsed();
@@ -123,18 +124,19 @@ fn own_listeners(
 ) -> Result<Vec<TcpListener>, Event> {
     let own = listeners.iter().filter(|_| !options.web_systemd_socket);
     let own = own.map(|(listener, _)| listener.try_clone());
-    own.collect::<Result<_, _>>().map_err(|e| unfit("files", &e))
+    own.collect::<Result<_, _>>().map_err(|e| startup_failed("files", &e))
 }
 
 fn writer(options: &Options, mailbox: Mailbox) -> Result<Writer, Event> {
     let done = move |input| mailbox.push(input);
-    Writer::start(&options.storage_path, done).map_err(|e| unfit("threads", &e))
+    Writer::start(&options.storage_path, done).map_err(|e| startup_failed("threads", &e))
 }
 
 /// Creates a pool for blocking I/O. A few threads serve all jobs while they are fast; a job that
 /// hangs gets a thread of its own.
 fn waiting(name: &'static str, cores: usize, stack: usize) -> Result<Pool, Event> {
-    Pool::patient(name, cores.max(2) * 2, SENDERS_MAX, stack).map_err(|e| unfit("threads", &e))
+    Pool::with_eager_limit(name, cores.max(2) * 2, SENDERS_MAX, stack)
+        .map_err(|e| startup_failed("threads", &e))
 }
 
 /// Returns the connection limit, which is a share of the free file descriptors.

@@ -17,7 +17,7 @@ use campana_core::{
     metrics::Traffic,
     node::{Input, Served},
 };
-use campana_host::{answer, caught::caught, log::Log, refusals::Refusals, web::WebConfig};
+use campana_host::{log::Log, refusals::Refusals, response, unwind::catch_panic, web::WebConfig};
 use tiny_http::{HTTPVersion, Header, Request, StatusCode};
 
 use crate::{inner::INNER_MAX, mailbox::Mailbox, streaming::StreamingResponse};
@@ -75,9 +75,9 @@ impl Server {
         self.web.as_ref()
     }
 
-    fn dress(&self, response: Response) -> Response {
+    fn add_headers(&self, response: Response) -> Response {
         match &self.web {
-            Some(web) => web.dress(response),
+            Some(web) => web.add_headers(response),
             None => response,
         }
     }
@@ -96,26 +96,26 @@ impl Server {
     fn check(&self, head: &Head<'_>) -> Result<usize, Response> {
         if let Some(web) = &self.web {
             if web.is_due() {
-                web.look();
+                web.reload();
             }
             match web.check(head) {
                 Checked::Pass => {}
                 Checked::Refuse(response) => return Err(response),
-                Checked::Verify(proof) => web.prove(&proof)?,
+                Checked::Verify(proof) => web.verify_password(&proof)?,
             }
         }
         match self.site.admit(head) {
             Admit::Read { body_max } => Ok(body_max),
             Admit::Respond(response) => {
                 self.record(&response, head.method, Instant::now());
-                Err(self.dress(response))
+                Err(self.add_headers(response))
             }
         }
     }
 
     /// Returns the response for a request body that exceeded its limit.
     pub(crate) fn too_large(&self) -> Response {
-        self.dress(self.site.body_too_large())
+        self.add_headers(self.site.body_too_large())
     }
 
     fn serve(&self, request: Request) {
@@ -153,10 +153,10 @@ impl Server {
 
     fn respond(&self, head: &Head<'_>, body: &[u8]) -> (Response, Option<StreamingResponse>) {
         let begun = Instant::now();
-        let result = caught(|| self.dispatch(head, body, begun));
+        let result = catch_panic(|| self.dispatch(head, body, begun));
         let (response, rest) = result.unwrap_or_else(|err| {
             self.log.write(&Event::WorkPanicked { err });
-            (answer::failed(), None)
+            (response::internal_error(), None)
         });
         self.refusals.observe(head, &response);
         let method = head.method;
@@ -173,7 +173,7 @@ impl Server {
             let served = Served::new(head, &response, begun.elapsed());
             self.mailbox.push(Input::Served(Box::new(served)));
         }
-        (self.dress(response), streaming)
+        (self.add_headers(response), streaming)
     }
 
     /// Takes the rest of a connection's response, if it is streamed.
@@ -207,7 +207,7 @@ impl Server {
                 Ok(Some(view)) => {
                     let packets_dropped = self.mailbox.dropped();
                     let traffic = || self.traffic().clone();
-                    return answer::look_up(
+                    return response::respond(
                         &self.site,
                         head,
                         &query,

@@ -6,7 +6,7 @@ use campana_core::{
     event::{self, Event},
     node::Input,
 };
-use campana_host::{log::Log, ready};
+use campana_host::{log::Log, service_manager};
 use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGTERM},
     iterator::Signals,
@@ -38,7 +38,7 @@ pub(crate) fn pass(
                 _ => event::Signal::Terminate,
             };
             log.write(&Event::SignalReceived { signal });
-            ready::tell(&log, ready::STOPPING);
+            service_manager::notify(&log, service_manager::STOPPING);
             match stop.take() {
                 Some(stop) => {
                     stop();

@@ -8,7 +8,7 @@ use std::{
 };
 
 use campana_core::limits::GOSSIP_PACKED_BYTES_MAX;
-use campana_host::{dial, fault, gossip::Tls};
+use campana_host::{dial, gossip::Tls, send_error};
 use rustix::event::PollFlags;
 use rustls::{ClientConnection, Connection, ServerConnection};
 use socket2::SockRef;
@@ -173,7 +173,7 @@ impl Stream {
         let processed = session.process_new_packets();
         // Flush even after an error, to send the TLS alert.
         self.flush()?;
-        processed.map_err(|e| io::Error::other(fault::handshake(&io::Error::other(e))))?;
+        processed.map_err(|e| io::Error::other(send_error::handshake(&io::Error::other(e))))?;
         let Some(session) = &mut self.session else { return Ok(()) };
         loop {
             match session.reader().read(buffer) {

@@ -7,7 +7,7 @@ use campana_core::{
     persist::Found,
 };
 
-use crate::rng::Chance;
+use crate::rng::SimRng;
 
 /// Files by path. Synced data survives a power loss; unsynced data may be lost or torn.
 #[derive(Clone, Debug, Default)]
@@ -120,7 +120,7 @@ impl Disk {
     }
 
     /// Simulates a power loss: unsynced data is lost, truncated or partly zeroed.
-    pub(crate) fn lose_power(&mut self, rng: &mut Chance) {
+    pub(crate) fn lose_power(&mut self, rng: &mut SimRng) {
         for file in self.files.values_mut() {
             let loose = (file.bytes.len() - file.synced) as u64;
             if loose == 0 {

@@ -9,7 +9,7 @@ use campana_core::{
 
 use crate::{
     host::{HostId, HostSpec},
-    notice::Notice,
+    notification::Notification,
     world::World,
 };
 
@@ -238,14 +238,14 @@ impl Fleet {
         label: (&str, &str),
         seconds: f64,
     ) -> Result<String, String> {
-        self.silence_because(number, label, seconds, "quiet")
+        self.silence_with_comment(number, label, seconds, "quiet")
     }
 
     /// Like [`Self::silence_label`], with a comment that must need no JSON escaping.
     ///
     /// # Errors
     /// The host is down or rejects the request.
-    pub fn silence_because(
+    pub fn silence_with_comment(
         &mut self,
         number: usize,
         (label, value): (&str, &str),
@@ -291,9 +291,10 @@ impl Fleet {
     }
 
     /// Returns the notifications that a receiver accepted, in order.
-    pub fn notices(&self, receiver: &str) -> Vec<Notice> {
-        let notices = self.world.receivers().received(receiver).iter().map(Notice::read);
-        notices.filter(|notice| notice.accepted).collect()
+    pub fn notifications(&self, receiver: &str) -> Vec<Notification> {
+        let notifications =
+            self.world.receivers().received(receiver).iter().map(Notification::read);
+        notifications.filter(|notification| notification.accepted).collect()
     }
 
     /// Compares the silences and notification logs of all running hosts, ignoring expired entries.

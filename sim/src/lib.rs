@@ -22,16 +22,16 @@
 
 mod clock;
 pub mod compare;
-pub mod courses;
 pub mod delivery;
 mod disk;
+pub mod fault_scenarios;
 pub mod fleet;
 mod heap;
 mod host;
 mod mail;
 pub mod model;
 mod network;
-mod notice;
+mod notification;
 pub mod parallel;
 mod receivers;
 mod rng;
@@ -53,9 +53,9 @@ pub use self::{
     heap::Heap,
     host::{HostId, HostSpec},
     network::{Fault, FaultId, Link, Network, Verdict},
-    notice::{Notice, Received},
+    notification::{Notification, Received},
     receivers::{Behaviour, Receivers},
-    rng::Chance,
+    rng::SimRng,
     sender::Sender,
     trace::Trace,
     world::World,

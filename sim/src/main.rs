@@ -11,8 +11,8 @@ use std::{
 
 use campana_core::time::duration;
 use campana_sim::{
-    courses,
     delivery::{self, Detail},
+    fault_scenarios,
     parallel::{self, attempt},
     swarm::{Kinds, Plan, Table, run},
 };
@@ -72,8 +72,8 @@ fn main() -> ExitCode {
             .map_or_else(|error| usage(&error), |()| ExitCode::SUCCESS);
     }
     let courses = match verb.as_str() {
-        "courses" => Some(courses::courses_command(rest)),
-        "grid" => Some(courses::grid_command(rest)),
+        "courses" => Some(fault_scenarios::courses_command(rest)),
+        "grid" => Some(fault_scenarios::grid_command(rest)),
         _ => None,
     };
     match courses {

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use crate::{host::HostId, rng::Chance};
+use crate::{host::HostId, rng::SimRng};
 
 /// The network's decision about a packet between two hosts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,7 +67,7 @@ pub struct Network {
     pub names_fail: bool,
     faults: BTreeMap<FaultId, Fault>,
     count: u64,
-    rng: Chance,
+    rng: SimRng,
 }
 
 impl Network {
@@ -78,12 +78,12 @@ impl Network {
             names_fail: false,
             faults: BTreeMap::new(),
             count: 0,
-            rng: Chance::new(seed, 1),
+            rng: SimRng::new(seed, 1),
         }
     }
 
     /// Injects a fault.
-    pub fn put(&mut self, fault: Fault) -> FaultId {
+    pub fn inject(&mut self, fault: Fault) -> FaultId {
         self.count += 1;
         self.faults.insert(FaultId(self.count), fault);
         FaultId(self.count)
@@ -92,13 +92,13 @@ impl Network {
     /// Partitions two sets of hosts from each other, in both directions.
     pub fn cut(&mut self, one: &[HostId], other: &[HostId]) -> [FaultId; 2] {
         [
-            self.put(Fault::Cut(one.to_vec(), other.to_vec())),
-            self.put(Fault::Cut(other.to_vec(), one.to_vec())),
+            self.inject(Fault::Cut(one.to_vec(), other.to_vec())),
+            self.inject(Fault::Cut(other.to_vec(), one.to_vec())),
         ]
     }
 
     /// Removes a fault, if it is still active.
-    pub fn lift(&mut self, id: FaultId) {
+    pub fn remove(&mut self, id: FaultId) {
         self.faults.remove(&id);
     }
 

@@ -15,7 +15,7 @@ pub use self::behaviour::Behaviour;
 use crate::{
     host::HostId,
     mail::submit,
-    notice::Received,
+    notification::Received,
     schedule::{Attempt, Responder, Schedule},
 };
 
@@ -42,12 +42,17 @@ pub struct Receivers {
 
 impl Receivers {
     /// Changes how the receiver of a host name treats requests that reach it from now on.
-    pub fn behave(&mut self, name: &str, behaviour: Behaviour) {
+    pub fn set_behaviour(&mut self, name: &str, behaviour: Behaviour) {
         self.behaviours.insert(name.to_owned(), behaviour);
     }
 
     /// Overrides a receiver's behaviour for the requests of one host; `None` removes the override.
-    pub fn behave_to(&mut self, from: HostId, name: &str, behaviour: Option<Behaviour>) {
+    pub fn set_behaviour_for_host(
+        &mut self,
+        from: HostId,
+        name: &str,
+        behaviour: Option<Behaviour>,
+    ) {
         let key = (from, name.to_owned());
         match behaviour {
             Some(behaviour) => self.host_overrides.insert(key, behaviour),
@@ -56,7 +61,7 @@ impl Receivers {
     }
 
     /// Overrides a receiver's behaviour for requests whose body contains `text`, from any host.
-    pub fn behave_about(&mut self, name: &str, text: &str, behaviour: Behaviour) {
+    pub fn set_behaviour_for_body(&mut self, name: &str, text: &str, behaviour: Behaviour) {
         self.body_overrides.retain(|(known, about, _)| known != name || about != text);
         self.body_overrides.push((name.to_owned(), text.to_owned(), behaviour));
     }
@@ -92,7 +97,7 @@ impl Receivers {
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),
-            Behaviour::Answers { status, headers, after } => {
+            Behaviour::Responds { status, headers, after } => {
                 (status, Reaction::After(after, Ok(Answer { status, headers, body: Vec::new() })))
             }
         };
@@ -102,8 +107,8 @@ impl Receivers {
         reaction
     }
 
-    /// Delivers a mail to the receiver `host:port`. The status of [`Behaviour::Answers`] is used as
-    /// the SMTP reply code, with any 2xx mapped to 250.
+    /// Delivers a mail to the receiver `host:port`. The status of [`Behaviour::Responds`] is used
+    /// as the SMTP reply code, with any 2xx mapped to 250.
     pub(crate) fn take_mail(
         &mut self,
         at: Instant,
@@ -118,7 +123,7 @@ impl Receivers {
                 return Reaction::After(Duration::ZERO, session.result());
             }
             Behaviour::Hangs => (0, Reaction::Nothing, Vec::new()),
-            Behaviour::Answers { status, after, .. } => {
+            Behaviour::Responds { status, after, .. } => {
                 let code = if (200..300).contains(&status) { 250 } else { status };
                 let submission = submit(&mut session, code);
                 (code, Reaction::After(after, submission.result), submission.content)
@@ -137,7 +142,7 @@ impl Receivers {
         let way = self.host_overrides.get(&(from, name.to_owned()));
         let behaviour = topic.map(|(_, _, behaviour)| behaviour).or(way);
         let behaviour = behaviour.or_else(|| self.behaviours.get(name));
-        behaviour.cloned().unwrap_or(Behaviour::answers(usual))
+        behaviour.cloned().unwrap_or(Behaviour::responds(usual))
     }
 }
 

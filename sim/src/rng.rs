@@ -4,9 +4,9 @@ use std::time::Duration;
 
 /// A stream of pseudo-random numbers (SplitMix64): the same seed gives the same numbers.
 #[derive(Clone, Debug)]
-pub struct Chance(u64);
+pub struct SimRng(u64);
 
-impl Chance {
+impl SimRng {
     /// Creates a generator. `stream` selects one of several independent streams of a seed.
     pub const fn new(seed: u64, stream: u64) -> Self {
         Self(mix(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ mix(stream.wrapping_add(1))))
@@ -60,10 +60,10 @@ mod tests {
 
     #[test]
     fn numbers_are_reproducible_and_in_range() {
-        let mut a = Chance::new(1, 0);
-        let mut b = Chance::new(1, 0);
+        let mut a = SimRng::new(1, 0);
+        let mut b = SimRng::new(1, 0);
         assert_eq!(a.bits(), b.bits());
-        assert_ne!(Chance::new(1, 1).bits(), Chance::new(2, 1).bits());
+        assert_ne!(SimRng::new(1, 1).bits(), SimRng::new(2, 1).bits());
         let hits = (0..10_000).filter(|_| a.happens(0.1)).count();
         assert!((800..1200).contains(&hits), "{hits}");
         let seen: std::collections::BTreeSet<u64> = (0..100).map(|_| a.below(4)).collect();

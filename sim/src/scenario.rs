@@ -21,12 +21,12 @@
 
 mod alert;
 mod audience;
+pub mod check;
 pub mod coverage;
 mod expect;
-pub mod judge;
+mod idle;
 pub mod notation;
 pub mod play;
-mod run_on;
 pub mod simulated;
 mod step;
 pub mod subset;
@@ -44,7 +44,8 @@ pub use self::{
     alert::{AlertSpec, alert},
     audience::Audience,
     expect::{
-        ANY_TIME, Expected, Named, Told, Window, alerts_of, at, between, firing, key_of, resolved,
+        ANY_TIME, AlertSelector, Expected, ExpectedContent, Window, alerts_of, at, between, firing,
+        key_of, resolved,
     },
     step::{Behaviour, Matcher, SilenceSpec, Step, Timed, eq, silence},
 };
@@ -78,10 +79,10 @@ pub struct Scenario {
     /// The expected notifications; any other fails the test.
     pub expected: Vec<Expected>,
     /// Whether unexpected notifications are allowed.
-    pub may_tell_others: bool,
+    pub allows_unexpected: bool,
     /// Whether the run continues after its [end](Self::end) until only repeats can follow, which
     /// are then ignored. Only the simulator supports this.
-    pub runs_on: bool,
+    pub runs_until_idle: bool,
     /// The wall time at the start, if the driver controls the clock.
     pub begins: Option<Timestamp>,
     /// The time zone that `Local` refers to; only the simulator applies it.
@@ -90,10 +91,10 @@ pub struct Scenario {
     pub members: u32,
     /// Whether the sinks are the configuration's receivers, by name and regardless of their
     /// integrations. Only accepted notifications count then. Only the simulator supports this.
-    pub hears_receivers: bool,
+    pub sinks_are_receivers: bool,
     /// Whether error-level log events are allowed.
     pub may_log_errors: bool,
-    /// Why Alertmanager is expected to behave otherwise.
+    /// Why Alertmanager is expected to behave otherwise. The timeline of a failure shows it.
     pub differs_on_oracle: Option<&'static str>,
     /// Why Alertmanager cannot play it at all.
     pub skipped_on_oracle: Option<&'static str>,
@@ -121,12 +122,12 @@ impl Scenario {
             flags: Vec::new(),
             steps: Vec::new(),
             expected: Vec::new(),
-            may_tell_others: false,
-            runs_on: false,
+            allows_unexpected: false,
+            runs_until_idle: false,
             begins: None,
             local_zone: LocalZone::default(),
             members: 1,
-            hears_receivers: false,
+            sinks_are_receivers: false,
             may_log_errors: false,
             differs_on_oracle: None,
             skipped_on_oracle: None,
@@ -197,7 +198,7 @@ impl Scenario {
 
     /// Changes how a sink responds.
     pub fn sink(self, sink: &str, behaviour: Behaviour) -> Self {
-        self.step(Step::Behave(sink.to_owned(), behaviour))
+        self.step(Step::SetBehaviour(sink.to_owned(), behaviour))
     }
 
     /// Sends a GET request. The response must have status 200 and contain the given JSON, see
@@ -234,8 +235,8 @@ impl Scenario {
     }
 
     /// Expects one notification at a sink.
-    pub fn expect(mut self, sink: &str, window: Window, told: Told) -> Self {
-        self.expected.push(Expected::new(sink, window, told));
+    pub fn expect(mut self, sink: &str, window: Window, content: ExpectedContent) -> Self {
+        self.expected.push(Expected::new(sink, window, content));
         self.last = Last::Expected;
         self
     }
@@ -244,9 +245,9 @@ impl Scenario {
     ///
     /// # Panics
     /// If there is no expectation yet.
-    pub fn times(mut self, least: usize, most: usize) -> Self {
+    pub fn times(mut self, count_min: usize, count_max: usize) -> Self {
         let expected = self.expected.last_mut().expect("an expectation comes first");
-        (expected.least, expected.most) = (least, most);
+        (expected.count_min, expected.count_max) = (count_min, count_max);
         self
     }
 

@@ -36,7 +36,7 @@ struct Rule {
 pub struct Sender {
     hosts: Vec<HostId>,
     rules: Vec<Rule>,
-    ahead: Duration,
+    validity: Duration,
     next_round: Instant,
 }
 
@@ -45,17 +45,17 @@ impl Sender {
     pub fn new(fleet: &Fleet, numbers: &[usize]) -> Self {
         let hosts = numbers.iter().map(|&number| fleet.host(number)).collect();
         let next_round = fleet.world.now() + RESEND_INTERVAL;
-        Self { hosts, rules: Vec::new(), ahead: VALIDITY, next_round }
+        Self { hosts, rules: Vec::new(), validity: VALIDITY, next_round }
     }
 
     /// Creates a sender that posts each change once, with `endsAt` a day ahead.
     pub fn once(fleet: &Fleet, numbers: &[usize]) -> Self {
-        Self { ahead: LONG_VALIDITY, next_round: NEVER, ..Self::new(fleet, numbers) }
+        Self { validity: LONG_VALIDITY, next_round: NEVER, ..Self::new(fleet, numbers) }
     }
 
     /// Returns the validity period of a firing post.
-    pub fn ahead(&self) -> Duration {
-        self.ahead
+    pub fn validity(&self) -> Duration {
+        self.validity
     }
 
     /// Returns the time of the next resend.
@@ -132,13 +132,13 @@ impl Sender {
         if rules.is_empty() {
             return Ok(took);
         }
-        let ahead = self.ahead.as_secs_f64();
+        let validity = self.validity.as_secs_f64();
         let alerts: Vec<_> = rules
             .iter()
             .map(|rule| {
                 let end = match rule.over {
                     Some(at) => fleet.stamp(at, 0.0),
-                    None => fleet.stamp(fleet.world.now(), ahead),
+                    None => fleet.stamp(fleet.world.now(), validity),
                 };
                 json!({
                     "labels": {"alertname": rule.name, "instance": rule.instance},

@@ -1,9 +1,9 @@
 //! Worst-case durations that follow from the settings alone.
 //!
 //! They decide how long a run lasts and how old the content of a request can be. The
-//! [fault scenarios](crate::courses), whose reloads the reference model cannot play, also use them
-//! as a latency bound. An alert that fires, is not muted and has reached a member is delivered
-//! within
+//! [fault scenarios](crate::fault_scenarios), whose reloads the reference model cannot play, also
+//! use them as a latency bound. An alert that fires, is not muted and has reached a member is
+//! delivered within
 //!
 //! > S + max(w, i) + F + (p + 1) · T + Q + D
 //!

@@ -9,7 +9,7 @@ use campana_core::time::Instant;
 use serde_json::{Value, json};
 
 pub use self::setup::Setup;
-use crate::{Behaviour, Chance, Fleet, HostSpec, Notice};
+use crate::{Behaviour, Fleet, HostSpec, Notification, SimRng};
 
 /// The webhooks of every [`Setup`]: receiver, integration and host name.
 pub const HOOKS: [(&str, &str, &str); 3] =
@@ -72,14 +72,14 @@ pub struct Accepted {
     /// When, in microseconds since 1970.
     pub at: i64,
     /// The notification.
-    pub notice: Notice,
+    pub notification: Notification,
 }
 
 /// The alerts of a workload, each with its start if it was posted as firing last.
 struct Senders(Vec<(Value, Option<f64>)>);
 
 impl Senders {
-    fn new(rng: &mut Chance) -> Self {
+    fn new(rng: &mut SimRng) -> Self {
         let labels = (0..9).map(|n| {
             json!({
                 "alertname": format!("A{}", n / 3),
@@ -109,7 +109,7 @@ impl Senders {
 impl Workload {
     /// Generates the workload of a seed.
     pub fn new(seed: u64, faults: Faults) -> Self {
-        let rng = &mut Chance::new(seed, 0);
+        let rng = &mut SimRng::new(seed, 0);
         let setup = Setup::new(rng);
         let flags = [
             "--no-dispatch.flush-on-unmute",
@@ -179,7 +179,10 @@ impl Workload {
                 Event::Pause => fleet.world.pause(host),
                 Event::Resume => fleet.world.resume(host),
                 Event::Respond(status) => {
-                    fleet.world.receivers_mut().behave(UNRELIABLE, Behaviour::answers(*status));
+                    fleet
+                        .world
+                        .receivers_mut()
+                        .set_behaviour(UNRELIABLE, Behaviour::responds(*status));
                 }
             }
         }
@@ -188,7 +191,7 @@ impl Workload {
     }
 }
 
-fn events(rng: &mut Chance, setup: &Setup, faults: Faults) -> Vec<(f64, Event)> {
+fn events(rng: &mut SimRng, setup: &Setup, faults: Faults) -> Vec<(f64, Event)> {
     let (mut senders, mut setup) = (Senders::new(rng), setup.clone());
     let (mut events, mut now) = (Vec::new(), 0.0);
     for _ in 0..10 + rng.below(50) {
@@ -262,9 +265,9 @@ fn post(
 /// Returns the notifications that the webhooks accepted, in order of time.
 pub fn accepted(fleet: &Fleet) -> Vec<Accepted> {
     let of_hook = |(_, _, hook): (_, _, &'static str)| {
-        fleet.notices(hook).into_iter().map(move |notice| {
-            let at = crate::Clock::default().now(notice.at).wall.as_micros();
-            Accepted { hook, at, notice }
+        fleet.notifications(hook).into_iter().map(move |notification| {
+            let at = crate::Clock::default().now(notification.at).wall.as_micros();
+            Accepted { hook, at, notification }
         })
     };
     let mut all: Vec<Accepted> = HOOKS.into_iter().flat_map(of_hook).collect();

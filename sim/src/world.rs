@@ -23,7 +23,7 @@ use crate::{
     host::{Host, HostId, HostOutput, HostSpec},
     network::Network,
     receivers::{Reaction, Receivers},
-    rng::Chance,
+    rng::SimRng,
     streams::{Side as StreamSide, Streams},
     trace::Trace,
 };
@@ -125,7 +125,7 @@ impl World {
     /// Cuts a host's power: the process dies, and unsynced writes may be lost.
     pub fn cut_power(&mut self, id: HostId) {
         self.kill(id);
-        let mut rng = Chance::new(self.seed ^ self.now.as_nanos(), 9);
+        let mut rng = SimRng::new(self.seed ^ self.now.as_nanos(), 9);
         self.host_mut(id).disk.lose_power(&mut rng);
     }
 
@@ -145,7 +145,7 @@ impl World {
     }
 
     /// Starts a graceful shutdown of a host's process, without waiting for it.
-    pub fn ask_to_stop(&mut self, id: HostId) {
+    pub fn begin_shutdown(&mut self, id: HostId) {
         self.put(id, Input::Shutdown);
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use campana_core::nflog::belief;
 use campana_sim::{
-    Behaviour, Fleet, HostSpec, Notice,
+    Behaviour, Fleet, HostSpec, Notification,
     fleet::{PAGER, config},
 };
 
@@ -13,11 +13,11 @@ fn fleet(count: u32) -> Fleet {
 }
 
 fn delivered(fleet: &Fleet) -> Vec<(u32, &'static str)> {
-    let short = |notice: &Notice| {
+    let short = |notice: &Notification| {
         let status = if notice.firing.is_empty() { "resolved" } else { "firing" };
         (notice.from.0, status)
     };
-    fleet.notices(PAGER).iter().map(short).collect()
+    fleet.notifications(PAGER).iter().map(short).collect()
 }
 
 #[test]
@@ -33,13 +33,13 @@ fn three_nodes_deduplicate() {
 #[test]
 fn when_the_sender_dies_the_next_one_sends() {
     let mut fleet = fleet(3);
-    fleet.world.receivers_mut().behave(PAGER, Behaviour::Hangs);
+    fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::Hangs);
     fleet.post_all("Down", "a", None).expect("posted");
     fleet.run(6.0);
     assert_eq!(fleet.world.receivers().received(PAGER).len(), 1, "the first member is sending");
     let first = fleet.host(0);
     fleet.world.kill(first);
-    fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
+    fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(200));
     fleet.run(60.0);
     assert_eq!(delivered(&fleet), [(1, "firing")]);
 }
@@ -89,7 +89,7 @@ fn an_alert_that_joins_a_group_waits_for_the_next_tick() {
     fleet.run(10.0);
     fleet.post_all("Down", "b", None).expect("posted");
     fleet.run(120.0);
-    let notices = fleet.notices(PAGER);
+    let notices = fleet.notifications(PAGER);
     assert_eq!(delivered(&fleet), [(0, "firing"), (0, "firing")]);
     let span = notices[1].at.since(notices[0].at);
     assert_eq!(span, Duration::from_secs(30));
@@ -98,12 +98,12 @@ fn an_alert_that_joins_a_group_waits_for_the_next_tick() {
 /// Alertmanager's issue 4108.
 #[test]
 fn after_an_outage_of_the_receiver_one_node_delivers() {
-    for behaviour in [Behaviour::answers(503), Behaviour::Refuses, Behaviour::answers(429)] {
+    for behaviour in [Behaviour::responds(503), Behaviour::Refuses, Behaviour::responds(429)] {
         let mut fleet = fleet(3);
-        fleet.world.receivers_mut().behave(PAGER, behaviour.clone());
+        fleet.world.receivers_mut().set_behaviour(PAGER, behaviour.clone());
         fleet.post_all("Down", "a", None).expect("posted");
         fleet.run(65.0);
-        fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
+        fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(200));
         fleet.run(200.0);
         assert_eq!(delivered(&fleet).len(), 1, "{behaviour:?}: {:?}", delivered(&fleet));
     }
@@ -113,13 +113,17 @@ fn after_an_outage_of_the_receiver_one_node_delivers() {
 #[test]
 fn one_node_that_reaches_the_receiver_is_enough() {
     for (behaviour, interval) in
-        [(Behaviour::Refuses, "5m"), (Behaviour::answers(503), "30s"), (Behaviour::Hangs, "1m")]
+        [(Behaviour::Refuses, "5m"), (Behaviour::responds(503), "30s"), (Behaviour::Hangs, "1m")]
     {
         for only in 0..3 {
             let mut fleet = Fleet::new(1, 3, &config("5s", interval, "4h")).expect("it settles");
             for other in (0..3).filter(|other| *other != only) {
                 let host = fleet.host(other);
-                fleet.world.receivers_mut().behave_to(host, PAGER, Some(behaviour.clone()));
+                fleet.world.receivers_mut().set_behaviour_for_host(
+                    host,
+                    PAGER,
+                    Some(behaviour.clone()),
+                );
             }
             fleet.post_all("Down", "a", None).expect("posted");
             fleet.run(240.0);
@@ -309,7 +313,7 @@ fn a_sender_killed_mid_wait_loses_nothing() {
     for after in [4.0, 5.5, 8.0, 15.0, 19.0] {
         let mut fleet = fleet(3);
         let first = fleet.host(0);
-        fleet.world.receivers_mut().behave_to(first, PAGER, Some(Behaviour::Hangs));
+        fleet.world.receivers_mut().set_behaviour_for_host(first, PAGER, Some(Behaviour::Hangs));
         fleet.post_all("Down", "a", None).expect("posted");
         fleet.run(after);
         fleet.world.kill(first);

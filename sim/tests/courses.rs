@@ -1,7 +1,7 @@
 //! A few random fault scenarios and a sample of the grid. `campana-sim courses` and
 //! `campana-sim grid` run the full sets.
 
-use campana_sim::courses::{FaultScenario, draw, grid, play};
+use campana_sim::fault_scenarios::{FaultScenario, draw, grid, play};
 
 #[track_caller]
 fn assert_no_violations(courses: impl Iterator<Item = FaultScenario>) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use campana_sim::{Chance, Fleet, HostSpec};
+use campana_sim::{Fleet, HostSpec, SimRng};
 
 const CONFIG: &str = "
 route: {receiver: pager, group_by: [alertname], group_wait: 2s, group_interval: 5s}
@@ -13,7 +13,7 @@ receivers: [{name: pager, webhook_configs: [{url: 'http://pager/'}]}]
 #[test]
 fn nothing_that_was_confirmed_is_lost_when_the_power_fails() {
     for seed in 0..40 {
-        let mut rng = Chance::new(seed, 1);
+        let mut rng = SimRng::new(seed, 1);
         let mut fleet = Fleet::unsettled(seed, 1, |_| {
             let mut spec = HostSpec::new(CONFIG);
             spec.flags.push("--storage.sync=always".into());

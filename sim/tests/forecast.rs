@@ -6,7 +6,7 @@ mod seeds;
 use std::{collections::BTreeSet, time::Duration};
 
 use campana_core::time::{Instant, rfc3339};
-use campana_sim::{Behaviour, Chance, Fleet, HostSpec, Notice};
+use campana_sim::{Behaviour, Fleet, HostSpec, Notification, SimRng};
 use seeds::for_each_seed;
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ const FAR: f64 = 1e6;
 /// A server at the moment of the forecast.
 struct Server {
     fleet: Fleet,
-    rng: Chance,
+    rng: SimRng,
     alerts: Vec<Value>,
     asked_at: Instant,
 }
@@ -46,7 +46,7 @@ impl Sent {
     }
 }
 
-fn config(rng: &mut Chance) -> String {
+fn config(rng: &mut SimRng) -> String {
     let mut timers = || {
         format!(
             "group_by: [{}], group_wait: {}, group_interval: {}, repeat_interval: {}",
@@ -86,13 +86,13 @@ fn text(value: &Value) -> &str {
 }
 
 fn responds(status: u16) -> Behaviour {
-    Behaviour::Answers { status, headers: Vec::new(), after: Duration::ZERO }
+    Behaviour::Responds { status, headers: Vec::new(), after: Duration::ZERO }
 }
 
 impl Server {
     /// Plays the past of a seed. The same seed gives the same server.
     fn new(seed: u64) -> Self {
-        let mut rng = Chance::new(seed, 0);
+        let mut rng = SimRng::new(seed, 0);
         let flags = rng.happens(0.3).then(|| "--no-dispatch.flush-on-unmute".to_owned());
         let spec = HostSpec { flags: Vec::from_iter(flags), ..HostSpec::new(config(&mut rng)) };
         let fleet = Fleet::standalone(seed, spec).expect("it starts");
@@ -112,11 +112,11 @@ impl Server {
         for step in 0..steps {
             if step == outage {
                 let status = *server.rng.pick(&[400, 503]);
-                server.fleet.world.receivers_mut().behave(UNRELIABLE, responds(status));
+                server.fleet.world.receivers_mut().set_behaviour(UNRELIABLE, responds(status));
             }
             server.step();
         }
-        server.fleet.world.receivers_mut().behave(UNRELIABLE, responds(200));
+        server.fleet.world.receivers_mut().set_behaviour(UNRELIABLE, responds(200));
         server.asked_at = server.fleet.world.now();
         server
     }
@@ -186,7 +186,7 @@ impl Server {
     /// Lets the server continue, and returns what it sent.
     fn watch(mut self) -> Vec<Sent> {
         self.fleet.run(WATCHED);
-        let read = |hook, it: Notice| Sent {
+        let read = |hook, it: Notification| Sent {
             at: it.at.since(self.asked_at).as_secs_f64(),
             hook,
             counts: (it.firing.len() as u64, it.resolved.len() as u64),
@@ -194,7 +194,7 @@ impl Server {
             group: it.group,
         };
         let of = |(_, _, hook)| {
-            let new = self.fleet.notices(hook).into_iter().filter(|it| it.at > self.asked_at);
+            let new = self.fleet.notifications(hook).into_iter().filter(|it| it.at > self.asked_at);
             new.map(move |it| read(hook, it))
         };
         HOOKS.into_iter().flat_map(of).collect()
@@ -319,7 +319,7 @@ fn a_notification_that_is_being_retried_is_not_shown_as_delivered() {
     let mut server = Server::new(1);
     let config = campana_sim::fleet::config("1s", "5m", "4h");
     server.fleet = Fleet::standalone(1, HostSpec::new(&config)).expect("it starts");
-    server.fleet.world.receivers_mut().behave("pager", responds(503));
+    server.fleet.world.receivers_mut().set_behaviour("pager", responds(503));
     server.post(&json!({"alertname": "A"}), 300.0);
     server.fleet.run(30.0);
     server.asked_at = server.fleet.world.now();

@@ -18,7 +18,7 @@ use campana_core::{
     time::Timestamp,
 };
 use campana_sim::{
-    Chance, Fleet,
+    Fleet, SimRng,
     workload::{Accepted, Faults, HOOKS, Workload, accepted, history},
 };
 use seeds::for_each_seed;
@@ -66,13 +66,14 @@ impl Recorded {
     }
 
     fn is_like(&self, real: &Accepted) -> bool {
-        (self.hook, &self.group) == (real.hook, &real.notice.group)
+        (self.hook, &self.group) == (real.hook, &real.notification.group)
             && (self.at - real.at).abs() < LATENCY
     }
 
     fn is(&self, real: &Accepted) -> bool {
         self.is_like(real)
-            && (&self.firing, &self.resolved) == (&real.notice.firing, &real.notice.resolved)
+            && (&self.firing, &self.resolved)
+                == (&real.notification.firing, &real.notification.resolved)
     }
 }
 
@@ -149,7 +150,7 @@ fn history_and_its_replay_have_what_the_receivers_got() {
         let same = check_replay(&format!("replay of seed {seed}"), &past, period, &real);
 
         let since =
-            past.events[0].time() + fleet.world.age().mul_f64(0.7 * Chance::new(seed, 1).unit());
+            past.events[0].time() + fleet.world.age().mul_f64(0.7 * SimRng::new(seed, 1).unit());
         let bundle = Past::read(excerpt(&past, since).expect("valid"));
         let what = format!("bundle of seed {seed} since {}", since.as_micros());
         assert_eq!(
@@ -177,13 +178,13 @@ fn the_history_of_a_member_has_only_what_its_peers_sent() {
             for it in Recorded::all(&past_of(&mut fleet, number).0) {
                 let is_part =
                     |part: &[String], all: &[String]| part.iter().all(|it| all.contains(it));
-                let is_it = |real: &&Accepted| match real.notice.from == fleet.host(number) {
+                let is_it = |real: &&Accepted| match real.notification.from == fleet.host(number) {
                     true => !it.is_by_peer && it.is(real),
                     false => {
                         it.is_by_peer
                             && it.is_like(real)
-                            && is_part(&it.firing, &real.notice.firing)
-                            && is_part(&it.resolved, &real.notice.resolved)
+                            && is_part(&it.firing, &real.notification.firing)
+                            && is_part(&it.resolved, &real.notification.resolved)
                     }
                 };
                 let index = left.iter().position(is_it);
@@ -209,7 +210,7 @@ fn the_history_of_a_member_has_only_what_its_peers_sent() {
 fn what_if_is_what_a_second_run_sends() {
     let compared = for_each_seed(30, &[1627, 1689], |seed| {
         let workload = Workload::new(seed, Faults { crashes: false, outages: false, ..ALL });
-        let other = workload.setup.other(&mut Chance::new(seed, 1));
+        let other = workload.setup.other(&mut SimRng::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");
         let runs = [accepted(&fleet), accepted(&workload.play(Some(&other)).expect("it runs"))];
         let (past, (since, until)) = past_of(&mut fleet, 0);
@@ -227,8 +228,9 @@ fn what_if_is_what_a_second_run_sends() {
             assert_eq!(predicted.map(|it| it.all()), counts, "seed {seed}, receiver {receiver}");
         }
         let [before, after] = runs.each_ref().map(|run| {
-            let firing =
-                run.iter().flat_map(|it| it.notice.firing.iter().map(|alert| (it.hook, alert)));
+            let firing = run
+                .iter()
+                .flat_map(|it| it.notification.firing.iter().map(|alert| (it.hook, alert)));
             firing.collect::<BTreeSet<_>>()
         });
         for (hook, alert) in before.difference(&after) {

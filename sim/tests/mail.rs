@@ -18,7 +18,7 @@ fn world(behaviour: Option<Behaviour>) -> World {
     let host = world.add_host(HostSpec::new(CONFIG)).expect("valid");
     world.start(host).expect("it starts");
     if let Some(behaviour) = behaviour {
-        world.receivers_mut().behave(POST, behaviour);
+        world.receivers_mut().set_behaviour(POST, behaviour);
     }
     let alert = br#"[{"labels": {"alertname": "Down"}}]"#;
     world.request(host, "POST", "/api/v2/alerts", alert).expect("posted");
@@ -38,11 +38,11 @@ fn a_mail_is_sent_once() {
 
 #[test]
 fn a_rejected_mail_is_retried() {
-    let mut world = world(Some(Behaviour::answers(451)));
+    let mut world = world(Some(Behaviour::responds(451)));
     world.run_for(Duration::from_secs(5));
     let refused = world.receivers().received(POST).len();
     assert!(refused > 1, "{refused}");
-    world.receivers_mut().behave(POST, Behaviour::answers(200));
+    world.receivers_mut().set_behaviour(POST, Behaviour::responds(200));
     world.run_for(Duration::from_secs(100));
     let codes: Vec<u16> = world.receivers().received(POST).iter().map(|mail| mail.status).collect();
     assert_eq!(codes.iter().filter(|code| **code == 250).count(), 1, "{codes:?}");
@@ -51,7 +51,7 @@ fn a_rejected_mail_is_retried() {
 
 #[test]
 fn a_retry_keeps_its_message_id_unless_its_alerts_change() {
-    let mut world = world(Some(Behaviour::answers(451)));
+    let mut world = world(Some(Behaviour::responds(451)));
     world.run_for(Duration::from_secs(5));
     let ids = |world: &World| {
         let mails = world.receivers().received(POST).iter();
@@ -73,7 +73,7 @@ fn a_hanging_server_times_out() {
     let mut world = world(Some(Behaviour::Hangs));
     world.run_for(Duration::from_secs(100));
     assert!(!world.errors().is_empty());
-    world.receivers_mut().behave(POST, Behaviour::Refuses);
+    world.receivers_mut().set_behaviour(POST, Behaviour::Refuses);
     world.run_for(Duration::from_secs(100));
     assert!(world.receivers().received(POST).iter().all(|mail| mail.status == 0));
 }

@@ -21,7 +21,7 @@ fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
     let wanted = env::var("CAMPANA_OUTAGE_GROUPS").ok();
     let groups: usize = wanted.map_or(300, |text| text.parse().expect("a number of groups"));
     let mut fleet = Fleet::new(1, 1, &config("30s", "5m", "4h")).expect("it settles");
-    fleet.world.receivers_mut().behave(PAGER, Behaviour::Refuses);
+    fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::Refuses);
     let day = Some(86_400.0);
     for group in 0..groups {
         fleet.post_all(&format!("Group{group}"), "a", day).expect("posted");
@@ -36,14 +36,14 @@ fn an_outage_of_an_hour_loses_no_notification_and_leaks_no_memory() {
     }
     let late = resident();
     println!("{groups} groups: {early} bytes after ten minutes, {late} after an hour");
-    assert!(fleet.notices(PAGER).is_empty());
+    assert!(fleet.notifications(PAGER).is_empty());
     // The simulator's log grows with every failed notification; the node does not.
     let events = (groups * 12 * 2048) as u64;
     assert!(late < early * 2 + events, "{early} bytes after ten minutes, {late} after an hour");
 
-    fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
+    fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(200));
     fleet.run(600.0);
-    let notices = fleet.notices(PAGER);
+    let notices = fleet.notifications(PAGER);
     let delivered: BTreeSet<&String> = notices.iter().map(|notice| &notice.group).collect();
     assert_eq!((delivered.len(), notices.len()), (groups, groups), "everything once");
 }

@@ -5,7 +5,7 @@ use std::{fmt::Write as _, ops::RangeInclusive, time::Duration};
 
 use campana_core::time::Instant;
 use campana_sim::{
-    Behaviour, Fleet, HostSpec, Notice, Sender,
+    Behaviour, Fleet, HostSpec, Notification, Sender,
     fleet::{PAGER, config},
 };
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 type Expected<'a> = (RangeInclusive<f64>, u32, &'a str);
 
 /// Formats the alerts of a notification.
-fn describe(notice: &Notice) -> String {
+fn describe(notice: &Notification) -> String {
     let mut text = String::new();
     for (status, alerts) in [("firing", &notice.firing), ("resolved", &notice.resolved)] {
         for alert in alerts {
@@ -28,7 +28,7 @@ fn describe(notice: &Notice) -> String {
 /// Asserts the complete list of notifications that a receiver accepted since a time.
 #[track_caller]
 fn assert_delivered(fleet: &Fleet, receiver: &str, since: Instant, expected: &[Expected<'_>]) {
-    let notices = fleet.notices(receiver);
+    let notices = fleet.notifications(receiver);
     let delivered: Vec<(f64, u32, String)> = notices
         .iter()
         .filter(|notice| notice.at >= since)
@@ -55,7 +55,11 @@ fn receiver(name: &str, hosts: &[&str]) -> String {
 
 /// Returns a behaviour that responds with 200 after some seconds.
 fn responds_after(seconds: f64) -> Behaviour {
-    Behaviour::Answers { status: 200, headers: Vec::new(), after: Duration::from_secs_f64(seconds) }
+    Behaviour::Responds {
+        status: 200,
+        headers: Vec::new(),
+        after: Duration::from_secs_f64(seconds),
+    }
 }
 
 /// Posts something to the first host.
@@ -72,13 +76,13 @@ fn request(fleet: &mut Fleet, target: &str, body: &Value) {
 fn a_hanging_webhook_does_not_block_another() {
     let config = setup("repeat_interval: 4h", &receiver("team", &["dead", PAGER]));
     let mut fleet = Fleet::new(1, 1, &config).expect("it settles");
-    fleet.world.receivers_mut().behave("dead", Behaviour::Hangs);
+    fleet.world.receivers_mut().set_behaviour("dead", Behaviour::Hangs);
     let since = fleet.world.now();
     for group in 0..300 {
         fleet.post_all(&format!("Group{group}"), "a", Some(7200.0)).expect("posted");
     }
     fleet.run(40.0);
-    let notices = fleet.notices(PAGER);
+    let notices = fleet.notifications(PAGER);
     assert_eq!(notices.len(), 300, "all groups are notified after group_wait");
     let last = notices.iter().map(|notice| notice.at.since(since)).max().expect("300 notices");
     assert!(last <= Duration::from_secs(35), "{last:?}");
@@ -90,8 +94,12 @@ fn a_hanging_webhook_does_not_block_another() {
 fn groups_that_hang_do_not_starve_the_others() {
     let config = setup("group_wait: 30s, group_interval: 1m", &receiver("team", &[PAGER]));
     let mut fleet = Fleet::new(1, 1, &config).expect("it settles");
-    fleet.world.receivers_mut().behave(PAGER, responds_after(0.1));
-    fleet.world.receivers_mut().behave_about(PAGER, "\"alertname\":\"Stuck", Behaviour::Hangs);
+    fleet.world.receivers_mut().set_behaviour(PAGER, responds_after(0.1));
+    fleet.world.receivers_mut().set_behaviour_for_body(
+        PAGER,
+        "\"alertname\":\"Stuck",
+        Behaviour::Hangs,
+    );
     let since = fleet.world.now();
     // Those that hang flush just before the others, each time.
     for (name, count) in [("Stuck", 100), ("Group", 200)] {
@@ -101,7 +109,7 @@ fn groups_that_hang_do_not_starve_the_others() {
     }
     // `group_wait` or `group_interval`, the longest flush, and the wait for a slot.
     fleet.world.run_until(since + Duration::from_secs(60 + 60 + 5));
-    let mut delivered: Vec<String> = fleet.notices(PAGER).iter().map(describe).collect();
+    let mut delivered: Vec<String> = fleet.notifications(PAGER).iter().map(describe).collect();
     delivered.sort();
     let mut all: Vec<String> = (0..200).map(|number| format!("firing Group{number}/")).collect();
     all.sort();
@@ -131,10 +139,14 @@ fn second_notifies(
 
 #[test]
 fn the_second_member_notifies_when_flushes_are_shorter_than_the_peer_timeout() {
-    for behaviour in [Behaviour::Refuses, Behaviour::answers(503), Behaviour::Hangs] {
+    for behaviour in [Behaviour::Refuses, Behaviour::responds(503), Behaviour::Hangs] {
         second_notifies("15s", "group_wait: 0s, group_interval: 10s", 15.0..=18.0, |fleet| {
             let first = fleet.host(0);
-            fleet.world.receivers_mut().behave_to(first, PAGER, Some(behaviour.clone()));
+            fleet.world.receivers_mut().set_behaviour_for_host(
+                first,
+                PAGER,
+                Some(behaviour.clone()),
+            );
         });
     }
 }
@@ -145,7 +157,7 @@ fn a_member_that_dies_with_the_lease_delays_by_one_peer_timeout() {
     let config = setup("group_wait: 0s, group_interval: 10s", &receiver("team", &[PAGER]));
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
     let first = fleet.host(0);
-    fleet.world.receivers_mut().behave_to(first, PAGER, Some(Behaviour::Hangs));
+    fleet.world.receivers_mut().set_behaviour_for_host(first, PAGER, Some(Behaviour::Hangs));
     let since = fleet.world.now();
     fleet.post_all("Down", "a", Some(7200.0)).expect("posted");
     fleet.run(20.0);
@@ -165,7 +177,11 @@ fn short_peer_timeouts_do_not_block_the_second_member() {
         });
         second_notifies(peer_timeout, route, when, |fleet| {
             let first = fleet.host(0);
-            fleet.world.receivers_mut().behave_to(first, PAGER, Some(Behaviour::Refuses));
+            fleet.world.receivers_mut().set_behaviour_for_host(
+                first,
+                PAGER,
+                Some(Behaviour::Refuses),
+            );
         });
     }
 }
@@ -176,13 +192,13 @@ fn short_peer_timeouts_lose_no_notification_after_an_outage() {
         let config = setup("group_wait: 0s, group_interval: 10s", &receiver("team", &[PAGER]));
         let flag = format!("--cluster.peer-timeout={peer_timeout}");
         let mut fleet = Fleet::with_flags(1, 2, &config, &[&flag]).expect("it settles");
-        fleet.world.receivers_mut().behave(PAGER, Behaviour::Refuses);
+        fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::Refuses);
         fleet.post_all("Down", "a", Some(7200.0)).expect("posted");
         fleet.run(65.0);
-        fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
+        fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(200));
         let since = fleet.world.now();
         fleet.run(300.0);
-        let delivered = fleet.notices(PAGER);
+        let delivered = fleet.notifications(PAGER);
         let texts: Vec<String> = delivered.iter().map(describe).collect();
         // The peer may learn too late of a lease that is shorter than a gossip tick.
         let times = if seconds < 0.4 { 1..=2 } else { 1..=1 };
@@ -201,8 +217,8 @@ fn a_released_lease_is_taken_over_immediately() {
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
     let first = fleet.host(0);
     let refusal =
-        Behaviour::Answers { status: 400, headers: Vec::new(), after: Duration::from_secs(8) };
-    fleet.world.receivers_mut().behave_to(first, PAGER, Some(refusal));
+        Behaviour::Responds { status: 400, headers: Vec::new(), after: Duration::from_secs(8) };
+    fleet.world.receivers_mut().set_behaviour_for_host(first, PAGER, Some(refusal));
     let since = fleet.world.now();
     fleet.post(1, "Down", "a", Some(7200.0)).expect("posted");
     fleet.run(10.0);
@@ -296,7 +312,7 @@ fn an_alert_that_resolved_during_a_restart_is_delivered_and_then_resolved() {
 fn an_alert_that_fires_while_its_resolution_is_in_flight_is_notified_again() {
     for members in [1, 2] {
         let mut fleet = Fleet::new(1, members, &config("5s", "30s", "4h")).expect("it settles");
-        fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
+        fleet.world.receivers_mut().set_behaviour(PAGER, responds_after(3.0));
         let all: Vec<usize> = (0..members as usize).collect();
         let mut sender = Sender::new(&fleet, &all);
         let since = fleet.world.now();
@@ -322,7 +338,7 @@ fn a_new_episode_is_notified_after_a_kill_interrupted_the_resolution() {
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 20.0).expect("posted");
-    fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
+    fleet.world.receivers_mut().set_behaviour(PAGER, responds_after(3.0));
     let since = fleet.world.now();
     sender.end(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 16.0).expect("posted");
@@ -342,7 +358,7 @@ fn a_new_episode_is_notified_after_a_kill_interrupted_the_resolution() {
 #[test]
 fn the_resolution_is_sent_after_a_kill_interrupted_the_firing_notification() {
     let mut fleet = Fleet::new(1, 1, &config("5s", "30s", "4h")).expect("it settles");
-    fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
+    fleet.world.receivers_mut().set_behaviour(PAGER, responds_after(3.0));
     let mut sender = Sender::new(&fleet, &[0]);
     let since = fleet.world.now();
     sender.fire(&mut fleet, "Down", "a").expect("posted");
@@ -371,7 +387,7 @@ fn a_shutdown_with_a_resolution_in_flight_sends_it_once() {
         let mut sender = Sender::new(&fleet, &all);
         sender.fire(&mut fleet, "Down", "a").expect("posted");
         sender.run(&mut fleet, 20.0).expect("posted");
-        fleet.world.receivers_mut().behave(PAGER, responds_after(3.0));
+        fleet.world.receivers_mut().set_behaviour(PAGER, responds_after(3.0));
         let since = fleet.world.now();
         sender.end(&mut fleet, "Down", "a").expect("posted");
         sender.run(&mut fleet, 16.0).expect("posted");
@@ -407,7 +423,10 @@ fn a_new_episode_is_notified_after_a_reverted_reload() {
         fleet.run(20.0);
         sender.end(&mut fleet, "Down", "a").expect("posted");
         fleet.run(60.0);
-        assert_eq!(fleet.notices(PAGER).last().map(describe).as_deref(), Some("resolved Down/a"));
+        assert_eq!(
+            fleet.notifications(PAGER).last().map(describe).as_deref(),
+            Some("resolved Down/a")
+        );
         fleet.reload(&old).expect("a good configuration");
         fleet.run(60.0);
         let since = fleet.world.now();
@@ -432,7 +451,7 @@ fn the_first_receiver_gets_the_resolution_after_a_reverted_reload() {
     fleet.run(40.0);
     sender.end(&mut fleet, "Down", "a").expect("posted");
     fleet.run(60.0);
-    let delivered: Vec<String> = fleet.notices("other").iter().map(describe).collect();
+    let delivered: Vec<String> = fleet.notifications("other").iter().map(describe).collect();
     assert_eq!(delivered, ["firing Down/a", "resolved Down/a"]);
     let since = fleet.world.now();
     fleet.reload(&old).expect("a good configuration");
@@ -474,7 +493,10 @@ fn an_alert_that_resolved_while_silenced_is_notified_when_it_fires_again() {
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     fleet.run(20.0);
-    assert_eq!(fleet.notices(PAGER).iter().map(describe).collect::<Vec<_>>(), ["firing Down/a"]);
+    assert_eq!(
+        fleet.notifications(PAGER).iter().map(describe).collect::<Vec<_>>(),
+        ["firing Down/a"]
+    );
     fleet.silence(0, "Down", 60.0).expect("made");
     fleet.run(10.0);
     sender.end(&mut fleet, "Down", "a").expect("posted");
@@ -496,13 +518,13 @@ fn correction_works(
     (hook, when): (&str, RangeInclusive<f64>),
 ) {
     let mut fleet = Fleet::new(1, 1, wrong).expect("it settles");
-    fleet.world.receivers_mut().behave("nobody", Behaviour::Refuses);
+    fleet.world.receivers_mut().set_behaviour("nobody", Behaviour::Refuses);
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Cause", "a").expect("posted");
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 65.0).expect("posted");
     let is_delivered = |fleet: &Fleet| {
-        fleet.notices(hook).iter().any(|notice| notice.firing == ["Down/a".to_owned()])
+        fleet.notifications(hook).iter().any(|notice| notice.firing == ["Down/a".to_owned()])
     };
     assert!(!is_delivered(&fleet), "the first configuration is wrong");
     let since = fleet.world.now();
@@ -515,7 +537,7 @@ fn correction_works(
         fleet.reload(right).expect("a good configuration");
     }
     sender.run(&mut fleet, 200.0).expect("posted");
-    let notices = fleet.notices(hook);
+    let notices = fleet.notifications(hook);
     let first = notices.iter().find(|notice| notice.firing == ["Down/a".to_owned()]);
     let after = first.map(|notice| notice.at.since(since).as_secs_f64());
     assert!(after.is_some_and(|after| when.contains(&after)), "{hook} is notified after {after:?}");
@@ -622,7 +644,7 @@ fn members_with_different_alerts_of_a_group_notify_each_once() {
     }
     run_both(&mut fleet, &mut senders, 3600.0);
     for alert in ["Down/a", "Down/b"] {
-        let notices = fleet.notices(PAGER);
+        let notices = fleet.notifications(PAGER);
         let delivered = notices.iter().filter(|it| it.firing.iter().any(|firing| firing == alert));
         assert_eq!(
             delivered.count(),
@@ -649,7 +671,7 @@ fn run_both(fleet: &mut Fleet, senders: &mut [Sender; 2], seconds: f64) {
 fn a_member_that_gets_no_posts_resolves_an_alert_at_most_once() {
     let config = setup("group_wait: 5s, group_interval: 30s", &receiver("team", &[PAGER, "dead"]));
     let mut fleet = Fleet::new(1, 2, &config).expect("it settles");
-    fleet.world.receivers_mut().behave("dead", Behaviour::Hangs);
+    fleet.world.receivers_mut().set_behaviour("dead", Behaviour::Hangs);
     let mut senders = [Sender::new(&fleet, &[0]), Sender::new(&fleet, &[1])];
     for sender in &mut senders {
         sender.fire(&mut fleet, "Down", "a").expect("posted");
@@ -657,7 +679,7 @@ fn a_member_that_gets_no_posts_resolves_an_alert_at_most_once() {
     run_both(&mut fleet, &mut senders, 60.0);
     let [_, second_sender] = &mut senders;
     second_sender.run(&mut fleet, 1800.0).expect("posted");
-    let delivered: Vec<String> = fleet.notices(PAGER).iter().map(describe).collect();
+    let delivered: Vec<String> = fleet.notifications(PAGER).iter().map(describe).collect();
     assert_eq!(delivered, ["firing Down/a", "resolved Down/a", "firing Down/a"]);
 }
 
@@ -678,7 +700,7 @@ fn a_repeated_resolution_is_notified_once() {
             sender.fire(&mut fleet, "Down", joins).expect("posted");
         }
         sender.run(&mut fleet, 1200.0).expect("posted");
-        let notices = fleet.notices(PAGER);
+        let notices = fleet.notifications(PAGER);
         let delivered =
             notices.iter().filter(|it| it.resolved.iter().any(|alert| alert == "Down/a"));
         assert_eq!(delivered.count(), 1, "{:?}", notices.iter().map(describe).collect::<Vec<_>>());
@@ -727,7 +749,7 @@ fn a_member_that_joins_during_a_notification_does_not_repeat_it() {
 fn an_unconfirmed_attempt_of_a_peer_does_not_repeat_a_delivery() {
     let mut fleet = Fleet::new(1, 2, &config("5s", "30s", "4h")).expect("it settles");
     let second = fleet.host(1);
-    fleet.world.receivers_mut().behave_to(second, PAGER, Some(Behaviour::Hangs));
+    fleet.world.receivers_mut().set_behaviour_for_host(second, PAGER, Some(Behaviour::Hangs));
     fleet.cut(&[1]);
     let since = fleet.world.now();
     let mut sender = Sender::new(&fleet, &[0, 1]);
@@ -748,14 +770,14 @@ fn a_member_that_starts_during_a_receiver_outage_learns_old_log_entries() {
     let mut sender = Sender::new(&fleet, &[0, 1]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 20.0).expect("posted");
-    fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(503));
+    fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(503));
     let since = fleet.world.now();
     sender.run(&mut fleet, 400.0).expect("posted");
     fleet.world.start(second).expect("it starts");
     sender.run(&mut fleet, 60.0).expect("posted");
     fleet.world.kill(first);
     sender.end(&mut fleet, "Down", "a").expect("posted");
-    fleet.world.receivers_mut().behave(PAGER, Behaviour::answers(200));
+    fleet.world.receivers_mut().set_behaviour(PAGER, Behaviour::responds(200));
     sender.run(&mut fleet, 200.0).expect("posted");
     assert_delivered(&fleet, PAGER, since, &[(460.0..=530.0, 1, "resolved Down/a")]);
 }
@@ -785,7 +807,7 @@ fn a_restart_does_not_resolve_an_episode_that_began_during_a_partition() {
     fleet.world.network.heal();
     fleet.world.start(fleet.host(0)).expect("it starts");
     second_sender.run(&mut fleet, 100.0).expect("posted");
-    let delivered: Vec<String> = fleet.notices(PAGER).iter().map(describe).collect();
+    let delivered: Vec<String> = fleet.notifications(PAGER).iter().map(describe).collect();
     let apart = ["firing Down/a", "resolved Down/a", "resolved Down/a", "firing Down/a"];
     assert_eq!(delivered[..4], apart);
     // It is unknown which of the two the receiver got last, so the firing alert is sent again.
@@ -804,7 +826,7 @@ fn delivered_after_a_restart_with(new: &dyn Fn(&str) -> String) -> Vec<String> {
     let mut sender = Sender::new(&fleet, &[0]);
     sender.fire(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 20.0).expect("posted");
-    let before = fleet.notices(PAGER).len();
+    let before = fleet.notifications(PAGER).len();
     assert_eq!(before, 1);
     let first = fleet.host(0);
     fleet.world.stop(first).expect("it ends");
@@ -813,7 +835,7 @@ fn delivered_after_a_restart_with(new: &dyn Fn(&str) -> String) -> Vec<String> {
     sender.run(&mut fleet, 300.0).expect("posted");
     sender.end(&mut fleet, "Down", "a").expect("posted");
     sender.run(&mut fleet, 300.0).expect("posted");
-    fleet.notices(PAGER)[before..].iter().map(describe).collect()
+    fleet.notifications(PAGER)[before..].iter().map(describe).collect()
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn clusters_that_share_alerts_by_label_are_independent() {
             }
         }
         fleet.run(120.0);
-        let notices = fleet.notices(PAGER);
+        let notices = fleet.notifications(PAGER);
         delivered.extend(notices.iter().flat_map(|notice| notice.firing.clone()));
     }
     delivered.sort();

@@ -21,7 +21,7 @@ fn fleet(seed: u64) -> Fleet {
     for number in 0..SILENCES {
         let name = format!("Other{number}");
         let label = ("alertname", &*name);
-        fleet.silence_because(number % 3, label, 36_000.0, &comment).expect("made");
+        fleet.silence_with_comment(number % 3, label, 36_000.0, &comment).expect("made");
         if number % 100 == 0 {
             fleet.run(0.2);
         }
@@ -62,7 +62,7 @@ fn a_joining_member_has_every_silence_before_it_notifies() {
     let (took, _) = join(&mut fleet);
     assert!(took < Duration::from_secs(20), "{took:?}");
     fleet.run(120.0);
-    assert_eq!(fleet.notices(PAGER), []);
+    assert_eq!(fleet.notifications(PAGER), []);
     fleet.compare().expect("the same everywhere");
     assert_eq!(fleet.world.errors(), [] as [&str; 0]);
 }
@@ -76,7 +76,7 @@ fn loss_and_broken_streams_delay_the_join_deterministically() {
         let (_, was_waiting) = join(&mut fleet);
         assert!(was_waiting, "it reports that it is not ready");
         fleet.run(60.0);
-        assert_eq!(fleet.notices(PAGER), []);
+        assert_eq!(fleet.notifications(PAGER), []);
         fleet.world.trace().digest()
     };
     assert_eq!(run(2), run(2));

@@ -106,7 +106,9 @@ fn the_model_and_the_comparison_use_nothing_from_core() {
 
 #[test]
 fn no_checker_takes_a_limit_from_core() {
-    for (path, text) in ["courses", "delivery", "swarm", "timing"].into_iter().flat_map(sources) {
+    for (path, text) in
+        ["fault_scenarios", "delivery", "swarm", "timing"].into_iter().flat_map(sources)
+    {
         assert!(!text.contains("limits::") && !text.contains("::limits"), "{path}");
     }
 }

@@ -1,7 +1,7 @@
 //! Receivers that fail or reject notifications.
 
 use campana_tests::scenario::{
-    Behaviour::{Answers, AnswersAfter, AsksToWait, Hangs, Refuses},
+    Behaviour::{Hangs, Refuses, Responds, RespondsAfter, RetryAfter},
     Scenario, alert, at, between, firing, resolved,
 };
 use serde_json::json;
@@ -33,27 +33,27 @@ receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
 
 fn a_server_error_is_retried(s: Scenario) -> Scenario {
     s.config(CONFIG)
-        .sink("default", Answers(500))
+        .sink("default", Responds(500))
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]).reason("first notification"))
         .expect("default", between(1.25, 4.5), firing(["A"]).reason("first notification"))
         .times(1, 8)
         .at(2.0)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .until(7.0)
 }
 
 fn a_client_error_waits_for_the_next_tick(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .may_log_errors()
-        .sink("default", Answers(400))
+        .sink("default", Responds(400))
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
         .expect("default", at(3.0), firing(["A"]).reason("first notification"))
         .at(4.0)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", at(5.0), firing(["A"]).reason("first notification"))
         .until(7.5)
 }
@@ -61,12 +61,12 @@ fn a_client_error_waits_for_the_next_tick(s: Scenario) -> Scenario {
 fn retry_after_is_honoured(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .may_log_errors()
-        .sink("default", AsksToWait(503, 2))
+        .sink("default", RetryAfter(503, 2))
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
         .at(1.15)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", between(3.0, 3.1), firing(["A"]))
         .ours()
         .expect("default", between(1.25, 1.75), firing(["A"]))
@@ -82,7 +82,7 @@ fn a_hanging_receiver_times_out_and_is_retried(s: Scenario) -> Scenario {
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
         .at(1.6)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", between(2.2, 2.8), firing(["A"]))
         .ours()
         .expect("default", between(2.0, 2.2), firing(["A"]))
@@ -97,7 +97,7 @@ fn a_refused_connection_is_retried(s: Scenario) -> Scenario {
         .at(0.0)
         .post([alert("A")])
         .at(1.7)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", between(1.7, 4.5), firing(["A"]))
         .until(6.0)
 }
@@ -105,13 +105,13 @@ fn a_refused_connection_is_retried(s: Scenario) -> Scenario {
 fn a_flush_ends_at_its_deadline_and_the_next_begins(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .may_log_errors()
-        .sink("default", Answers(500))
+        .sink("default", Responds(500))
         .at(0.0)
         .post([alert("A")])
         .expect("default", between(1.0, 10.0), firing(["A"]))
         .times(4, 20)
         .at(10.6)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         // The first flush may retry once more, before or after the recovery. The next is at 11 s.
         .expect("default", between(10.0, 11.1), firing(["A"]))
         .times(1, 2)
@@ -130,7 +130,7 @@ receivers:
 ",
     )
     .may_log_errors()
-    .sink("bad", Answers(404))
+    .sink("bad", Responds(404))
     .at(0.0)
     .post([alert("A")])
     .expect("good", at(1.0), firing(["A"]))
@@ -149,13 +149,13 @@ receivers:
 
 fn a_slow_receiver_is_notified_once(s: Scenario) -> Scenario {
     s.config(CONFIG)
-        .sink("default", AnswersAfter(Duration::from_millis(2500)))
+        .sink("default", RespondsAfter(Duration::from_millis(2500)))
         .at(0.0)
         .post([alert("A").label("i", "1")])
         .expect("default", at(1.0), firing(["A 1"]))
         .at(2.4)
         .post([alert("A").label("i", "2")])
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", between(3.5, 3.6), firing(["A 1", "A 2"]))
         .until(6.5)
 }
@@ -163,13 +163,13 @@ fn a_slow_receiver_is_notified_once(s: Scenario) -> Scenario {
 fn an_alert_that_resolves_while_its_receiver_fails_stays_owed(s: Scenario) -> Scenario {
     s.config(CONFIG)
         .may_log_errors()
-        .sink("default", Answers(400))
+        .sink("default", Responds(400))
         .at(0.0)
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
         .at(1.6)
         .resolve([alert("A")])
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", at(3.0), firing(["A"]))
         .ours()
         .expect("default", at(3.0), resolved(["A"]))
@@ -185,11 +185,11 @@ fn a_resolved_notification_is_retried(s: Scenario) -> Scenario {
         .post([alert("A")])
         .expect("default", at(1.0), firing(["A"]))
         .at(1.6)
-        .sink("default", Answers(400))
+        .sink("default", Responds(400))
         .resolve([alert("A")])
         .expect("default", at(3.0), resolved(["A"]))
         .at(3.6)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", at(5.0), resolved(["A"]).reason("all alerts resolved"))
         .until(7.5)
 }
@@ -231,7 +231,7 @@ fn a_receiver_fails_and_recovers(s: Scenario) -> Scenario {
         )
         .metric("campana_receiver_failing{integration=\"webhook[0]\",receiver_name=\"team\"}", 1.0)
         .at(10.0)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", between(10.0, 15.0), firing(["B"]))
         .expect("default", between(10.0, 15.0), firing(["C"]))
         .at(16.0)
@@ -252,7 +252,7 @@ fn the_fallback_receiver_is_notified_of_the_resolution(s: Scenario) -> Scenario 
         .post([alert("B")])
         .expect("deputy", between(101.0, 170.0), firing([replaced[0], "B team was not reached"]))
         .at(200.0)
-        .sink("default", Answers(200))
+        .sink("default", Responds(200))
         .expect("default", between(200.0, 205.0), firing(["A"]))
         .expect("default", between(200.0, 205.0), firing(["B"]))
         .at(250.0)

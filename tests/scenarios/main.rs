@@ -25,7 +25,7 @@ use std::{ops::Range, process::ExitCode};
 use campana_tests::{
     drivers::{EXACT, PEERS, built_program, peer, process},
     runner::{self, Outcome, Test},
-    scenario::{Scenario, judge::Tolerance, simulated},
+    scenario::{Scenario, check::Tolerance, simulated},
 };
 
 /// Names each scenario by its function.

@@ -108,7 +108,7 @@ impl Trio for Simulated {
     }
 
     fn notifications(&self) -> Vec<(usize, String)> {
-        let notified = self.0.notices(PAGER).into_iter().map(|notice| {
+        let notified = self.0.notifications(PAGER).into_iter().map(|notice| {
             let (status, alerts) = if notice.firing.is_empty() {
                 ("resolved", notice.resolved)
             } else {

@@ -11,7 +11,7 @@ use std::{
 };
 
 use campana_core::time::Timestamp;
-use campana_sim::scenario::{AlertSpec, Behaviour, Scenario, alerts_of, judge::Notice};
+use campana_sim::scenario::{AlertSpec, Behaviour, Scenario, alerts_of, check::Notification};
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -124,10 +124,10 @@ impl Host {
     }
 
     /// Returns the requests that all sinks received, in order.
-    pub fn notices(&self) -> Vec<Notice> {
+    pub fn notices(&self) -> Vec<Notification> {
         let mut notices = Vec::new();
         for (name, sink) in &self.sinks {
-            notices.extend(sink.received().into_iter().map(|received| Notice {
+            notices.extend(sink.received().into_iter().map(|received| Notification {
                 at: received.at.saturating_duration_since(self.started).as_secs_f64(),
                 sink: name.clone(),
                 body: serde_json::from_slice(&received.body).unwrap_or(Value::Null),
@@ -202,7 +202,7 @@ impl Host {
     /// Formats the received notifications and the tail of the log for a failure message.
     pub fn shown(&self) -> String {
         let mut text = String::new();
-        for Notice { at, sink, body, status } in self.notices() {
+        for Notification { at, sink, body, status } in self.notices() {
             writeln!(text, "{at:9.3}  {sink}: {} -> {status}", alerts_of(&body))
                 .expect("writing to a string cannot fail");
         }

@@ -62,7 +62,7 @@ impl Sink {
         let address = port.local_addr()?.as_socket().expect("it was bound to one");
         let listener = TcpListener::bind(address)?;
         let shared = Arc::new(Mutex::new(Shared {
-            behaviour: Behaviour::Answers(200),
+            behaviour: Behaviour::Responds(200),
             received: Vec::new(),
             connections: Vec::new(),
             closing: false,
@@ -162,18 +162,18 @@ fn serve(stream: TcpStream, shared: &Mutex<Shared>) {
     while let Ok(Some((line, body))) = read_request(&mut reader) {
         let behaviour = lock(shared).behaviour.clone();
         let status = match behaviour {
-            Behaviour::Answers(status) | Behaviour::AsksToWait(status, _) => status,
-            Behaviour::AnswersAfter(_) => 200,
+            Behaviour::Responds(status) | Behaviour::RetryAfter(status, _) => status,
+            Behaviour::RespondsAfter(_) => 200,
             Behaviour::Hangs | Behaviour::Refuses => 0,
         };
         lock(shared).received.push(Received { at: Instant::now(), line, body, status });
         let header = match behaviour {
-            Behaviour::AnswersAfter(wait) => {
+            Behaviour::RespondsAfter(wait) => {
                 thread::sleep(wait);
                 String::new()
             }
-            Behaviour::AsksToWait(_, seconds) => format!("Retry-After: {seconds}\r\n"),
-            Behaviour::Answers(_) => String::new(),
+            Behaviour::RetryAfter(_, seconds) => format!("Retry-After: {seconds}\r\n"),
+            Behaviour::Responds(_) => String::new(),
             // Keep reading, to notice when the client disconnects.
             Behaviour::Hangs | Behaviour::Refuses => continue,
         };
@@ -247,7 +247,7 @@ mod tests {
         let other = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
         let taken = other.bind(&sink.address.into()).expect_err("the port is taken");
         assert_eq!(taken.kind(), io::ErrorKind::AddrInUse);
-        sink.behave(Behaviour::Answers(200));
+        sink.behave(Behaviour::Responds(200));
         wait_until(true);
     }
 }

@@ -240,7 +240,7 @@ fn assert_storm_without_duplicates(executables: [&Path; 3]) {
 fn kill_in_storm(executable: &Path) {
     let _alone = MACHINE.write().unwrap_or_else(PoisonError::into_inner);
     let [mut a, b, c] = cluster([executable; 3]);
-    a.sink.behave(Behaviour::AnswersAfter(RESPONSE_TIME));
+    a.sink.behave(Behaviour::RespondsAfter(RESPONSE_TIME));
     let killed = thread::scope(|scope| {
         for member in [&a, &b, &c] {
             scope.spawn(move || post(member.program.address(), 0..groups()));

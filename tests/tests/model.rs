@@ -18,7 +18,7 @@ use std::{
 
 use campana_core::time::{Stamp, Timestamp, rfc3339::write_millis};
 use campana_sim::{
-    Chance,
+    SimRng,
     delivery::{Ending, Sender},
     model,
     schedule::{
@@ -87,7 +87,7 @@ fn the_model_predicts_alertmanager() {
     let Some(executable) = alertmanager("the reference model") else { return };
     let cases = FEATURES.iter().zip(0..).flat_map(|(&(name, members, feature), number)| {
         (0..SCHEDULES_PER_FEATURE).map(move |variant| {
-            let mut random = Chance::new(number, variant);
+            let mut random = SimRng::new(number, variant);
             let case = (0..5000).find_map(|_| stable_case(&mut random, members, feature));
             (name, case.unwrap_or_else(|| panic!("no stable schedule for {name}")))
         })
@@ -115,7 +115,7 @@ fn the_model_predicts_alertmanager() {
 /// Generates a schedule, and returns it with its prediction if that is stable and depends on the
 /// feature.
 fn stable_case(
-    random: &mut Chance,
+    random: &mut SimRng,
     members: usize,
     feature: Feature,
 ) -> Option<(Schedule, Requests)> {
@@ -177,7 +177,7 @@ fn stable_case(
 }
 
 /// Moves every event of a schedule by up to [`SHIFT`]. The posts of one alert keep their order.
-fn shift(schedule: &Schedule, random: &mut Chance) -> Schedule {
+fn shift(schedule: &Schedule, random: &mut SimRng) -> Schedule {
     let mut schedule = schedule.clone();
     let mut delta = || SHIFT * (2.0 * random.unit() - 1.0);
     let mut last = BTreeMap::new();

@@ -275,7 +275,7 @@ fn a_receiver_that_never_responds(executable: &Path) {
 }
 
 fn a_receiver_that_always_fails(executable: &Path) {
-    receiver(executable, Behaviour::Answers(500), "always fails");
+    receiver(executable, Behaviour::Responds(500), "always fails");
 }
 
 fn receiver(executable: &Path, behaviour: Behaviour, how: &str) {

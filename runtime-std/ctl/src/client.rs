@@ -21,7 +21,7 @@ use campana_core::{
     template::escape_query,
 };
 use campana_host::{
-    client::{self, Style},
+    client::{self, ConnectionSettings},
     files, trust,
 };
 use serde::Deserialize;
@@ -99,8 +99,8 @@ impl Client {
             .build();
         let tls = http.tls.as_ref().map(|tls| trust::client(tls, &[], &|_| {})).transpose()?;
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
-        let style = Style { proxy: way.proxy, tls, server_name };
-        let agent = client::agent(config, style);
+        let settings = ConnectionSettings { proxy: way.proxy, tls, server_name };
+        let agent = client::agent(config, settings);
         let within = session.duration("timeout").unwrap_or_default();
         let deadline = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
         Ok(Self { agent, address, headers, deadline, ahead: Mutex::new(None) })
@@ -173,7 +173,7 @@ impl Client {
                     .run(self.agent.configure_request(request).timeout_global(Some(rest)).build())
             }
         };
-        let mut response = run().map_err(|e| failed(&client::words(e).message))?;
+        let mut response = run().map_err(|e| failed(&client::to_send_error(e).message))?;
         if let Some(theirs) =
             response.headers().get("date").and_then(|d| date::parse(d.to_str().ok()?))
         {
@@ -182,7 +182,7 @@ impl Client {
         }
         let status = response.status().as_u16();
         let read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
-        let body = read.map_err(|e| failed(&client::words(e).message))?;
+        let body = read.map_err(|e| failed(&client::to_send_error(e).message))?;
         Ok((status, body, url))
     }
 

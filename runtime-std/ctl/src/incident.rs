@@ -20,7 +20,7 @@ use campana_core::{
     yaml::{Out, emit::Key},
 };
 use campana_host::files::glob;
-use campana_sim::scenario::{judge::Notice, notation, simulated, time::span_text};
+use campana_sim::scenario::{check::Notification, notation, simulated, time::duration_text};
 use serde_json::Value;
 
 use crate::{
@@ -308,7 +308,10 @@ impl Incident {
                 ("begins", Out::Bare(begins)),
                 ("events", Out::List(events.clone())),
                 ("expect", expect),
-                ("until", Out::Bare(span_text(self.ends.since(self.begins).as_secs_f64().ceil()))),
+                (
+                    "until",
+                    Out::Bare(duration_text(self.ends.since(self.begins).as_secs_f64().ceil())),
+                ),
             ])
         };
         let file = |config: Out, expect: Out| {
@@ -331,7 +334,7 @@ impl Incident {
         })?;
         let mut notices = Vec::new();
         for scenario in &scenarios {
-            notices.extend(simulated::told(scenario)?);
+            notices.extend(simulated::notifications(scenario)?);
         }
         let mut out = format!(
             "# Generated from history: the alerts, and the notifications of this configuration.\n\
@@ -471,7 +474,7 @@ fn duration(millis: u128) -> Out {
     Out::Bare(format_prometheus(Duration::from_millis(u64::try_from(millis).unwrap_or(u64::MAX))))
 }
 
-fn expectation(notice: &Notice) -> Out {
+fn expectation(notice: &Notification) -> Out {
     let alerts = |status: &str| -> Vec<Out> {
         let all = notice.body["alerts"].as_array().into_iter().flatten();
         let all = all.filter(|alert| alert["status"] == status);
@@ -480,10 +483,10 @@ fn expectation(notice: &Notice) -> Out {
     // `at` has millisecond precision, and a retry does not fall on a whole millisecond.
     let millis = notice.at * 1e3;
     let time = if (millis - millis.round()).abs() < 1e-3 {
-        ("at", Out::Bare(span_text(millis.round() / 1e3 + 1e-7)))
+        ("at", Out::Bare(duration_text(millis.round() / 1e3 + 1e-7)))
     } else {
         let bounds = [notice.at.floor(), notice.at.ceil()];
-        ("between", Out::List(bounds.map(|it| Out::Bare(span_text(it))).into()))
+        ("between", Out::List(bounds.map(|it| Out::Bare(duration_text(it))).into()))
     };
     let mut entries = vec![time, ("receiver", Out::text(&notice.sink))];
     for status in ["firing", "resolved"] {

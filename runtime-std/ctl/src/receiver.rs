@@ -147,7 +147,7 @@ impl Tester {
             return connect(session).map(Self::Server);
         }
         let config = configuration::load(session)?;
-        let files = trust::gather(&config.needs(), |_| ())?;
+        let files = trust::check_and_read_files(&config.needs(), |_| ())?;
         let config = config.complete(&files).map_err(|e| e.to_string())?;
         Ok(Self::Local(Arc::new(config)))
     }

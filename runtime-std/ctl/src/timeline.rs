@@ -37,7 +37,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     }
     // Template files are available only with `--config.file`; a server's are on its own host.
     let config = if session.optional("config.file").is_some() {
-        let templates = trust::gather(&config.needs(), |_| {})?;
+        let templates = trust::check_and_read_files(&config.needs(), |_| {})?;
         config.complete(&templates).map_err(|e| e.to_string())?
     } else {
         config

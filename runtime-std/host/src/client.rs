@@ -43,13 +43,13 @@ mod socket;
 pub use self::{dialogue::Mailer, exchange::Client};
 use self::{leases::Leases, socket::Socket};
 use crate::{
-    fault::{connection, handshake, invalid, late, plain},
+    send_error::{connection, deadline_exceeded, handshake, invalid, io_message},
     trust,
 };
 
 /// The connection settings that two requests must share, besides their host, to reuse a connection.
 #[derive(Clone, Default)]
-pub struct Style {
+pub struct ConnectionSettings {
     /// The proxy, if any.
     pub proxy: Option<Arc<Proxy>>,
     /// The TLS settings, if TLS is used; by default the system's roots are trusted.
@@ -58,7 +58,7 @@ pub struct Style {
     pub server_name: Option<Arc<str>>,
 }
 
-impl PartialEq for Style {
+impl PartialEq for ConnectionSettings {
     fn eq(&self, other: &Self) -> bool {
         let same_tls = match (&self.tls, &other.tls) {
             (None, None) => true,
@@ -69,7 +69,7 @@ impl PartialEq for Style {
     }
 }
 
-impl Style {
+impl ConnectionSettings {
     /// Returns the route to a URL: direct or through the proxy.
     pub fn way(&self, uri: &Uri) -> Result<Way, Error> {
         Way::new(&uri.to_string(), self.proxy.clone()).map_err(error)
@@ -77,13 +77,13 @@ impl Style {
 }
 
 /// Returns an agent that uses these connection settings and has no egress restrictions.
-pub fn agent(config: Config, style: Style) -> Agent {
-    Connections { style, egress: Arc::default(), leases: Arc::default() }.into_agent(config)
+pub fn agent(config: Config, settings: ConnectionSettings) -> Agent {
+    Connections { settings, egress: Arc::default(), leases: Arc::default() }.into_agent(config)
 }
 
 /// Creates connections with one set of settings.
 struct Connections {
-    style: Style,
+    settings: ConnectionSettings,
     egress: Arc<Egress>,
     leases: Arc<Leases>,
 }
@@ -112,10 +112,10 @@ impl Connector for Connections {
         details: &ConnectionDetails<'_>,
         _chained: Option<()>,
     ) -> Result<Option<Self::Out>, Error> {
-        let way = self.style.way(details.uri)?;
+        let way = self.settings.way(details.uri)?;
         let to_proxy = |e: Error| match way.proxy {
             None => e,
-            Some(_) => error(way.broken(&words(e).message)),
+            Some(_) => error(way.broken(&to_send_error(e).message)),
         };
         let deadline =
             socket::to_duration(details.timeout).and_then(|span| Instant::now().checked_add(span));
@@ -152,11 +152,11 @@ impl Connections {
         deadline: Option<Instant>,
     ) -> Result<Box<dyn Transport>, Error> {
         let other = |text: &str| Error::Other(text.into());
-        let settings = match &self.style.tls {
+        let settings = match &self.settings.tls {
             Some(settings) => settings.clone(),
             None => trust::client(&TlsConfig::default(), &[], &|_| {}).map_err(|e| other(&e))?,
         };
-        let name = self.style.server_name.as_deref().unwrap_or(host).to_owned();
+        let name = self.settings.server_name.as_deref().unwrap_or(host).to_owned();
         let name = ServerName::try_from(name).map_err(|_| other("tls: invalid server name"))?;
         let mut conn = ClientConnection::new(settings, name)?;
         let mut sock = TransportAdapter::new(stream, details.current_time.clone());
@@ -188,7 +188,7 @@ fn open_tunnel(
     details: &ConnectionDetails<'_>,
     deadline: Option<Instant>,
 ) -> Result<Box<dyn Transport>, Error> {
-    let broken = |e: io::Error| error(way.broken(&words(Error::Io(e)).message));
+    let broken = |e: io::Error| error(way.broken(&to_send_error(Error::Io(e)).message));
     let mut stream = TransportAdapter::new(stream, details.current_time.clone());
     stream.set_timeout(step_timeout(details.timeout, deadline));
     let mut buffer = [0; 512];
@@ -312,18 +312,18 @@ impl Resolver for NoResolver {
 }
 
 /// Converts a ureq error to a `SendError` whose message does not contain the URL.
-pub fn words(e: Error) -> SendError {
+pub fn to_send_error(e: Error) -> SendError {
     match e {
         Error::Timeout(Timeout::Connect) => connection("i/o timeout"),
-        Error::Timeout(_) => late(),
+        Error::Timeout(_) => deadline_exceeded(),
         Error::Io(e) => match e.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
             Some(Error::Timeout(Timeout::Connect)) => connection("i/o timeout"),
-            Some(Error::Timeout(_)) => late(),
+            Some(Error::Timeout(_)) => deadline_exceeded(),
             _ if e.get_ref().is_some_and(|inner| inner.is::<rustls::Error>()) => {
                 connection(format!("tls: {e}"))
             }
             _ if e.kind() == io::ErrorKind::TimedOut => connection("i/o timeout"),
-            _ => connection(plain(&e)),
+            _ => connection(io_message(&e)),
         },
         Error::Http(_) | Error::BadUri(_) => invalid("invalid URL"),
         Error::Other(e) => match e.downcast::<SendError>() {

@@ -17,14 +17,14 @@ use campana_core::{
 };
 
 use crate::{
-    caught::finish,
     clock::Clock,
     files,
     lanes::Lanes,
     log::Log,
-    memory::{self, Tidy},
+    memory::{self, Consolidator},
     storage::Writer,
     trust,
+    unwind::run_work,
 };
 
 /// A message to the event loop. `R` and `V` are the channels that return a reply and a snapshot.
@@ -124,7 +124,7 @@ pub struct EventLoop<'a, B: Backend> {
     /// Both the input source and the output executor of a turn use this.
     pending: RefCell<Pending<B>>,
     node: Node,
-    tidy: Tidy,
+    consolidator: Consolidator,
     stopped_at: Option<std::time::Instant>,
 }
 
@@ -139,7 +139,14 @@ impl<'a, B: Backend> EventLoop<'a, B> {
             views: Vec::new(),
             compute_jobs: 0,
         });
-        Self { backend, resources, pending, node, tidy: Tidy::default(), stopped_at: None }
+        Self {
+            backend,
+            resources,
+            pending,
+            node,
+            consolidator: Consolidator::default(),
+            stopped_at: None,
+        }
     }
 
     /// Runs one iteration: handles messages from `next_message`, executes the node's outputs and
@@ -148,12 +155,12 @@ impl<'a, B: Backend> EventLoop<'a, B> {
         &mut self,
         mut next_message: impl FnMut() -> Option<Message<B::ReplySender, B::ViewSender>>,
     ) -> Option<Instant> {
-        let Self { backend, resources, pending, node, tidy, stopped_at } = self;
+        let Self { backend, resources, pending, node, consolidator, stopped_at } = self;
         let next_input = || pending.borrow_mut().next_input(&mut next_message);
         let mut executor = OutputExecutor { backend: *backend, resources, pending, stopped_at };
         let now = resources.clock.now();
         let deadline = drive::turn(node, now, next_input, &mut executor);
-        tidy.poll(now.instant, deadline);
+        consolidator.poll(now.instant, deadline);
         let readers = std::mem::take(&mut pending.get_mut().views);
         if !readers.is_empty() {
             let view = node.view();
@@ -236,7 +243,10 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
             Output::Glob(id, needs) => {
                 let log = *log;
                 backend.spawn_disk_io(move || {
-                    Input::Globbed(id, trust::gather(&needs, |event| log.write(event)))
+                    Input::Globbed(
+                        id,
+                        trust::check_and_read_files(&needs, |event| log.write(event)),
+                    )
                 });
             }
             Output::Grpc(id, call, at) => {
@@ -276,13 +286,13 @@ impl<B: Backend> Execute for OutputExecutor<'_, B> {
                 pending.compute_jobs += 1;
                 backend.spawn_compute(move || {
                     memory::share_heap();
-                    Input::Worked(id, finish(work))
+                    Input::Worked(id, run_work(work))
                 });
             }
         }
     }
 
     fn run(&mut self, work: Work) -> Done {
-        finish(work)
+        run_work(work)
     }
 }

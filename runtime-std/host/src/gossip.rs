@@ -176,7 +176,7 @@ pub fn canonical(address: SocketAddr) -> SocketAddr {
 }
 
 /// Returns an address in the form that a socket needs: IPv4-mapped if it is dual-stack (`is_v6`).
-pub fn named_by(is_v6: bool, address: SocketAddr) -> SocketAddr {
+pub fn for_socket_family(is_v6: bool, address: SocketAddr) -> SocketAddr {
     match address {
         SocketAddr::V4(v4) if is_v6 => SocketAddr::from((v4.ip().to_ipv6_mapped(), v4.port())),
         address => address,
@@ -215,6 +215,6 @@ mod tests {
         let v4 = address("10.0.0.1:9");
         let mapped = address("[::ffff:10.0.0.1]:9");
         assert_eq!((canonical(mapped), canonical(v4)), (v4, v4));
-        assert_eq!((named_by(true, v4), named_by(false, v4)), (mapped, v4));
+        assert_eq!((for_socket_family(true, v4), for_socket_family(false, v4)), (mapped, v4));
     }
 }

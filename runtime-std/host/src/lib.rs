@@ -7,29 +7,29 @@
 // The core uses this crate; depending on it here enables its CPU feature detection.
 use crc32fast as _;
 
-pub mod answer;
-pub mod caught;
 #[cfg(feature = "client")]
 pub mod client;
 pub mod clock;
+pub mod compress;
 pub mod dial;
 pub mod event_loop;
-pub mod fault;
 pub mod files;
 pub mod gossip;
-pub mod handed;
 pub mod history;
 pub mod lanes;
 pub mod listen;
 pub mod log;
 pub mod memory;
-pub mod pack;
 pub mod pool;
 pub mod process;
-pub mod ready;
 pub mod refusals;
+pub mod response;
+pub mod send_error;
+pub mod service_manager;
+pub mod socket_activation;
 pub mod start;
 pub mod storage;
 pub mod trust;
+pub mod unwind;
 pub mod web;
 pub mod zone;

@@ -35,13 +35,13 @@ static HEAPS: Mutex<VecDeque<Vec<u8>>> = Mutex::new(VecDeque::new());
 
 /// Consolidates freed blocks regularly for the event loop, which must not pause.
 #[derive(Debug, Default)]
-pub struct Tidy {
+pub struct Consolidator {
     next: Instant,
     /// Consolidates the heaps of workers, whose locks may be held for long. Started on first use.
     helper: Option<Thread>,
 }
 
-impl Tidy {
+impl Consolidator {
     /// Consolidates freed blocks if that is due. Call it after a turn, with the turn's deadline.
     pub fn poll(&mut self, now: Instant, deadline: Option<Deadline>) {
         if now < self.next || cfg!(not(target_env = "gnu")) {

@@ -47,12 +47,12 @@ struct State {
 impl Pool {
     /// Creates a pool of at most `threads_max` threads and starts the first.
     pub fn new(name: &'static str, threads_max: usize, stack: usize) -> io::Result<Self> {
-        Self::patient(name, threads_max, threads_max, stack)
+        Self::with_eager_limit(name, threads_max, threads_max, stack)
     }
 
     /// Like [`new`](Self::new), but while `eager_max` threads are busy, further jobs briefly wait
     /// for them.
-    pub fn patient(
+    pub fn with_eager_limit(
         name: &'static str,
         eager_max: usize,
         threads_max: usize,
@@ -162,7 +162,7 @@ mod tests {
 
     #[test]
     fn jobs_that_wait_too_long_get_further_threads() {
-        run_concurrently(&Pool::patient("test", 1, 3, 64 << 10).expect("threads"));
+        run_concurrently(&Pool::with_eager_limit("test", 1, 3, 64 << 10).expect("threads"));
     }
 
     fn run_concurrently(pool: &Pool) {

@@ -6,7 +6,7 @@ use campana_core::{cli::ENVIRONMENT, client::Secret, metrics::Process};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// Reads the process metrics for a scrape. Unavailable ones are omitted.
-pub fn figures() -> Process {
+pub fn metrics() -> Process {
     let read = |path| fs::read_to_string(path).unwrap_or_default();
     let page = rustix::param::page_size() as f64;
     let maximum = |resource| Some(getrlimit(resource).current.map_or(f64::INFINITY, |n| n as f64));
@@ -54,12 +54,12 @@ pub fn hostname() -> String {
 mod tests {
     #[test]
     fn process_metrics_are_plausible() {
-        let figures = super::figures();
+        let metrics = super::metrics();
         let age = crate::clock::wall().parts().0 as f64
-            - figures.start_time_seconds.expect("Linux reports the start time");
+            - metrics.start_time_seconds.expect("Linux reports the start time");
         assert!((-2.0..3600.0).contains(&age), "{age}");
-        assert!(figures.resident_memory_bytes.is_some_and(|n| n > 500_000.0));
-        assert!(figures.open_fds.is_some_and(|n| n >= 3.0));
-        assert!(figures.cpu_seconds_total.is_some_and(|n| n >= 0.0));
+        assert!(metrics.resident_memory_bytes.is_some_and(|n| n > 500_000.0));
+        assert!(metrics.open_fds.is_some_and(|n| n >= 3.0));
+        assert!(metrics.cpu_seconds_total.is_some_and(|n| n >= 0.0));
     }
 }

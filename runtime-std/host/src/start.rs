@@ -23,9 +23,9 @@ use crate::{
     clock::{self, Clock},
     files,
     gossip::{self, Sockets},
-    handed, listen,
+    listen,
     log::Log,
-    process, ready,
+    process, service_manager, socket_activation,
     storage::{self, Lock},
     trust,
     web::WebConfig,
@@ -127,7 +127,7 @@ fn start(
     let listeners = bind(&options)?;
     let (sockets, gossip) = gossip::open(&log, &options)?.unzip();
     let external_url = external_url(&options, &listeners)?;
-    let seed = Seed(clock::seed().map_err(|e| unfit("/dev/urandom", &e))?);
+    let seed = Seed(clock::seed().map_err(|e| startup_failed("/dev/urandom", &e))?);
     let start = Start {
         options: options.clone(),
         external_url: external_url.text.as_str().into(),
@@ -167,21 +167,22 @@ fn read_config(log: &Log, options: &Options) -> Result<config::Config, Event> {
         err,
     };
     let config = load_config(&text, options).map_err(|e| failed(e.to_string()))?;
-    let files = trust::gather(&config.needs(), |event| log.write(event)).map_err(failed)?;
+    let files =
+        trust::check_and_read_files(&config.needs(), |event| log.write(event)).map_err(failed)?;
     config.complete(&files).map_err(|e| failed(e.to_string()))
 }
 
 fn bind(options: &Options) -> Result<Vec<(TcpListener, String)>, Event> {
     let named = |address: &str, listener: io::Result<TcpListener>| {
-        let listener = listener.map_err(|e| unfit(address, &e))?;
-        let bound = listener.local_addr().map_err(|e| unfit(address, &e))?;
+        let listener = listener.map_err(|e| startup_failed(address, &e))?;
+        let bound = listener.local_addr().map_err(|e| startup_failed(address, &e))?;
         Ok((listener, bound.to_string()))
     };
     if options.web_systemd_socket {
         let address = "--web.systemd-socket";
         let failed = |err| Event::ListenFailed { address: address.into(), err };
-        let handed = handed::listeners().map_err(failed)?.into_iter();
-        return handed.map(|listener| named(address, Ok(listener))).collect();
+        let inherited = socket_activation::listeners().map_err(failed)?.into_iter();
+        return inherited.map(|listener| named(address, Ok(listener))).collect();
     }
     let addresses = options.web_listen_addresses.iter();
     addresses.map(|address| named(address, listen::bind(address))).collect()
@@ -215,7 +216,7 @@ pub fn serve_at(
         log.write(&Event::Listening { address: address.clone() });
         log.write(&WebConfig::listening(web, address));
     }
-    ready::tell(&log, ready::READY);
+    service_manager::notify(&log, service_manager::READY);
     if options.config_file.is_none() {
         log.welcome(&cli::welcome(&first, external_url));
         if let Some(path) = CONFIG_PATHS.iter().find(|path| Path::new(path).is_file()) {
@@ -226,6 +227,6 @@ pub fn serve_at(
 }
 
 /// Returns the event to log if a resource that startup needs is unavailable.
-pub fn unfit(what: &str, e: &io::Error) -> Event {
+pub fn startup_failed(what: &str, e: &io::Error) -> Event {
     Event::ListenFailed { address: what.into(), err: e.to_string() }
 }

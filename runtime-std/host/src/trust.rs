@@ -102,7 +102,10 @@ pub fn server(
 
 /// Checks that the files that a configuration needs are usable, and reads its templates. Reports
 /// secret files that are missing.
-pub fn gather(needs: &Needs, report: impl Fn(&Event)) -> Result<Vec<TemplateFile>, String> {
+pub fn check_and_read_files(
+    needs: &Needs,
+    report: impl Fn(&Event),
+) -> Result<Vec<TemplateFile>, String> {
     for path in &needs.secrets {
         // Some are pipes, which can be read only once.
         if let Err(err) = fs::metadata(path) {

@@ -64,7 +64,7 @@ impl WebConfig {
         })
     }
 
-    /// Returns whether the files are due to be reloaded with [`look`](Self::look).
+    /// Returns whether the files are due to be reloaded with [`reload`](Self::reload).
     pub fn is_due(&self) -> bool {
         // If the lock is held, another thread is already reloading.
         self.last_check
@@ -74,7 +74,7 @@ impl WebConfig {
 
     /// Reads the files again; may block. A file that cannot be used keeps its previous content,
     /// and does not hold back changes of the others.
-    pub fn look(&self) {
+    pub fn reload(&self) {
         let mut last_check = locked(&self.last_check);
         if last_check.at.elapsed() < WEB_LOOK_INTERVAL {
             return;
@@ -130,7 +130,7 @@ impl WebConfig {
 
     /// Verifies a password with bcrypt, which is slow; calls are serialized. The error is the
     /// response to a rejected request.
-    pub fn prove(&self, proof: &Proof) -> Result<(), Response> {
+    pub fn verify_password(&self, proof: &Proof) -> Result<(), Response> {
         let permit = locked(&self.verify_lock);
         let password = proof.password.expose();
         let verify = |hash: &str| hint::black_box(bcrypt::verify(password, hash).unwrap_or(false));
@@ -140,7 +140,7 @@ impl WebConfig {
     }
 
     /// Adds the configured headers to a response.
-    pub fn dress(&self, response: Response) -> Response {
+    pub fn add_headers(&self, response: Response) -> Response {
         locked(&self.guard).dress(response)
     }
 

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use super::knowledge::Knowledge;
 use crate::{
     model::{self, Prediction},
-    rng::Chance,
+    rng::SimRng,
     rules,
     schedule::{Attempt, Schedule},
 };
@@ -27,7 +27,7 @@ impl<'a> Comparison<'a> {
     /// Plays the model. `actual` has campana's attempts in order; `seed` drives the model's
     /// backoff.
     pub fn new(schedule: &'a Schedule, actual: &'a [Attempt], seed: u64) -> Self {
-        let mut random = Chance::new(seed, 11);
+        let mut random = SimRng::new(seed, 11);
         let prediction = model::predict(schedule, &mut || random.unit());
         Self { schedule, actual, knowledge: Knowledge::new(schedule), prediction }
     }

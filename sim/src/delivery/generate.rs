@@ -7,7 +7,7 @@ use super::{
     trial::Trial,
 };
 use crate::{
-    rng::Chance,
+    rng::SimRng,
     rules,
     schedule::{
         Alert, Fault, Outage, OutageKind, RateLimit, Response, Schedule, Settings, Span, Webhook,
@@ -18,7 +18,7 @@ use crate::{
 const GROUPS: usize = 5;
 
 struct Generator {
-    random: Chance,
+    random: SimRng,
     schedule: Schedule,
     /// Faults and episodes begin before this time.
     active: f64,
@@ -26,7 +26,7 @@ struct Generator {
 
 /// Generates the schedule of a seed. Faults begin within `duration` seconds.
 pub(super) fn generate(seed: u64, duration: f64) -> Trial {
-    let mut random = Chance::new(seed, 12);
+    let mut random = SimRng::new(seed, 12);
     let members = *random.pick(&[1, 1, 1, 1, 2, 2, 3]);
     let settings = settings(&mut random, members);
     // A run of 300 s has five flushes at most with the default interval, and 30 with a short one.
@@ -47,7 +47,7 @@ pub(super) fn generate(seed: u64, duration: f64) -> Trial {
     Trial { schedule, fallback_after }
 }
 
-fn settings(random: &mut Chance, members: usize) -> Settings {
+fn settings(random: &mut SimRng, members: usize) -> Settings {
     let group_interval: f64 = *random.pick(&[4.0, 10.0, 10.0, 30.0, 30.0, 60.0, 60.0, 300.0]);
     Settings {
         group_wait: group_interval.min(*random.pick(&[0.0, 1.0, 5.0, 30.0])),

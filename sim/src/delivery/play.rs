@@ -112,7 +112,7 @@ fn request(fleet: &mut Fleet, member: usize, path: &str, body: &str) -> Result<(
 fn down(world: &mut World, outage: &Outage) {
     let id = HostId(outage.member as u32);
     match outage.kind {
-        OutageKind::Stop => world.ask_to_stop(id),
+        OutageKind::Stop => world.begin_shutdown(id),
         OutageKind::Kill | OutageKind::NewDisk => world.kill(id),
         OutageKind::Pause => world.pause(id),
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use campana_core::time::Instant;
 
-use super::net::{Fault, Net, Notice, Sent};
+use super::net::{Fault, MemberEvent, Net, Sent};
 
 /// The number of seed members, which the others know at startup.
 const SEEDS: usize = 3;
@@ -137,7 +137,7 @@ impl Observer {
             if !self.net.run_until(end) {
                 return Err(Unfinished(what));
             }
-            self.process_notices();
+            self.process_member_events();
         }
         Ok(self.net.now())
     }
@@ -145,24 +145,24 @@ impl Observer {
     fn run(&mut self, span: Duration) {
         let end = self.net.now() + span;
         while self.net.run_until(end) {
-            self.process_notices();
+            self.process_member_events();
         }
     }
 
     /// Processes the members' membership events.
-    fn process_notices(&mut self) {
-        for (at, notice) in self.net.take_notices() {
-            match notice {
-                Notice::Settled { by } => self.settled.push(at.since(self.starts[by])),
-                Notice::Suspected { .. } => {
+    fn process_member_events(&mut self) {
+        for (at, change) in self.net.take_member_events() {
+            match change {
+                MemberEvent::Settled { by } => self.settled.push(at.since(self.starts[by])),
+                MemberEvent::Suspected { .. } => {
                     self.errors.suspicions += 1;
                     self.first_suspicion.get_or_insert(at);
                 }
-                Notice::Joined { by, member } => {
+                MemberEvent::Joined { by, member } => {
                     self.held_dead[member] = self.held_dead[member].saturating_sub(1);
                     self.see(by);
                 }
-                Notice::Left { by, member } => {
+                MemberEvent::Left { by, member } => {
                     self.first_death.get_or_insert(at);
                     self.count_verdict(by, member);
                     self.see(by);

@@ -71,7 +71,7 @@ impl ActiveFault {
 
 /// A membership event to measure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Notice {
+pub(crate) enum MemberEvent {
     /// A member considers another one alive.
     Joined {
         /// The observer.
@@ -171,7 +171,7 @@ pub(crate) struct Net {
     rng: Rng,
     seed: u64,
     sent: Sent,
-    notices: Vec<(Instant, Notice)>,
+    member_events: Vec<(Instant, MemberEvent)>,
 }
 
 impl Net {
@@ -189,7 +189,7 @@ impl Net {
             rng: Rng::new(Seed::from_number(seed ^ 0x6d656d62), Stream::Delivery),
             seed,
             sent: Sent::default(),
-            notices: Vec::new(),
+            member_events: Vec::new(),
         }
     }
 
@@ -204,8 +204,8 @@ impl Net {
     }
 
     /// Takes the membership events since the last call, in order of time.
-    pub(crate) fn take_notices(&mut self) -> Vec<(Instant, Notice)> {
-        std::mem::take(&mut self.notices)
+    pub(crate) fn take_member_events(&mut self) -> Vec<(Instant, MemberEvent)> {
+        std::mem::take(&mut self.member_events)
     }
 
     /// Returns how many members one considers alive, itself included; 0 before it has started.
@@ -270,7 +270,7 @@ impl Net {
             let Some((to, pending)) = self.pending[slot].take() else { continue };
             self.free.push(slot);
             self.dispatch(to, pending);
-            if !self.notices.is_empty() {
+            if !self.member_events.is_empty() {
                 return true;
             }
         }
@@ -361,7 +361,7 @@ impl Net {
     fn drain(&mut self, by: usize) {
         let now = self.now;
         while let Some(effect) = self.members[by].as_mut().and_then(|m| m.cluster.poll()) {
-            let notice = match effect {
+            let change = match effect {
                 Effect::Datagram { to, bytes } => {
                     self.send(by, to, bytes);
                     continue;
@@ -379,17 +379,17 @@ impl Net {
                 Effect::Joined(peer) => number(peer.address).map(|m| (m, true)),
                 Effect::Left(peer) => number(peer.address).map(|m| (m, false)),
                 Effect::Settled => {
-                    self.notices.push((now, Notice::Settled { by }));
+                    self.member_events.push((now, MemberEvent::Settled { by }));
                     continue;
                 }
                 // Every peer is given by address, and nobody owns records.
                 _ => continue,
             };
-            self.notices.extend(notice.map(|(member, has_joined)| {
+            self.member_events.extend(change.map(|(member, has_joined)| {
                 if has_joined {
-                    (now, Notice::Joined { by, member })
+                    (now, MemberEvent::Joined { by, member })
                 } else {
-                    (now, Notice::Left { by, member })
+                    (now, MemberEvent::Left { by, member })
                 }
             }));
         }
@@ -397,7 +397,7 @@ impl Net {
         let suspected = member.cluster.stats().suspected.0;
         if suspected > member.suspected {
             member.suspected = suspected;
-            self.notices.push((now, Notice::Suspected { by }));
+            self.member_events.push((now, MemberEvent::Suspected { by }));
         }
         // After a stall the deadline may have passed; deferred arrivals still come first.
         if let Some(at) = member.cluster.deadline().map(|next| next.at.max(now))

@@ -9,7 +9,7 @@ use super::behaviour::Behaviour;
 use crate::{
     clock::START,
     host::HostId,
-    notice,
+    notification,
     schedule::{Attempt, Responder, Response, Schedule},
 };
 
@@ -65,7 +65,7 @@ impl AttemptLog {
                 let header = retry_after.map(|it| ("retry-after".to_owned(), it.to_string()));
                 let (headers, after) =
                     (header.into_iter().collect(), Duration::from_secs_f64(after));
-                Behaviour::Answers { status: code, headers, after }
+                Behaviour::Responds { status: code, headers, after }
             }
         })
     }
@@ -81,7 +81,7 @@ impl AttemptLog {
         let attempts =
             self.requests.iter().filter_map(|Request { at, from, url, body, response }| {
                 let webhook = urls.iter().position(|known| known == url)?;
-                let [firing, resolved] = notice::alerts(body).map(indices);
+                let [firing, resolved] = notification::alerts(body).map(indices);
                 let first =
                     firing.iter().chain(&resolved).next().expect("a notification has alerts");
                 Some(Attempt {

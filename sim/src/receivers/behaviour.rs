@@ -8,7 +8,7 @@ use crate::schedule::Response;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Behaviour {
     /// Responds after a delay.
-    Answers {
+    Responds {
         /// The status code.
         status: u16,
         /// Header lines; names in lower case.
@@ -24,8 +24,8 @@ pub enum Behaviour {
 
 impl Behaviour {
     /// Returns the behaviour that responds immediately with a status.
-    pub const fn answers(status: u16) -> Self {
-        Self::Answers { status, headers: Vec::new(), after: Duration::ZERO }
+    pub const fn responds(status: u16) -> Self {
+        Self::Responds { status, headers: Vec::new(), after: Duration::ZERO }
     }
 
     /// Returns the same behaviour in the terms of a schedule.
@@ -33,7 +33,7 @@ impl Behaviour {
         match self {
             Self::Hangs => Response::Hang,
             Self::Refuses => Response::Refused,
-            Self::Answers { status, headers, after } => {
+            Self::Responds { status, headers, after } => {
                 let header = headers.iter().find(|(name, _)| name == "retry-after");
                 let retry_after = header.and_then(|(_, value)| value.parse().ok());
                 Response::Status { code: *status, retry_after, after: after.as_secs_f64() }

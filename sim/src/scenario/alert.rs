@@ -3,7 +3,7 @@
 use campana_core::time::Timestamp;
 use serde_json::{Map, Value, json};
 
-use super::time::{clock_text, shifted};
+use super::time::{rfc3339_text, shifted};
 
 /// An alert to post; times are seconds from the moment of posting.
 #[derive(Clone, Debug)]
@@ -80,7 +80,7 @@ impl AlertSpec {
         }
         for (field, seconds) in [("startsAt", self.starts), ("endsAt", self.ends)] {
             if let Some(seconds) = seconds {
-                alert[field] = clock_text(shifted(now, seconds)).into();
+                alert[field] = rfc3339_text(shifted(now, seconds)).into();
             }
         }
         alert

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, fmt};
 
 use serde_json::{Value, json};
 
-use super::{audience::Audience, subset, time::span_text};
+use super::{audience::Audience, subset, time::duration_text};
 
 /// The time window of an expectation, in seconds, including both bounds.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -33,11 +33,11 @@ impl fmt::Display for Window {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to } = self;
         if from == to {
-            write!(f, "at {}", span_text(*from))
+            write!(f, "at {}", duration_text(*from))
         } else if *to >= ANY_TIME {
             f.write_str("at any time")
         } else {
-            write!(f, "from {} to {}", span_text(*from), span_text(*to))
+            write!(f, "from {} to {}", duration_text(*from), duration_text(*to))
         }
     }
 }
@@ -50,25 +50,25 @@ pub struct Expected {
     /// The time window.
     pub window: Window,
     /// The expected content.
-    pub told: Told,
+    pub content: ExpectedContent,
     /// The minimum count in the window.
-    pub least: usize,
+    pub count_min: usize,
     /// The maximum count in the window.
-    pub most: usize,
-    /// Whether `most` also holds if other notifications are allowed.
+    pub count_max: usize,
+    /// Whether `count_max` also holds if other notifications are allowed.
     pub is_capped: bool,
     /// The drivers that the expectation applies to.
     pub audience: Audience,
 }
 
 impl Expected {
-    pub(super) fn new(sink: &str, window: Window, told: Told) -> Self {
+    pub(super) fn new(sink: &str, window: Window, content: ExpectedContent) -> Self {
         Self {
             sink: sink.to_owned(),
             window,
-            told,
-            least: 1,
-            most: 1,
+            content,
+            count_min: 1,
+            count_max: 1,
             is_capped: false,
             audience: Audience::All,
         }
@@ -76,20 +76,20 @@ impl Expected {
 
     /// Returns the expectation's line in the timeline.
     pub(super) fn text(&self) -> String {
-        format!("expect  {}: {} {}", self.sink, self.told, self.window)
+        format!("expect  {}: {} {}", self.sink, self.content, self.window)
     }
 }
 
 /// How an expectation names an alert.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Named {
+pub enum AlertSelector {
     /// By its [key](key_of).
     Key(String),
     /// By some of its labels.
     Labels(BTreeMap<String, String>),
 }
 
-impl Named {
+impl AlertSelector {
     /// Returns whether this identifies an alert of a webhook body.
     pub(super) fn is(&self, alert: &Value) -> bool {
         match self {
@@ -101,7 +101,7 @@ impl Named {
     }
 }
 
-impl fmt::Display for Named {
+impl fmt::Display for AlertSelector {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Key(key) => f.write_str(key),
@@ -114,9 +114,9 @@ impl fmt::Display for Named {
 
 /// The content of a notification. Lists are complete.
 #[derive(Clone, Debug, Default)]
-pub struct Told {
-    firing: Vec<Named>,
-    resolved: Vec<Named>,
+pub struct ExpectedContent {
+    firing: Vec<AlertSelector>,
+    resolved: Vec<AlertSelector>,
     group_labels: Option<BTreeMap<String, String>>,
     reason: Option<String>,
     receiver: Option<String>,
@@ -124,23 +124,23 @@ pub struct Told {
 }
 
 /// Expects exactly these alerts to be notified as firing.
-pub fn firing<const N: usize>(alerts: [&str; N]) -> Told {
-    Told { firing: sorted(&alerts), ..Told::default() }
+pub fn firing<const N: usize>(alerts: [&str; N]) -> ExpectedContent {
+    ExpectedContent { firing: sorted(&alerts), ..ExpectedContent::default() }
 }
 
 /// Expects exactly these alerts to be notified as resolved.
-pub fn resolved<const N: usize>(alerts: [&str; N]) -> Told {
+pub fn resolved<const N: usize>(alerts: [&str; N]) -> ExpectedContent {
     firing([]).resolved(alerts)
 }
 
-impl Told {
+impl ExpectedContent {
     /// Expects exactly these alerts.
-    pub fn of(firing: Vec<Named>, resolved: Vec<Named>) -> Self {
+    pub fn of(firing: Vec<AlertSelector>, resolved: Vec<AlertSelector>) -> Self {
         Self { firing, resolved, ..Self::default() }
     }
 
     /// Returns the alerts that it names.
-    pub fn named(&self) -> impl Iterator<Item = &Named> {
+    pub fn selectors(&self) -> impl Iterator<Item = &AlertSelector> {
         self.firing.iter().chain(&self.resolved)
     }
 
@@ -201,7 +201,7 @@ impl Told {
     }
 }
 
-impl fmt::Display for Told {
+impl fmt::Display for ExpectedContent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write_alerts(f, &self.firing, &self.resolved)?;
         if let Some(labels) = &self.group_labels {
@@ -216,7 +216,7 @@ impl fmt::Display for Told {
 
 /// Returns the firing and resolved alerts of a webhook body as the timeline shows them.
 pub fn alerts_of(body: &Value) -> String {
-    struct Shown(Vec<Named>, Vec<Named>);
+    struct Shown(Vec<AlertSelector>, Vec<AlertSelector>);
     impl fmt::Display for Shown {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             write_alerts(f, &self.0, &self.1)
@@ -224,7 +224,8 @@ pub fn alerts_of(body: &Value) -> String {
     }
     let keys = |status: &str| {
         let alerts = with_status(body, status);
-        let mut keys: Vec<Named> = alerts.iter().map(|it| Named::Key(key_of(it))).collect();
+        let mut keys: Vec<AlertSelector> =
+            alerts.iter().map(|it| AlertSelector::Key(key_of(it))).collect();
         keys.sort();
         keys
     };
@@ -250,21 +251,22 @@ fn with_status<'a>(body: &'a Value, status: &str) -> Vec<&'a Value> {
 }
 
 /// Returns whether the names and the alerts can be matched one to one.
-fn are_all(named: &[Named], alerts: &[&Value]) -> bool {
+fn are_all(selectors: &[AlertSelector], alerts: &[&Value]) -> bool {
     /// Assigns an alert to a name, reassigning other names if necessary (an augmenting path).
     fn assign(
         at: usize,
-        named: &[Named],
+        selectors: &[AlertSelector],
         alerts: &[&Value],
         taken: &mut [Option<usize>],
         seen: &mut [bool],
     ) -> bool {
         for i in 0..alerts.len() {
-            if seen[i] || !named[at].is(alerts[i]) {
+            if seen[i] || !selectors[at].is(alerts[i]) {
                 continue;
             }
             seen[i] = true;
-            let is_free = taken[i].is_none_or(|other| assign(other, named, alerts, taken, seen));
+            let is_free =
+                taken[i].is_none_or(|other| assign(other, selectors, alerts, taken, seen));
             if is_free {
                 taken[i] = Some(at);
                 return true;
@@ -273,19 +275,24 @@ fn are_all(named: &[Named], alerts: &[&Value]) -> bool {
         false
     }
     let mut taken = vec![None; alerts.len()];
-    named.len() == alerts.len()
-        && (0..named.len())
-            .all(|at| assign(at, named, alerts, &mut taken, &mut vec![false; alerts.len()]))
+    selectors.len() == alerts.len()
+        && (0..selectors.len())
+            .all(|at| assign(at, selectors, alerts, &mut taken, &mut vec![false; alerts.len()]))
 }
 
-fn sorted(alerts: &[&str]) -> Vec<Named> {
-    let mut keys: Vec<Named> = alerts.iter().map(|key| Named::Key((*key).to_owned())).collect();
+fn sorted(alerts: &[&str]) -> Vec<AlertSelector> {
+    let mut keys: Vec<AlertSelector> =
+        alerts.iter().map(|key| AlertSelector::Key((*key).to_owned())).collect();
     keys.sort();
     keys
 }
 
-fn write_alerts(f: &mut fmt::Formatter<'_>, firing: &[Named], resolved: &[Named]) -> fmt::Result {
-    let list = |alerts: &[Named]| -> String {
+fn write_alerts(
+    f: &mut fmt::Formatter<'_>,
+    firing: &[AlertSelector],
+    resolved: &[AlertSelector],
+) -> fmt::Result {
+    let list = |alerts: &[AlertSelector]| -> String {
         alerts.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
     };
     match (firing.is_empty(), resolved.is_empty()) {

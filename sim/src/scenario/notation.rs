@@ -15,8 +15,8 @@ use campana_core::{
 };
 
 use super::{
-    ANY_TIME, AlertSpec, Audience, Behaviour, Expected, Matcher, Named, Scenario, Setup,
-    SilenceSpec, Step, Timed, Told, Window, at, between,
+    ANY_TIME, AlertSelector, AlertSpec, Audience, Behaviour, Expected, ExpectedContent, Matcher,
+    Scenario, Setup, SilenceSpec, Step, Timed, Window, at, between,
 };
 
 /// The default start time of a test: a Monday at midnight, UTC.
@@ -386,7 +386,7 @@ impl Reader<'_, '_> {
             return None;
         };
         let mut scenario = Scenario::new(name).config(setup.text.clone()).may_log_errors();
-        scenario.hears_receivers = true;
+        scenario.sinks_are_receivers = true;
         scenario.begins = Some(BEGINS);
         scenario.local_zone = self.local_zone.clone();
         scenario.flags = vec![FLAG.to_owned()];
@@ -401,7 +401,7 @@ impl Reader<'_, '_> {
         let names = texts(receivers);
         scenario.setups = vec![setup];
         check_receivers(receivers, &names, &scenario.setups);
-        scenario.may_tell_others = true;
+        scenario.allows_unexpected = true;
         let alert = AlertSpec::of(pairs.clone()).ends(LASTS);
         let routed = Step::Routed { labels: pairs, receivers: Some(names), is_inhibited: false };
         Some(scenario.step(Step::Post(vec![alert])).step(routed).until(0.0))
@@ -455,20 +455,20 @@ impl Reader<'_, '_> {
         scenario.steps.sort_by(|a, b| a.at.total_cmp(&b.at));
         scenario.until = fields.get("until").and_then(|value| moment(value, begins));
         if let Some(value) = fields.get("expect") {
-            scenario.runs_on = scenario.until.is_none();
+            scenario.runs_until_idle = scenario.until.is_none();
             let posted = posted(&scenario);
             for value in elements(value) {
                 let expected = expectation(&value, begins, &setups, &posted);
                 scenario.expected.extend(expected);
             }
         } else if fields.contains_key("alerts") {
-            scenario.may_tell_others = true;
+            scenario.allows_unexpected = true;
         } else {
             value.note("missing `expect:`; write `expect: []` if no notification may be sent");
         }
         match fields.get("others").map(|value| (value, value.text())) {
             None => {}
-            Some((_, Some("allowed"))) => scenario.may_tell_others = true,
+            Some((_, Some("allowed"))) => scenario.allows_unexpected = true,
             Some((value, _)) => {
                 value.note(
                     "the only valid value is `allowed`; omit the key to fail on \
@@ -547,7 +547,7 @@ impl Reader<'_, '_> {
         let receiver = |value: &At<'_>, behaviour: Behaviour| {
             let name = value.text()?.to_owned();
             check_receivers(value, std::slice::from_ref(&name), setups);
-            Some(Step::Behave(name, behaviour))
+            Some(Step::SetBehaviour(name, behaviour))
         };
         Some(match action {
             "post" | "resolve" if elements(value).is_empty() => {
@@ -578,8 +578,8 @@ impl Reader<'_, '_> {
                 }
                 Step::ExpireSilence(name.to_owned())
             }
-            "fails" => receiver(value, Behaviour::Answers(503))?,
-            "works" => receiver(value, Behaviour::Answers(200))?,
+            "fails" => receiver(value, Behaviour::Responds(503))?,
+            "works" => receiver(value, Behaviour::Responds(200))?,
             "reload" => {
                 let setup = self.configuration(value)?;
                 let text = setup.text.clone();
@@ -596,8 +596,8 @@ impl Reader<'_, '_> {
                     return None;
                 }
             },
-            "lose" => Step::Lose(member(value)?),
-            _ => Step::Return(member(value)?),
+            "lose" => Step::KillMember(member(value)?),
+            _ => Step::StartMember(member(value)?),
         })
     }
 }
@@ -607,7 +607,7 @@ fn check_substance(value: &At<'_>, scenario: &Scenario) {
     let checks_routes = scenario.steps.iter().any(|it| matches!(it.step, Step::Routed { .. }));
     if posted(scenario).is_empty() {
         value.note("this test checks nothing: it posts no alert");
-    } else if scenario.may_tell_others && scenario.expected.is_empty() && !checks_routes {
+    } else if scenario.allows_unexpected && scenario.expected.is_empty() && !checks_routes {
         value.note("this test checks nothing: it expects nothing and allows everything");
     }
 }
@@ -622,7 +622,7 @@ fn posted(scenario: &Scenario) -> Vec<AlertSpec> {
 }
 
 fn named(labels: &BTreeMap<String, String>) -> String {
-    Named::Labels(labels.clone()).to_string()
+    AlertSelector::Labels(labels.clone()).to_string()
 }
 
 fn check_receivers(value: &At<'_>, names: &[String], setups: &[Setup]) {
@@ -717,7 +717,7 @@ fn expectation(
     let keys = ["at", "between", "receiver", "firing", "resolved", "group", "reason", "times"];
     let complaints = value.complaints();
     let fields = fields(value, &keys);
-    let alerts = |key: &str| -> Vec<Named> {
+    let alerts = |key: &str| -> Vec<AlertSelector> {
         let Some(value) = fields.get(key) else { return Vec::new() };
         references(value)
             .into_iter()
@@ -729,12 +729,12 @@ fn expectation(
                     let is = named(&wanted);
                     value.note(format!("no alert posted in this test matches {is}"));
                 }
-                Named::Labels(wanted)
+                AlertSelector::Labels(wanted)
             })
             .collect()
     };
-    let mut content = Told::of(alerts("firing"), alerts("resolved"));
-    if content.named().next().is_none() && value.complaints() == complaints {
+    let mut content = ExpectedContent::of(alerts("firing"), alerts("resolved"));
+    if content.selectors().next().is_none() && value.complaints() == complaints {
         value.note("missing alerts; add `firing:` or `resolved:`");
     }
     if let Some(value) = fields.get("group") {
@@ -778,9 +778,9 @@ fn expectation(
             .filter_map(|value| usize::try_from(value.unsigned()?).ok())
             .collect();
         match counts[..] {
-            [count] if count > 0 => (expected.least, expected.most) = (count, count),
-            [least, most] if least <= most && most > 0 => {
-                (expected.least, expected.most) = (least, most);
+            [count] if count > 0 => (expected.count_min, expected.count_max) = (count, count),
+            [count_min, count_max] if count_min <= count_max && count_max > 0 => {
+                (expected.count_min, expected.count_max) = (count_min, count_max);
             }
             _ => {
                 value.note("write a count of at least 1, or a minimum and a maximum such as [1, 3]")

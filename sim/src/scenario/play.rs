@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{
     Behaviour, Scenario, SilenceSpec, Step,
-    judge::{Done, Line, Notice, Tolerance, judge},
+    check::{ExecutedStep, Line, Notification, Tolerance, check},
     subset,
 };
 
@@ -25,7 +25,7 @@ pub trait Target {
     /// No response was received.
     fn request(&mut self, method: &str, path: &str, body: &[u8]) -> Result<(u16, Vec<u8>), String>;
     /// Changes how a sink responds.
-    fn behave(&mut self, sink: &str, behaviour: Behaviour);
+    fn set_behaviour(&mut self, sink: &str, behaviour: Behaviour);
     /// Replaces the configuration file. `text` still contains the sink placeholders.
     fn write_config(&mut self, text: &str);
     /// Stops the server, gracefully if `clean`, and starts it again.
@@ -45,7 +45,7 @@ pub trait Target {
     ///
     /// # Errors
     /// The target does not support this, or that time is too far ahead.
-    fn run_on(&mut self) -> Result<(), String> {
+    fn run_until_idle(&mut self) -> Result<(), String> {
         Err("only the simulator can continue until nothing new is sent".to_owned())
     }
     /// Returns the notifications that the sinks received and the errors that the server logged.
@@ -56,7 +56,7 @@ pub trait Target {
 #[derive(Clone, Debug, Default)]
 pub struct Outcome {
     /// The notifications that the sinks received, in order.
-    pub notices: Vec<Notice>,
+    pub notifications: Vec<Notification>,
     /// Log lines of level error.
     pub errors: Vec<String>,
 }
@@ -77,43 +77,50 @@ pub fn play(
         target.advance(timed.at);
         let at = target.now();
         let result = perform(&timed.step, target, &mut silences);
-        done.push(Done { at, text: describe(&timed.step), failure: result.err() });
+        done.push(ExecutedStep { at, text: describe(&timed.step), failure: result.err() });
     }
     let end = scenario.end(oracle);
     target.advance(end + tolerance.late);
-    if scenario.runs_on
-        && let Err(why) = target.run_on()
+    if scenario.runs_until_idle
+        && let Err(why) = target.run_until_idle()
     {
         let text = "continue until nothing new can be sent".to_owned();
-        done.push(Done { at: end, text, failure: Some(why) });
+        done.push(ExecutedStep { at: end, text, failure: Some(why) });
     }
     let mut outcome = target.outcome();
-    if scenario.runs_on {
+    if scenario.runs_until_idle {
         let repeat = Reason::RepeatIntervalElapsed.as_str();
-        outcome.notices.retain(|it| it.at <= end || it.body["notification_reason"] != repeat);
+        outcome.notifications.retain(|it| it.at <= end || it.body["notification_reason"] != repeat);
     }
     if !scenario.may_log_errors && !oracle {
         for line in &outcome.errors {
             let failure = Some("the program logged an error".to_owned());
-            done.push(Done { at: end, text: line.clone(), failure });
+            done.push(ExecutedStep { at: end, text: line.clone(), failure });
         }
     }
     let expected: Vec<_> =
         scenario.expected.iter().filter(|e| e.audience.includes(oracle)).collect();
-    judge(&done, &expected, scenario.may_tell_others, &outcome.notices, tolerance)
+    check(&done, &expected, scenario.allows_unexpected, &outcome.notifications, tolerance).map_err(
+        |mut timeline| {
+            if let Some(reason) = scenario.differs_on_oracle {
+                timeline.push(Line::note(end, &format!("Alertmanager differs: {reason}")));
+            }
+            timeline
+        },
+    )
 }
 
 type Ids = BTreeMap<String, String>;
 
 fn perform(step: &Step, target: &mut impl Target, silences: &mut Ids) -> Result<(), String> {
     match step {
-        Step::Behave(sink, behaviour) => target.behave(sink, behaviour.clone()),
+        Step::SetBehaviour(sink, behaviour) => target.set_behaviour(sink, behaviour.clone()),
         Step::ExpireSilence(name) => {
             let id = silences.get(name).ok_or("no silence has this name")?;
             request_text(target, "DELETE", &format!("/api/v2/silence/{id}"), "", 200)?;
         }
-        Step::Lose(member) => target.member(*member, false)?,
-        Step::Return(member) => target.member(*member, true)?,
+        Step::KillMember(member) => target.member(*member, false)?,
+        Step::StartMember(member) => target.member(*member, true)?,
         Step::Routed { labels, receivers, is_inhibited } => {
             check_routes(target, labels, receivers.as_deref(), *is_inhibited)?;
         }
@@ -227,12 +234,14 @@ fn filled(text: &str, silences: &Ids) -> String {
 
 fn describe(step: &Step) -> String {
     match step {
-        Step::Behave(sink, Behaviour::Answers(200)) => format!("{sink} works"),
-        Step::Behave(sink, Behaviour::Answers(status)) => format!("{sink} responds with {status}"),
-        Step::Behave(sink, behaviour) => format!("{sink}: {behaviour:?}"),
+        Step::SetBehaviour(sink, Behaviour::Responds(200)) => format!("{sink} works"),
+        Step::SetBehaviour(sink, Behaviour::Responds(status)) => {
+            format!("{sink} responds with {status}")
+        }
+        Step::SetBehaviour(sink, behaviour) => format!("{sink}: {behaviour:?}"),
         Step::ExpireSilence(name) => format!("expire silence {name}"),
-        Step::Lose(member) => format!("take down member {member}"),
-        Step::Return(member) => format!("bring back member {member}"),
+        Step::KillMember(member) => format!("take down member {member}"),
+        Step::StartMember(member) => format!("bring back member {member}"),
         Step::Routed { labels, receivers, is_inhibited } => {
             let key = super::expect::key(labels.iter().map(|(name, value)| (&**name, &**value)));
             let inhibited = if *is_inhibited { " and is inhibited" } else { "" };

@@ -16,10 +16,10 @@ use serde_json::Value;
 
 use super::{
     Behaviour, Expected, Scenario,
+    check::{Line, Notification, Tolerance, show},
     coverage::Coverage,
-    judge::{Line, Notice, Tolerance, show},
+    idle,
     play::{Outcome, Target, play},
-    run_on,
 };
 use crate::{Clock, HostId, HostSpec, Received, World};
 
@@ -117,23 +117,23 @@ pub fn test_covering(
 ///
 /// # Errors
 /// The scenario cannot start, or a template file is missing.
-pub fn told(scenario: &Scenario) -> Result<Vec<Notice>, String> {
+pub fn notifications(scenario: &Scenario) -> Result<Vec<Notification>, String> {
     let mut target = Simulated::begin(scenario)?;
     // Failed expectations do not matter here: the caller inspects the notifications.
     drop(play(scenario, &mut target, false, Tolerance::NONE));
     target.check_templates(scenario)?;
-    Ok(target.outcome().notices)
+    Ok(target.outcome().notifications)
 }
 
 /// Replays the scenario until a missing notification was due, and queries the server about the
 /// alert at that time.
 fn why_not(scenario: &Scenario, expected: &Expected) -> Option<String> {
-    let named = expected.told.named().next()?;
+    let named = expected.content.selectors().next()?;
     let mut before = scenario.clone();
     let until = expected.window.to.min(scenario.end(false));
     before.steps.retain(|timed| timed.at <= until);
     before.expected.clear();
-    before.runs_on = false;
+    before.runs_until_idle = false;
     before.until = Some(until);
     let mut target = Simulated::begin(&before).ok()?;
     // These steps have already been checked.
@@ -214,7 +214,7 @@ struct Simulated {
     world: World,
     hosts: Vec<HostId>,
     sinks: Vec<String>,
-    hears_receivers: bool,
+    sinks_are_receivers: bool,
     /// The simulated time at which the scenario began.
     begun: Duration,
     coverage: Option<Coverage>,
@@ -244,18 +244,18 @@ impl Simulated {
             if let Some(begins) = scenario.begins {
                 spec.clock = Clock::showing(begins, begun);
             }
-            if scenario.hears_receivers {
+            if scenario.sinks_are_receivers {
                 spec.adapt = to_servers;
                 spec.originals = scenario.setups.iter().map(|it| it.config.clone()).collect();
             }
             hosts.push(world.add_host(spec)?);
         }
         world.run_for(begun);
-        let hears_receivers = scenario.hears_receivers;
+        let sinks_are_receivers = scenario.sinks_are_receivers;
         let sinks = scenario.sinks();
-        let checks_notifications = !scenario.expected.is_empty() || !scenario.may_tell_others;
+        let checks_notifications = !scenario.expected.is_empty() || !scenario.allows_unexpected;
         let coverage = None;
-        Ok(Self { world, hosts, sinks, hears_receivers, begun, coverage, checks_notifications })
+        Ok(Self { world, hosts, sinks, sinks_are_receivers, begun, coverage, checks_notifications })
     }
 
     /// Returns the first member that runs.
@@ -289,7 +289,7 @@ impl Simulated {
             let Event::NotifyFailed { group_key, err, .. } = event else { continue };
             let is_own = |it: &&str| it.contains("unrecoverable") && !it.contains("status code");
             for error in err.lines().filter(is_own) {
-                let is_notified = |it: &Notice| {
+                let is_notified = |it: &Notification| {
                     it.body["groupKey"] == **group_key
                         && error.starts_with(&format!("{}/", it.sink))
                 };
@@ -319,7 +319,7 @@ impl Simulated {
 
     /// Returns the notifications that the configuration's receivers accepted. A notification that
     /// several integrations of one receiver accepted counts once, at the earliest time.
-    fn accepted(&self) -> Vec<Notice> {
+    fn accepted(&self) -> Vec<Notification> {
         let mut received: Vec<(&str, &Received)> = Vec::new();
         for name in self.world.receivers().names() {
             let taken = self.world.receivers().received(name).iter();
@@ -327,7 +327,7 @@ impl Simulated {
             received.extend(taken.map(|it| (&*it.path, it)));
         }
         received.sort_by_key(|(_, it)| it.at);
-        let mut accepted: Vec<(Notice, Vec<&str>)> = Vec::new();
+        let mut accepted: Vec<(Notification, Vec<&str>)> = Vec::new();
         for (integration, received) in received {
             let notice = self.notice(received, "");
             let sink = notice.body["receiver"].as_str().unwrap_or_default().to_owned();
@@ -345,19 +345,19 @@ impl Simulated {
                         known.body = notice.body;
                     }
                 }
-                None => accepted.push((Notice { sink, ..notice }, vec![integration])),
+                None => accepted.push((Notification { sink, ..notice }, vec![integration])),
             }
         }
         accepted.into_iter().map(|(notice, _)| notice).collect()
     }
 
-    fn notices(&self, sink: &str) -> Vec<Notice> {
+    fn notices(&self, sink: &str) -> Vec<Notification> {
         let received = self.world.receivers().received(sink).iter();
         received.map(|received| self.notice(received, sink)).collect()
     }
 
-    fn notice(&self, received: &Received, sink: &str) -> Notice {
-        Notice {
+    fn notice(&self, received: &Received, sink: &str) -> Notification {
+        Notification {
             at: (self.world.age_at(received.at).saturating_sub(self.begun)).as_secs_f64(),
             sink: sink.to_owned(),
             body: serde_json::from_slice(&received.body).unwrap_or(Value::Null),
@@ -419,14 +419,14 @@ impl Target for Simulated {
         Ok((response.status, response.body))
     }
 
-    fn behave(&mut self, sink: &str, behaviour: Behaviour) {
+    fn set_behaviour(&mut self, sink: &str, behaviour: Behaviour) {
         use crate::Behaviour as Sim;
         let behaviour = match behaviour {
-            Behaviour::Answers(status) => Sim::answers(status),
-            Behaviour::AnswersAfter(after) => {
-                Sim::Answers { status: 200, headers: Vec::new(), after }
+            Behaviour::Responds(status) => Sim::responds(status),
+            Behaviour::RespondsAfter(after) => {
+                Sim::Responds { status: 200, headers: Vec::new(), after }
             }
-            Behaviour::AsksToWait(status, seconds) => Sim::Answers {
+            Behaviour::RetryAfter(status, seconds) => Sim::Responds {
                 status,
                 headers: vec![("retry-after".to_owned(), seconds.to_string())],
                 after: Duration::ZERO,
@@ -434,8 +434,8 @@ impl Target for Simulated {
             Behaviour::Hangs => Sim::Hangs,
             Behaviour::Refuses => Sim::Refuses,
         };
-        let name = if self.hears_receivers { server(sink) } else { sink.to_owned() };
-        self.world.receivers_mut().behave(&name, behaviour);
+        let name = if self.sinks_are_receivers { server(sink) } else { sink.to_owned() };
+        self.world.receivers_mut().set_behaviour(&name, behaviour);
     }
 
     fn write_config(&mut self, text: &str) {
@@ -468,7 +468,7 @@ impl Target for Simulated {
         }
     }
 
-    fn run_on(&mut self) -> Result<(), String> {
+    fn run_until_idle(&mut self) -> Result<(), String> {
         for _ in 0..WAITS_MAX {
             let mut waits = Vec::new();
             for node in self.hosts.iter().filter_map(|host| self.world.node(*host)) {
@@ -477,7 +477,7 @@ impl Target for Simulated {
                 let passed = self.wall().since(view.at.wall);
                 view.at.wall = view.at.wall + passed;
                 view.at.instant = view.at.instant + passed;
-                waits.extend(run_on::next_wait(&view)?);
+                waits.extend(idle::next_wait(&view)?);
             }
             let Some(longest) = waits.iter().map(|wait| wait.duration).max() else { break };
             let delivered = self.accepted().len();
@@ -491,13 +491,13 @@ impl Target for Simulated {
     }
 
     fn outcome(&mut self) -> Outcome {
-        let mut notices = if self.hears_receivers {
+        let mut notices = if self.sinks_are_receivers {
             self.accepted()
         } else {
             self.sinks.iter().flat_map(|sink| self.notices(sink)).collect()
         };
         notices.sort_by(|a, b| a.at.total_cmp(&b.at));
-        Outcome { notices, errors: self.world.errors() }
+        Outcome { notifications: notices, errors: self.world.errors() }
     }
 }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::{
     alert::AlertSpec,
     audience::Audience,
-    time::{clock_text, shifted},
+    time::{rfc3339_text, shifted},
 };
 
 /// A step with its time.
@@ -26,11 +26,11 @@ pub struct Timed {
 #[derive(Clone, Debug)]
 pub enum Step {
     /// A sink changes its behaviour.
-    Behave(String, Behaviour),
+    SetBehaviour(String, Behaviour),
     /// The silence with this name is expired.
     ExpireSilence(String),
     /// A cluster member is killed. Members are numbered from 1.
-    Lose(u32),
+    KillMember(u32),
     /// A sample of `/metrics` must have a value.
     Metric {
         /// Name and labels as the exposition shows them.
@@ -66,7 +66,7 @@ pub enum Step {
         clean: bool,
     },
     /// A killed member starts again.
-    Return(u32),
+    StartMember(u32),
     /// A posted alert must be routed to these receivers, in any order.
     Routed {
         /// Its labels.
@@ -84,11 +84,11 @@ pub enum Step {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Behaviour {
     /// Immediately, with a status and an empty body.
-    Answers(u16),
+    Responds(u16),
     /// With 200, after a delay.
-    AnswersAfter(Duration),
+    RespondsAfter(Duration),
     /// With a status and a `Retry-After` header of so many seconds.
-    AsksToWait(u16, u32),
+    RetryAfter(u16, u32),
     /// Accepts requests and never responds.
     Hangs,
     /// Refuses connections.
@@ -181,8 +181,8 @@ impl SilenceSpec {
             .collect();
         let mut silence = json!({
             "matchers": matchers,
-            "startsAt": clock_text(shifted(now, self.starts)),
-            "endsAt": clock_text(shifted(now, self.ends)),
+            "startsAt": rfc3339_text(shifted(now, self.starts)),
+            "endsAt": rfc3339_text(shifted(now, self.ends)),
             "createdBy": "scenario",
             "comment": self.name,
         });

@@ -10,13 +10,13 @@ pub fn shifted(at: Timestamp, seconds: f64) -> Timestamp {
 }
 
 /// Shows seconds as `1h30m`, with milliseconds if there are any.
-pub fn span_text(seconds: f64) -> String {
+pub fn duration_text(seconds: f64) -> String {
     let sign = if seconds < 0.0 { "-" } else { "" };
     format!("{sign}{}", format_prometheus(Duration::from_secs_f64(seconds.abs().min(1e12))))
 }
 
 /// Formats a time as RFC 3339, for API bodies.
-pub fn clock_text(at: Timestamp) -> String {
+pub fn rfc3339_text(at: Timestamp) -> String {
     let mut text = String::new();
     write_nanos(&mut text, Stamp::utc(at));
     text

@@ -24,8 +24,8 @@ impl Runner {
         deliveries: &Deliveries<'_>,
         span: Span,
     ) -> timing::Placement {
-        let notices = self.mix.settings.notices;
-        let around = span.widened(notices, Duration::ZERO);
+        let detection_time = self.mix.settings.detection_time;
+        let around = span.widened(detection_time, Duration::ZERO);
         let is_there =
             |other: &usize| self.members[*other].runs.iter().any(|run| run.span.meets(around));
         let others = (0..self.members.len()).filter(|other| *other != host).filter(is_there);
@@ -34,7 +34,7 @@ impl Runner {
         timing::Placement {
             position: (!others.is_empty()).then_some(before as u32),
             groups: self.mix.groups,
-            response_time: deliveries.integration.answer + self.mix.to_receiver * 2,
+            response_time: deliveries.integration.response_time + self.mix.to_receiver * 2,
         }
     }
 
@@ -127,7 +127,7 @@ impl Runner {
             let disruptions = self.truth.disruptions.iter();
             let disruptions =
                 disruptions.filter(|(when, what)| is_between(what) && when.meets(now));
-            let ends = disruptions.map(|(when, _)| when.until + self.mix.settings.notices);
+            let ends = disruptions.map(|(when, _)| when.until + self.mix.settings.detection_time);
             match ends.max().filter(|ends| *ends > from) {
                 Some(ends) => from = ends,
                 None => return from,

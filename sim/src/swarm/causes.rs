@@ -8,7 +8,7 @@ use super::{
     runner::Runner,
     truth::{Disruption, Span},
 };
-use crate::{host::HostId, notice::Notice, receivers::Behaviour, rules};
+use crate::{host::HostId, notification::Notification, receivers::Behaviour, rules};
 
 /// The cause of a duplicate, or of a flap: a resolved alert that was notified as firing again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -81,11 +81,11 @@ const GOSSIP_DELAY: Duration = Duration::from_secs(3);
 impl Runner {
     /// Returns whether the first sender let an alert expire that the second one had a later, still
     /// valid post of. Rule 6 then requires the second notification.
-    fn has_missed_post(&self, first: &Notice, second: &Notice) -> bool {
-        let member = |notice: &Notice| &self.members[notice.from.0 as usize];
+    fn has_missed_post(&self, first: &Notification, second: &Notification) -> bool {
+        let member = |notification: &Notification| &self.members[notification.from.0 as usize];
         self.truth.alerts.iter().enumerate().any(|(index, alert)| {
-            let last_post = |notice: &Notice| {
-                member(notice)
+            let last_post = |notification: &Notification| {
+                member(notification)
                     .updates
                     .get(index)?
                     .iter()
@@ -105,12 +105,12 @@ impl Runner {
     pub(super) fn explain(
         &self,
         deliveries: &Deliveries<'_>,
-        first: &Notice,
-        second: &Notice,
+        first: &Notification,
+        second: &Notification,
     ) -> Cause {
         let Mix { settings, link, resend, .. } = &self.mix;
         let between = Span { from: first.at, until: second.at };
-        let round_trip = deliveries.integration.answer + self.mix.to_receiver * 2;
+        let round_trip = deliveries.integration.response_time + self.mix.to_receiver * 2;
         let passes = GOSSIP_DELAY + settings.gossip_interval * 5;
         let meets = |wanted: &dyn Fn(&Disruption) -> bool, span: Span| {
             self.truth.disruptions.iter().any(|(when, what)| wanted(what) && when.meets(span))
@@ -120,19 +120,27 @@ impl Runner {
             return Cause::SenderDied;
         }
         // A restarted member gets the log with its first push/pull, which may fail once.
-        let fresh = between.widened(settings.notices, Duration::ZERO);
+        let fresh = between.widened(settings.detection_time, Duration::ZERO);
         if meets(&|what| matches!(what, Disruption::Down(id) if *id == second.from), fresh) {
             return Cause::JustStarted;
         }
         // Other members may have sent in between, or just before.
         let around = between.widened(round_trip + passes, Duration::ZERO);
-        let spoke = |notice: &&Notice| notice.group == first.group && around.has(notice.at);
-        let senders: BTreeSet<HostId> =
-            deliveries.notices.iter().filter(spoke).map(|notice| notice.from).collect();
+        let spoke = |notification: &&Notification| {
+            notification.group == first.group && around.has(notification.at)
+        };
+        let senders: BTreeSet<HostId> = deliveries
+            .notifications
+            .iter()
+            .filter(spoke)
+            .map(|notification| notification.from)
+            .collect();
         // Notifications for the group from long before a partition also matter once it heals.
-        let sent = deliveries.notices.iter().chain(&deliveries.unconfirmed);
-        let sent = sent.filter(|notice| notice.group == first.group && notice.at <= second.at);
-        let notifiers: BTreeSet<HostId> = sent.map(|notice| notice.from).collect();
+        let sent = deliveries.notifications.iter().chain(&deliveries.unconfirmed);
+        let sent = sent.filter(|notification| {
+            notification.group == first.group && notification.at <= second.at
+        });
+        let notifiers: BTreeSet<HostId> = sent.map(|notification| notification.from).collect();
         let is_between = |what: &Disruption| match what {
             Disruption::Cut(inside) => {
                 let with_second = inside.contains(&second.from);
@@ -164,7 +172,7 @@ impl Runner {
         }
         // A member that cannot reach the receiver uses up the peer wait of those after it. They may
         // then send at the same time, because each has waited for all members before it.
-        let cannot_reach = |unconfirmed: &Notice| {
+        let cannot_reach = |unconfirmed: &Notification| {
             let is_third = ![first.from, second.from].contains(&unconfirmed.from);
             let before = between.widened(settings.timing.peer_timeout, Duration::ZERO);
             is_third && unconfirmed.group == first.group && before.has(unconfirmed.at)
@@ -178,7 +186,7 @@ impl Runner {
             return Cause::Slower;
         }
         let began = between.widened(flush, Duration::ZERO);
-        let is_cut_off = |unconfirmed: &Notice| {
+        let is_cut_off = |unconfirmed: &Notification| {
             let is_same =
                 unconfirmed.firing == first.firing && unconfirmed.resolved == first.resolved;
             unconfirmed.group == first.group && !is_same && began.from <= unconfirmed.at
@@ -188,7 +196,7 @@ impl Runner {
         let hangs = settings.timing.group_interval.max(rules::FLUSH_TIMEOUT_MIN);
         let in_flight =
             Span { from: first.at, until: first.at + round_trip }.widened(passes, passes);
-        let is_concurrent = |unconfirmed: &Notice| {
+        let is_concurrent = |unconfirmed: &Notification| {
             let fault = &deliveries.integration.fault;
             matches!(fault, Some((Behaviour::Hangs, Some(member))) if *member == unconfirmed.from.0)
                 && unconfirmed.group == first.group

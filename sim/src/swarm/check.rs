@@ -3,13 +3,13 @@
 mod muted;
 mod repeats;
 mod resolutions;
-mod story;
+mod timeline;
 
 use std::collections::BTreeMap;
 
 use campana_core::event::{Event, Level};
 
-pub(super) use self::story::story;
+pub(super) use self::timeline::timeline_lines;
 use super::{
     deliveries::{Deliveries, SentStatus},
     findings::Findings,
@@ -17,7 +17,7 @@ use super::{
     settings::Integration,
     truth::Disruption,
 };
-use crate::{compare::Comparison, notice::Notice};
+use crate::{compare::Comparison, notification::Notification};
 
 pub(super) fn check(runner: &Runner) -> Findings {
     let mut findings = Findings { problems: runner.problems.clone(), ..Findings::default() };
@@ -28,20 +28,20 @@ pub(super) fn check(runner: &Runner) -> Findings {
     findings.problems.append(&mut findings.comparison.problems);
     for (index, integration) in runner.mix.settings.integrations.iter().enumerate() {
         let received = runner.fleet.world.receivers().received(&integration.server);
-        let (notices, unconfirmed): (Vec<Notice>, Vec<Notice>) =
-            received.iter().map(Notice::read).partition(|notice| notice.accepted);
+        let (notifications, unconfirmed): (Vec<Notification>, Vec<Notification>) =
+            received.iter().map(Notification::read).partition(|notification| notification.accepted);
         let mut statuses: BTreeMap<String, Vec<SentStatus>> = BTreeMap::new();
-        for notice in &notices {
-            let at = notice.at;
-            let from = notice.from;
-            for (labels, fires) in [(&notice.firing, true), (&notice.resolved, false)] {
+        for notification in &notifications {
+            let at = notification.at;
+            let from = notification.from;
+            for (labels, fires) in [(&notification.firing, true), (&notification.resolved, false)] {
                 for label in labels {
                     statuses.entry(label.clone()).or_default().push(SentStatus { at, from, fires });
                 }
             }
         }
-        let deliveries = Deliveries { integration, index, notices, unconfirmed, statuses };
-        findings.delivered += deliveries.notices.len();
+        let deliveries = Deliveries { integration, index, notifications, unconfirmed, statuses };
+        findings.delivered += deliveries.notifications.len();
         resolutions::check(runner, &deliveries, &mut findings);
         repeats::check(runner, &deliveries, &mut findings);
         muted::check(runner, &deliveries, &mut findings);

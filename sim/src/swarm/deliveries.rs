@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use campana_core::time::Instant;
 
 use super::settings::Integration;
-use crate::{host::HostId, notice::Notice};
+use crate::{host::HostId, notification::Notification};
 
 /// The notifications that one integration received.
 pub(super) struct Deliveries<'a> {
@@ -13,9 +13,9 @@ pub(super) struct Deliveries<'a> {
     /// The index of the integration.
     pub(super) index: usize,
     /// The accepted notifications.
-    pub(super) notices: Vec<Notice>,
+    pub(super) notifications: Vec<Notification>,
     /// The requests that got an error or no response, so that their delivery is unconfirmed.
-    pub(super) unconfirmed: Vec<Notice>,
+    pub(super) unconfirmed: Vec<Notification>,
     /// The notified statuses of each alert, by its label, in order.
     pub(super) statuses: BTreeMap<String, Vec<SentStatus>>,
 }

@@ -79,7 +79,7 @@ impl Runner {
     fn draw_step(&mut self, at: Instant) {
         let (number, _) = self.draw_host();
         let ns = self.rng.below(20_000_000_000) as i64 - 10_000_000_000;
-        self.wrong[number] += runner::ns(ns);
+        self.clock_errors[number] += runner::ns(ns);
         self.agenda.push(at, Action::Step(number, ns));
         self.disruption(at, at, Disruption::Step);
     }
@@ -89,16 +89,16 @@ impl Runner {
         let behaviour = match self.rng.below(5) {
             0 => Behaviour::Hangs,
             1 => Behaviour::Refuses,
-            2 => Behaviour::answers(429),
-            3 => Behaviour::answers(503),
-            _ => Behaviour::Answers {
+            2 => Behaviour::responds(429),
+            3 => Behaviour::responds(503),
+            _ => Behaviour::Responds {
                 status: 200,
                 headers: Vec::new(),
                 after: self.rng.between(seconds(1), seconds(12)),
             },
         };
-        self.agenda.push(at, Action::Behave(Some(behaviour)));
-        self.agenda.push(ends, Action::Behave(None));
+        self.agenda.push(at, Action::SetBehaviour(Some(behaviour)));
+        self.agenda.push(ends, Action::SetBehaviour(None));
         self.disruption(at, ends, Disruption::Receiver);
     }
 
@@ -113,8 +113,8 @@ impl Runner {
     fn draw_post_loss(&mut self, at: Instant) {
         let (number, _) = self.draw_host();
         let ends = at + self.rng.between(seconds(10), seconds(600));
-        self.agenda.push(at, Action::Deafen(number, true));
-        self.agenda.push(ends, Action::Deafen(number, false));
+        self.agenda.push(at, Action::DropPosts(number, true));
+        self.agenda.push(ends, Action::DropPosts(number, false));
         self.disruption(at, ends, Disruption::NoPosts);
     }
 

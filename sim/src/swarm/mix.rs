@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::settings::Settings;
-use crate::{network::Link, rng::Chance};
+use crate::{network::Link, rng::SimRng};
 
 /// A kind of fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -140,7 +140,7 @@ const NODES_MAX_DRAWN: u64 = 6;
 impl Mix {
     /// Generates a mix, with `nodes` hosts if that is given. Each allowed kind of fault is present
     /// in half of the runs.
-    pub fn draw(rng: &mut Chance, allowed: Kinds, nodes: Option<u32>) -> Self {
+    pub fn draw(rng: &mut SimRng, allowed: Kinds, nodes: Option<u32>) -> Self {
         let mut kinds = Kinds::NONE;
         for kind in Kind::ALL {
             let is_drawn = rng.happens(0.5);
@@ -183,7 +183,7 @@ impl Mix {
         }
     }
     /// Randomizes the settings and the numbers of hosts and groups; the rest is unchanged.
-    pub fn draw_settings(&mut self, rng: &mut Chance, nodes: Option<u32>) {
+    pub fn draw_settings(&mut self, rng: &mut SimRng, nodes: Option<u32>) {
         self.nodes = nodes.unwrap_or(1 + rng.below(NODES_MAX_DRAWN) as u32);
         if rng.happens(0.03) {
             self.groups = 150 + rng.below(150);

@@ -54,7 +54,7 @@ impl Recording {
     }
 
     /// Records how the first integration responds from now on; `None` means as usual.
-    pub(super) fn behave(&mut self, at: Instant, behaviour: Option<&Behaviour>) {
+    pub(super) fn set_behaviour(&mut self, at: Instant, behaviour: Option<&Behaviour>) {
         if let Some(last) = self.faults.last_mut() {
             last.span.until = last.span.until.min(seconds(at));
         }
@@ -64,7 +64,7 @@ impl Recording {
 
     /// Records the end of all faults.
     pub(super) fn heal(&mut self, at: Instant) {
-        self.behave(at, None);
+        self.set_behaviour(at, None);
         self.healed_at = seconds(at);
     }
 }

@@ -19,7 +19,7 @@ use crate::{
     heap::Heap,
     host::{HostId, HostSpec},
     network::Link,
-    rng::Chance,
+    rng::SimRng,
     rules, timing,
 };
 
@@ -86,10 +86,10 @@ pub fn run(plan: Plan) -> Result<Outcome, String> {
 
 impl Runner {
     fn new(plan: Plan) -> Result<Self, String> {
-        let mut rng = Chance::new(plan.seed, 2);
+        let mut rng = SimRng::new(plan.seed, 2);
         let mut mix = Mix::draw(&mut rng, plan.faults, plan.nodes);
         if plan.draws_settings {
-            mix.draw_settings(&mut Chance::new(plan.seed, 3), plan.nodes);
+            mix.draw_settings(&mut SimRng::new(plan.seed, 3), plan.nodes);
         }
         let mut config = mix.settings.config();
         if mix.inhibits {
@@ -131,15 +131,15 @@ impl Runner {
             let receivers = fleet.world.receivers_mut();
             match &integration.fault {
                 Some((behaviour, None)) => {
-                    receivers.behave(&integration.server, behaviour.clone());
+                    receivers.set_behaviour(&integration.server, behaviour.clone());
                 }
                 Some((behaviour, Some(member))) => {
-                    receivers.behave(&integration.server, integration.usual());
+                    receivers.set_behaviour(&integration.server, integration.usual());
                     let server = &integration.server;
                     let way = behaviour.clone();
-                    receivers.behave_to(HostId(*member), server, Some(way));
+                    receivers.set_behaviour_for_host(HostId(*member), server, Some(way));
                 }
-                None => receivers.behave(&integration.server, integration.usual()),
+                None => receivers.set_behaviour(&integration.server, integration.usual()),
             }
         }
         let now = fleet.world.now();
@@ -157,7 +157,7 @@ impl Runner {
             put: Vec::new(),
             drops_posts: vec![false; count],
             members: vec![Member::new(now); count],
-            wrong: clocks.iter().map(|it| ns(it.offset_ns)).collect(),
+            clock_errors: clocks.iter().map(|it| ns(it.offset_ns)).collect(),
             healed_at: now,
             recording: Recording::new(&clocks),
         })
@@ -166,7 +166,8 @@ impl Runner {
     /// Returns the maximum time from healing until all notifications are delivered.
     fn drain_time(&self) -> Duration {
         let Mix { settings, resend, groups, nodes, .. } = &self.mix;
-        let response_times = settings.integrations.iter().map(|integration| integration.answer);
+        let response_times =
+            settings.integrations.iter().map(|integration| integration.response_time);
         let placement = timing::Placement {
             position: nodes.checked_sub(2).map(|before| before + 1),
             groups: *groups,
@@ -194,8 +195,8 @@ impl Runner {
         }
         self.draw_faults(from, until);
         let drift = if self.mix.kinds.has(Kind::Clocks) { CLOCK_DRIFT_MAX } else { Duration::ZERO };
-        for (member, wrong) in self.members.iter_mut().zip(&self.wrong) {
-            member.ahead = *wrong + drift;
+        for (member, error) in self.members.iter_mut().zip(&self.clock_errors) {
+            member.ahead = *error + drift;
             self.truth.skew = self.truth.skew.max(member.ahead);
         }
         for _ in 0..self.rng.below(4) {
@@ -230,12 +231,12 @@ impl Runner {
             Action::Evaluate(server) => self.evaluate(server),
             Action::Post { host, posts } => self.post(host, &posts),
             Action::Put { number, faults } => {
-                let put = faults.into_iter().map(|fault| world.network.put(fault)).collect();
+                let put = faults.into_iter().map(|fault| world.network.inject(fault)).collect();
                 self.put.push((number, put));
             }
             Action::Lift(number) => {
                 for (_, ids) in self.put.iter().filter(|(put, _)| *put == number) {
-                    ids.iter().for_each(|id| world.network.lift(*id));
+                    ids.iter().for_each(|id| world.network.remove(*id));
                 }
             }
             // Depending on the time, a kill is either a process crash or a power loss.
@@ -244,12 +245,12 @@ impl Runner {
             }
             Action::Kill(host) => world.cut_power(hosts[host]),
             Action::CutPower(host) => world.cut_power(hosts[host]),
-            Action::Stop(host) => world.ask_to_stop(hosts[host]),
+            Action::Stop(host) => world.begin_shutdown(hosts[host]),
             Action::Start(host) => self.start(host),
-            Action::Behave(behaviour) => {
-                self.recording.behave(world.now(), behaviour.as_ref());
+            Action::SetBehaviour(behaviour) => {
+                self.recording.set_behaviour(world.now(), behaviour.as_ref());
                 let usual = || self.mix.settings.integrations[0].usual();
-                world.receivers_mut().behave(PAGER, behaviour.unwrap_or_else(usual));
+                world.receivers_mut().set_behaviour(PAGER, behaviour.unwrap_or_else(usual));
             }
             Action::Step(host, ns) => world.clock_mut(hosts[host]).offset_ns += ns,
             Action::Disk(host, fails) => {
@@ -258,7 +259,7 @@ impl Runner {
             }
             Action::PrometheusDown(server) => self.servers[server].is_down = true,
             Action::PrometheusUp(server) => self.servers[server].restart(),
-            Action::Deafen(host, is_dropped) => self.drops_posts[host] = is_dropped,
+            Action::DropPosts(host, is_dropped) => self.drops_posts[host] = is_dropped,
             Action::Silence { host, group, seconds } => self.silence(host, group, seconds),
         }
     }
@@ -371,7 +372,7 @@ impl Runner {
         world.network.heal();
         world.network.link = link;
         let usual = self.mix.settings.integrations[0].usual();
-        world.receivers_mut().behave(PAGER, usual);
+        world.receivers_mut().set_behaviour(PAGER, usual);
         self.recording.heal(world.now());
         self.mix.post_loss = 0.0;
         self.drops_posts.fill(false);
@@ -417,9 +418,9 @@ impl Runner {
     }
 
     fn outcome(self, findings: Findings, agreed_after: Option<Duration>) -> Outcome {
-        let story = if self.plan.timeline { check::story(&self) } else { Vec::new() };
+        let notified = if self.plan.timeline { check::timeline_lines(&self) } else { Vec::new() };
         let Self { plan, mix, fleet, mut timeline, .. } = self;
-        timeline.extend(story);
+        timeline.extend(notified);
         timeline.extend(fleet.world.trace().lines().iter().cloned());
         timeline.sort_by_key(|(at, _)| *at);
         let line = |(at, text): &(Instant, String)| {

@@ -16,7 +16,7 @@ use crate::{
     heap::Heap,
     network::{Fault, FaultId},
     receivers::Behaviour,
-    rng::Chance,
+    rng::SimRng,
 };
 
 /// The parameters of a run.
@@ -54,12 +54,12 @@ pub(super) enum Action {
     CutPower(usize),
     Stop(usize),
     Start(usize),
-    Behave(Option<Behaviour>),
+    SetBehaviour(Option<Behaviour>),
     Step(usize, i64),
     Disk(usize, bool),
     PrometheusDown(usize),
     PrometheusUp(usize),
-    Deafen(usize, bool),
+    DropPosts(usize, bool),
     Silence { host: usize, group: u64, seconds: u64 },
 }
 
@@ -71,14 +71,14 @@ pub(super) struct Runner {
     pub(super) fleet: Fleet,
     pub(super) truth: Truth,
     pub(super) agenda: Heap<Action>,
-    pub(super) rng: Chance,
+    pub(super) rng: SimRng,
     pub(super) problems: Vec<String>,
     pub(super) timeline: Vec<(Instant, String)>,
     pub(super) servers: [Prometheus; 2],
     pub(super) put: Vec<(usize, Vec<FaultId>)>,
     pub(super) drops_posts: Vec<bool>,
     /// The maximum clock error of each host.
-    pub(super) wrong: Vec<Duration>,
+    pub(super) clock_errors: Vec<Duration>,
     /// The posts and uptime of each host.
     pub(super) members: Vec<Member>,
     /// When the cluster converged after healing.

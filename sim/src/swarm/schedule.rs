@@ -66,7 +66,7 @@ impl Runner {
             });
             Webhook {
                 send_resolved: integration.send_resolved,
-                response_time: integration.answer.as_secs_f64(),
+                response_time: integration.response_time.as_secs_f64(),
                 faults: faults.collect(),
                 rate_limit: None,
             }

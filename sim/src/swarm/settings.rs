@@ -3,7 +3,7 @@
 
 use std::{fmt::Write as _, time::Duration};
 
-use crate::{fleet::PAGER, receivers::Behaviour, rng::Chance, timing};
+use crate::{fleet::PAGER, receivers::Behaviour, rng::SimRng, timing};
 
 /// The settings of a run. All members have the same.
 #[derive(Clone, Debug)]
@@ -21,7 +21,7 @@ pub struct Settings {
     /// `--cluster.tcp-timeout`.
     pub tcp_timeout: Duration,
     /// The maximum time for members to detect that a peer has failed or returned.
-    pub notices: Duration,
+    pub detection_time: Duration,
     /// The receiver's integrations.
     pub integrations: Vec<Integration>,
 }
@@ -34,7 +34,7 @@ pub struct Integration {
     /// `send_resolved`.
     pub send_resolved: bool,
     /// The server's response time.
-    pub answer: Duration,
+    pub response_time: Duration,
     /// A fault that lasts the whole run, and the only member that it affects, if not all.
     pub fault: Option<(Behaviour, Option<u32>)>,
 }
@@ -56,7 +56,7 @@ impl Integration {
 
     /// Returns the server's behaviour without a fault.
     pub fn usual(&self) -> Behaviour {
-        Behaviour::Answers { status: 200, headers: Vec::new(), after: self.answer }
+        Behaviour::Responds { status: 200, headers: Vec::new(), after: self.response_time }
     }
 }
 
@@ -84,7 +84,7 @@ impl Settings {
         let pager = Integration {
             server: PAGER.to_owned(),
             send_resolved: true,
-            answer: Duration::ZERO,
+            response_time: Duration::ZERO,
             fault: None,
         };
         Self {
@@ -94,16 +94,16 @@ impl Settings {
             resolve_muted: false,
             gossip_interval: millis(200),
             tcp_timeout: seconds(10),
-            notices: notices(seconds(1), seconds(10), seconds(60)),
+            detection_time: detection_time(seconds(1), seconds(10), seconds(60)),
             integrations: vec![pager],
         }
     }
 
     /// Generates random settings for the given numbers of members and groups.
-    pub fn draw(rng: &mut Chance, nodes: u32, groups: u64) -> Self {
+    pub fn draw(rng: &mut SimRng, nodes: u32, groups: u64) -> Self {
         let mut flags = Vec::new();
         // Half of the runs leave each flag as it is.
-        let mut flag = |rng: &mut Chance, name: &str, usual: Duration, others: &[Duration]| {
+        let mut flag = |rng: &mut SimRng, name: &str, usual: Duration, others: &[Duration]| {
             if rng.happens(0.5) {
                 return usual;
             }
@@ -174,7 +174,7 @@ impl Settings {
             resolve_muted: rng.happens(0.3),
             gossip_interval,
             tcp_timeout,
-            notices: notices(probe_interval, reconnect, exchange),
+            detection_time: detection_time(probe_interval, reconnect, exchange),
             integrations,
         }
     }
@@ -209,15 +209,15 @@ receivers:
 }
 
 impl Integration {
-    fn draw(rng: &mut Chance, number: u32, nodes: u32) -> Self {
+    fn draw(rng: &mut SimRng, number: u32, nodes: u32) -> Self {
         let server = if number == 0 { PAGER.to_owned() } else { format!("{PAGER}{number}") };
-        let answer =
+        let response_time =
             if rng.happens(0.3) { rng.between(millis(100), seconds(5)) } else { Duration::ZERO };
         let fault = rng.happens(0.4).then(|| {
             let behaviour = match rng.below(4) {
                 0 | 1 => Behaviour::Hangs,
                 2 => Behaviour::Refuses,
-                _ => Behaviour::answers(503),
+                _ => Behaviour::responds(503),
             };
             // The first integration always works for at least one member.
             let is_partial = nodes > 1 && (number == 0 || rng.happens(0.5));
@@ -225,13 +225,13 @@ impl Integration {
             (behaviour, only)
         });
         let fault = fault.filter(|(_, only)| number > 0 || only.is_some());
-        Self { server, send_resolved: rng.happens(0.8), answer, fault }
+        Self { server, send_resolved: rng.happens(0.8), response_time, fault }
     }
 }
 
 /// Returns the maximum time to detect a peer's failure (by probes) or return (by a reconnect or a
 /// push/pull, each of which may fail once).
-fn notices(probe_interval: Duration, reconnect: Duration, exchange: Duration) -> Duration {
+fn detection_time(probe_interval: Duration, reconnect: Duration, exchange: Duration) -> Duration {
     /// The longest suspicion, in probe intervals, and the probe before it.
     const SUSPICION: u32 = 26;
     (probe_interval * SUSPICION).max(reconnect * 2).max(exchange * 2) + seconds(10)

@@ -5,7 +5,7 @@ use std::time::Duration;
 use campana_core::time::Instant;
 
 use super::mix::Mix;
-use crate::{host::HostId, rng::Chance};
+use crate::{host::HostId, rng::SimRng};
 
 /// Alerts begin and end at multiples of this, and servers evaluate their rules in between.
 pub(super) const EVALUATION: Duration = Duration::from_secs(15);
@@ -110,7 +110,7 @@ pub(super) const NEVER: Instant = Instant::from_nanos(u64::MAX / 2);
 
 impl Truth {
     /// Generates random firing episodes between `from` and `until`.
-    pub(super) fn draw(rng: &mut Chance, mix: &Mix, from: Instant, until: Instant) -> Self {
+    pub(super) fn draw(rng: &mut SimRng, mix: &Mix, from: Instant, until: Instant) -> Self {
         let mut alerts = Vec::new();
         for group in 0..mix.groups {
             for instance in 0..mix.instances {

@@ -1,6 +1,6 @@
 //! The random configurations of workloads, and their mutations.
 
-use crate::Chance;
+use crate::SimRng;
 
 /// A configuration with two receivers, a child route, a time interval and an inhibit rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,7 +19,7 @@ pub struct Setup {
     paths: [String; 2],
 }
 
-fn timers(rng: &mut Chance) -> String {
+fn timers(rng: &mut SimRng) -> String {
     format!(
         "group_by: [{}], group_wait: {}, group_interval: {}, repeat_interval: {}",
         rng.pick(&["alertname", "team", "alertname, instance"]),
@@ -30,7 +30,7 @@ fn timers(rng: &mut Chance) -> String {
 }
 
 impl Setup {
-    pub(super) fn new(rng: &mut Chance) -> Self {
+    pub(super) fn new(rng: &mut SimRng) -> Self {
         Self {
             timers: [timers(rng), timers(rng)],
             has_child: true,
@@ -45,7 +45,7 @@ impl Setup {
     }
 
     /// Changes the configuration as an operator might, and returns the new one.
-    pub(super) fn change(&mut self, rng: &mut Chance) -> Self {
+    pub(super) fn change(&mut self, rng: &mut SimRng) -> Self {
         let index = rng.below(2) as usize;
         match rng.below(5) {
             0 => self.timers[index] = timers(rng),
@@ -58,7 +58,7 @@ impl Setup {
     }
 
     /// Returns the configuration with one mistake, and its name.
-    pub fn mutated(&self, rng: &mut Chance) -> (&'static str, Self) {
+    pub fn mutated(&self, rng: &mut SimRng) -> (&'static str, Self) {
         let mut new = self.clone();
         let name = match rng.below(5) {
             0 => {
@@ -86,7 +86,7 @@ impl Setup {
     }
 
     /// Returns a mutated configuration or, half of the time, an unrelated one.
-    pub fn other(&self, rng: &mut Chance) -> Self {
+    pub fn other(&self, rng: &mut SimRng) -> Self {
         if rng.happens(0.5) { self.mutated(rng).1 } else { Self::new(rng) }
     }
 

@@ -224,7 +224,7 @@ impl World {
     }
 
     /// Returns when the world began.
-    pub fn born_at(&self) -> Instant {
+    pub fn started_at(&self) -> Instant {
         crate::clock::START
     }
 }

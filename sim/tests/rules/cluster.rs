@@ -139,9 +139,9 @@ fn a_member_that_moves_up_claims_the_lease_before_it_sends() {
     test.post(1, "A/a", 0.0, HOUR);
     test.until(4.7);
     // The second departure wakes the notification during the pause after taking the lease.
-    test.fleet.world.ask_to_stop(test.fleet.host(0));
+    test.fleet.world.begin_shutdown(test.fleet.host(0));
     test.until(4.8);
-    test.fleet.world.ask_to_stop(test.fleet.host(3));
+    test.fleet.world.begin_shutdown(test.fleet.host(3));
     test.until(15.0);
     test.assert_delivered("pager", &[(5, "+A/a")]);
 }

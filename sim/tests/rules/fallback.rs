@@ -10,7 +10,7 @@ const FALLBACK: &str = "  on_failure: {receiver: phone, after: 10s}
 
 fn failing(route: &str, rest: &str, flags: &[&str]) -> Test {
     let mut test = Test::new(1, &config(route, &format!("{FALLBACK}{rest}")), flags);
-    test.set("pager", Behaviour::answers(404));
+    test.set("pager", Behaviour::responds(404));
     test
 }
 
@@ -19,7 +19,7 @@ fn the_fallback_gets_the_resolution_although_resolved_alerts_are_collected() {
     let mut test = failing("group_interval: 5s", "", &["--alerts.gc-interval=1s"]);
     test.post(0, "A/a", 0.0, 20.0);
     test.until(15.0);
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.until(300.0);
     test.assert_delivered("phone", &[(11, "+A/a"), (71, "-A/a")]);
 }
@@ -53,7 +53,7 @@ fn one_healthy_integration_keeps_the_fallback_quiet() {
         1,
     );
     let mut test = Test::new(1, &text, &[]);
-    test.set("pager", Behaviour::answers(404));
+    test.set("pager", Behaviour::responds(404));
     test.set("slow", responds(200, None, 4.5));
     for second in 0..40 {
         test.until(f64::from(second) * 5.0);
@@ -89,7 +89,7 @@ fn each_receiver_has_its_own_timer() {
 #[test]
 fn a_reload_repairs_a_fallback_that_is_being_retried() {
     let mut test = failing("group_interval: 5m", "", &[]);
-    test.set("phone", Behaviour::answers(503));
+    test.set("phone", Behaviour::responds(503));
     test.post(0, "A/a", 0.0, HOUR);
     test.until(30.0);
     let repaired = config("group_interval: 5m", &FALLBACK.replace("//phone", "//mobile"));

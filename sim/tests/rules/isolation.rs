@@ -11,7 +11,7 @@ const OTHER: &str = "- {name: other, webhook_configs: [{url: 'http://pager/other
 fn a_dead_webhook_gets_few_requests_and_everything_soon_after_its_return() {
     for interval in ["10s", "5m"] {
         let mut test = Test::new(1, &config(&format!("group_interval: {interval}"), ""), &[]);
-        test.set("pager", Behaviour::answers(503));
+        test.set("pager", Behaviour::responds(503));
         test.post_groups(0, "G", 50, "critical");
         test.until(61.0);
         let count = test.requests("pager").len();
@@ -23,7 +23,7 @@ fn a_dead_webhook_gets_few_requests_and_everything_soon_after_its_return() {
             let times: Vec<u64> = own.chain([400]).collect();
             assert!(times[0] == 1 && times.windows(2).all(|it| it[1] - it[0] <= 60), "{times:?}");
         }
-        test.set("pager", Behaviour::answers(200));
+        test.set("pager", Behaviour::responds(200));
         test.until(410.0);
         assert_eq!(test.delivered("pager").len(), 50);
     }
@@ -35,7 +35,7 @@ fn a_first_attempt_never_waits_for_the_failures_of_other_groups() {
         [responds(500, None, 0.0), responds(503, Some(3600), 0.0), responds(502, None, 5.0)]
     {
         let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
-        test.fleet.world.receivers_mut().behave_about("pager", "Bad", failure);
+        test.fleet.world.receivers_mut().set_behaviour_for_body("pager", "Bad", failure);
         test.post_groups(0, "Bad", 200, "critical");
         test.until(90.0);
         test.post(0, "A/a", 90.0, HOUR);
@@ -47,11 +47,15 @@ fn a_first_attempt_never_waits_for_the_failures_of_other_groups() {
 #[test]
 fn errors_about_single_messages_do_not_pace_the_retries_of_others() {
     let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
-    test.set("pager", Behaviour::answers(500));
+    test.set("pager", Behaviour::responds(500));
     test.post_groups(0, "Bad", 30, "critical");
     test.post(0, "A/a", 0.0, HOUR);
     test.until(100.0);
-    test.fleet.world.receivers_mut().behave_about("pager", "\"A\"", Behaviour::answers(200));
+    test.fleet.world.receivers_mut().set_behaviour_for_body(
+        "pager",
+        "\"A\"",
+        Behaviour::responds(200),
+    );
     test.until(110.0);
     assert_eq!(test.alerts("pager"), ["+A/a"]);
 }
@@ -101,7 +105,7 @@ fn a_rate_limit_holds_its_scope_only_and_is_probed_after_a_minute() {
     test.set("pager", responds(429, Some(600), 0.0));
     test.post(0, "A/a", 0.0, HOUR);
     test.until(5.0);
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.post(0, "B/a", 5.0, HOUR);
     test.post(0, "Other/a", 5.0, HOUR);
     test.until(30.0);
@@ -117,7 +121,7 @@ fn a_rate_limit_holds_its_scope_only_and_is_probed_after_a_minute() {
 #[test]
 fn without_retry_after_the_pause_doubles_to_ten_seconds() {
     let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
-    test.set("pager", Behaviour::answers(429));
+    test.set("pager", Behaviour::responds(429));
     test.post_groups(0, "G", 5, "info");
     test.until(40.0);
     let times: Vec<u64> = test.requests("pager").into_iter().map(|(at, _)| at).collect();
@@ -127,7 +131,7 @@ fn without_retry_after_the_pause_doubles_to_ten_seconds() {
 #[test]
 fn rate_limited_notifications_leave_by_severity_then_age_and_keep_their_place() {
     let mut test = Test::new(1, &config("group_interval: 10s", ""), &[]);
-    test.set("pager", Behaviour::answers(429));
+    test.set("pager", Behaviour::responds(429));
     for (at, name, severity) in
         [(0.0, "Old", "warning"), (3.0, "New", "warning"), (6.0, "Page", "critical")]
     {
@@ -136,7 +140,7 @@ fn rate_limited_notifications_leave_by_severity_then_age_and_keep_their_place() 
     }
     test.until(100.0);
     assert!(test.requests("pager").iter().all(|(at, alerts)| *at < 8 || alerts == "+Page0/a"));
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.until(111.0);
     assert_eq!(test.alerts("pager"), ["+Page0/a", "+Old0/a", "+New0/a"]);
 }
@@ -145,7 +149,11 @@ fn rate_limited_notifications_leave_by_severity_then_age_and_keep_their_place() 
 fn a_success_that_was_in_flight_does_not_lift_a_rate_limit() {
     let mut test = Test::new(1, &config("group_interval: 5m", ""), &[]);
     test.set("pager", responds(429, Some(30), 0.0));
-    test.fleet.world.receivers_mut().behave_about("pager", "Slow", responds(200, None, 3.0));
+    test.fleet.world.receivers_mut().set_behaviour_for_body(
+        "pager",
+        "Slow",
+        responds(200, None, 3.0),
+    );
     test.post_groups(0, "Slow", 5, "info");
     test.post_groups(0, "G", 100, "info");
     test.until(30.9);

@@ -9,7 +9,7 @@ mod restart;
 use std::time::Duration;
 
 use campana_core::time::Instant;
-use campana_sim::{Behaviour, Fleet, HostSpec, Notice};
+use campana_sim::{Behaviour, Fleet, HostSpec, Notification};
 use serde_json::{Value, json};
 
 const HOUR: f64 = 3600.0;
@@ -32,7 +32,7 @@ fn config(route: &str, rest: &str) -> String {
 fn responds(status: u16, retry_after: Option<u32>, seconds: f64) -> Behaviour {
     let headers =
         retry_after.map(|it| ("retry-after".to_owned(), it.to_string())).into_iter().collect();
-    Behaviour::Answers { status, headers, after: Duration::from_secs_f64(seconds) }
+    Behaviour::Responds { status, headers, after: Duration::from_secs_f64(seconds) }
 }
 
 impl Test {
@@ -54,7 +54,7 @@ impl Test {
     }
 
     fn set(&mut self, receiver: &str, behaviour: Behaviour) {
-        self.fleet.world.receivers_mut().behave(receiver, behaviour);
+        self.fleet.world.receivers_mut().set_behaviour(receiver, behaviour);
     }
 
     /// Posts alerts with these labels, start and end to one member.
@@ -101,7 +101,7 @@ impl Test {
         alerts[0]["fingerprint"].as_str().expect("a string").to_owned()
     }
 
-    fn describe(&self, notice: &Notice) -> (u64, String) {
+    fn describe(&self, notice: &Notification) -> (u64, String) {
         let firing = notice.firing.iter().map(|name| format!("+{name}"));
         let all: Vec<String> =
             firing.chain(notice.resolved.iter().map(|name| format!("-{name}"))).collect();
@@ -112,12 +112,12 @@ impl Test {
     /// `-` for resolved.
     fn requests(&self, receiver: &str) -> Vec<(u64, String)> {
         let received = self.fleet.world.receivers().received(receiver).iter();
-        received.map(|it| self.describe(&Notice::read(it))).collect()
+        received.map(|it| self.describe(&Notification::read(it))).collect()
     }
 
     /// As [`requests`](Self::requests), for those that the receiver accepted.
     fn delivered(&self, receiver: &str) -> Vec<(u64, String)> {
-        self.fleet.notices(receiver).iter().map(|notice| self.describe(notice)).collect()
+        self.fleet.notifications(receiver).iter().map(|notice| self.describe(notice)).collect()
     }
 
     /// Returns the alerts of the accepted notifications.

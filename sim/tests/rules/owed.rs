@@ -9,7 +9,7 @@ const ABANDONED: &str = "campana_notification_alerts_abandoned_total{integration
 /// Returns a test in which `A/a` was due at a failing receiver and has resolved at second 5.
 fn owed(status: u16, config: &str) -> Test {
     let mut test = Test::new(1, config, &[]);
-    test.set("pager", Behaviour::answers(status));
+    test.set("pager", Behaviour::responds(status));
     test.post(0, "A/a", 0.0, HOUR);
     test.until(5.0);
     test.post(0, "A/a", 0.0, 5.0);
@@ -21,7 +21,7 @@ fn an_alert_that_resolves_during_an_outage_is_delivered_as_firing_then_resolved(
     for status in [400, 429, 500, 503] {
         let mut test = owed(status, &config("group_interval: 30s", ""));
         test.until(200.0);
-        test.set("pager", Behaviour::answers(200));
+        test.set("pager", Behaviour::responds(200));
         test.until(212.0);
         assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"], "{status}");
     }
@@ -38,7 +38,7 @@ fn an_outage_replays_no_flaps() {
         test.post(0, "A/a", start, start + 20.0);
     }
     test.until(150.0);
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.until(400.0);
     assert_eq!(test.alerts("pager"), ["+A/a +A/b", "-A/a -A/b"]);
 }
@@ -52,7 +52,7 @@ fn an_alert_stays_owed_over_a_kill_and_over_a_shutdown() {
         } else {
             test.fleet.world.stop(test.fleet.host(0)).expect("it stops");
         }
-        test.set("pager", Behaviour::answers(200));
+        test.set("pager", Behaviour::responds(200));
         test.until(60.0);
         test.start(0);
         test.until(300.0);
@@ -67,7 +67,7 @@ fn an_alert_stays_owed_when_a_reload_regroups_or_reroutes_it() {
     let rerouted = config("group_interval: 30s, routes: [{receiver: other}]", other);
     for new in [old.replace("[alertname]", "[instance]"), rerouted] {
         let mut test = owed(400, &old);
-        test.set("pager", Behaviour::answers(200));
+        test.set("pager", Behaviour::responds(200));
         test.fleet.reload(&new).expect("valid");
         test.until(300.0);
         assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"], "{new}");
@@ -111,7 +111,7 @@ fn an_episode_during_the_slow_resolution_of_the_last_one_is_delivered() {
 fn a_muted_alert_is_not_owed_any_more() {
     let mut test = owed(503, &config("group_interval: 5m", ""));
     test.fleet.silence(0, "A", HOUR).expect("valid");
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.until(2.0 * HOUR);
     test.assert_delivered("pager", &[]);
     assert!(test.get("/metrics").contains(&format!("{ABANDONED} 0")));
@@ -127,7 +127,7 @@ fn a_resolved_alert_is_abandoned_visibly_and_not_before_its_time() {
     assert!(test.get("/metrics").contains(&format!("{ABANDONED} 1")));
     let errors = test.fleet.world.errors();
     assert_eq!(errors.iter().filter(|it| it.contains("NotifyAbandoned")).count(), 1, "{errors:?}");
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.until(2.0 * HOUR);
     test.assert_delivered("pager", &[]);
 }
@@ -137,7 +137,7 @@ fn an_alert_stays_owed_to_an_integration_that_moves_up_in_its_receiver() {
     let new = config("group_interval: 30s", "");
     let mut test = owed(503, &new.replace("[{url:", "[{url: 'http://good/'}, {url:"));
     test.fleet.reload(&new).expect("valid");
-    test.set("pager", Behaviour::answers(200));
+    test.set("pager", Behaviour::responds(200));
     test.until(100.0);
     assert_eq!(test.alerts("pager"), ["+A/a", "-A/a"]);
     assert!(test.get("/metrics").contains(&format!("{ABANDONED} 0")));

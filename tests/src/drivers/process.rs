@@ -9,7 +9,7 @@ use std::{
 use campana_core::time::Timestamp;
 use campana_sim::scenario::{
     Behaviour, Scenario,
-    judge::{Tolerance, show},
+    check::{Tolerance, show},
     play::{Outcome, Target, play},
 };
 
@@ -56,7 +56,7 @@ impl Target for Process {
         Ok((response.status, response.body))
     }
 
-    fn behave(&mut self, sink: &str, behaviour: Behaviour) {
+    fn set_behaviour(&mut self, sink: &str, behaviour: Behaviour) {
         self.0.behave(sink, behaviour).expect("a free port");
     }
 
@@ -75,6 +75,6 @@ impl Target for Process {
 
     fn outcome(&mut self) -> Outcome {
         let errors = self.0.log().into_iter().filter(|line| line.contains("level=ERROR")).collect();
-        Outcome { notices: self.0.notices(), errors }
+        Outcome { notifications: self.0.notices(), errors }
     }
 }

@@ -29,7 +29,7 @@ pub(super) fn config(request: &ProbeRequest) -> Answer {
         let found = files::glob(&config.template_globs).map_err(fail)?;
         config = config.complete(&found).map_err(|error| fail(error.to_string()))?;
         let needs = Needs { globs: Vec::new(), ..config.needs() };
-        trust::gather(&needs, |_| {}).map_err(|error| Failure::at("build", error))?;
+        trust::check_and_read_files(&needs, |_| {}).map_err(|error| Failure::at("build", error))?;
         let mut built = Map::new();
         for receiver in &config.receivers {
             let names = receiver.integrations.iter().map(|i| format!("{}[{}]", i.name, i.index));

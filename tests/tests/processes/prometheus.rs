@@ -91,7 +91,7 @@ fn deliver_through_faults(name: &str) {
     };
     wait("Always is delivered", &|| statuses("Always", 200) == ["firing"]);
 
-    sink.behave(Behaviour::Answers(503));
+    sink.behave(Behaviour::Responds(503));
     fire(&["Always", "Brief"]);
     wait("Brief is attempted", &|| !statuses("Brief", 503).is_empty());
     fire(&["Always"]);
@@ -104,7 +104,7 @@ fn deliver_through_faults(name: &str) {
     fire(&["Always", "Late"]);
     wait("Late is attempted", &|| !statuses("Late", 503).is_empty());
 
-    sink.behave(Behaviour::Answers(200));
+    sink.behave(Behaviour::Responds(200));
     wait("Brief is delivered", &|| statuses("Brief", 200) == ["firing", "resolved"]);
     wait("Late is delivered", &|| statuses("Late", 200).first().is_some_and(|it| it == "firing"));
     fire(&[]);

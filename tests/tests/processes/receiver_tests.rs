@@ -27,7 +27,7 @@ fn receivers_of_a_file_are_tested_without_a_server() {
     let directory = tempfile::tempdir().expect("a directory");
     let config = directory.path().join("c.yml");
     let (hook, pager) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
-    pager.behave(Behaviour::Answers(403));
+    pager.behave(Behaviour::Responds(403));
     let (to_hook, to_pager) = (hook.url(), pager.url());
     let text = format!(
         "route: {{receiver: team}}\nreceivers:\n- name: team\n  webhook_configs: [{{url: \
@@ -52,7 +52,7 @@ fn receivers_are_tested(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let config = directory.path().join("c.yml");
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
-    bad.behave(Behaviour::Answers(404));
+    bad.behave(Behaviour::Responds(404));
     let (to_good, to_bad) = (good.url(), bad.url());
     let text = format!(
         "route: {{receiver: team}}\nreceivers:\n- name: team\n  webhook_configs: [{{url: \
@@ -108,7 +108,7 @@ fn receivers_are_tested(executable: &Path) {
 fn every_receiver_is_reported_however_many_are_down(executable: &Path) {
     let directory = tempfile::tempdir().expect("a directory");
     let (good, bad) = (Sink::open().expect("a port"), Sink::open().expect("a port"));
-    bad.behave(Behaviour::Answers(503));
+    bad.behave(Behaviour::Responds(503));
     let webhook = |name: &str, url| json!({"name": name, "webhook_configs": [{"url": url}]});
     // More receivers than are tested concurrently, and each takes ten seconds.
     let mut receivers: Vec<Value> =

@@ -153,9 +153,9 @@ fn events_match_the_alertmanager_recording(executable: &Path) {
     let read = || fs::read_to_string(&file).unwrap_or_default();
     wait(read, "alertmanagerStartupEvent", 1);
     // A failed post is retried.
-    events.behave(Behaviour::Answers(500));
+    events.behave(Behaviour::Responds(500));
     play(&program, read);
-    events.behave(Behaviour::Answers(200));
+    events.behave(Behaviour::Responds(200));
     wait(|| String::from_utf8_lossy(&bodies(&events)).into_owned(), "\"alertResolved\":", 1);
     let metrics = program.request("GET", "/metrics", b"").expect("a response").text();
     let count = format!(

@@ -65,19 +65,19 @@ fn wait_for(host: &Host, holds: impl Fn() -> bool) {
 
 fn an_owed_alert_survives_its_resolution_and_a_kill(executable: &Path) {
     let mut host = start(executable, CONFIG);
-    host.behave("default", Behaviour::Answers(503)).expect("it is open");
+    host.behave("default", Behaviour::Responds(503)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR)]);
     wait_for(&host, || !host.notifications("default").is_empty());
     host.post(&[alert("A").ends(0.0)]);
     host.kill();
-    host.behave("default", Behaviour::Answers(200)).expect("it is open");
+    host.behave("default", Behaviour::Responds(200)).expect("it is open");
     host.start_again().expect("it runs again");
     wait_for(&host, || with_status(&host, "default", 200) == ["firing A", "resolved A"]);
 }
 
 fn a_first_attempt_does_not_wait_for_failing_groups(executable: &Path) {
     let mut host = start(executable, &CONFIG.replace("interval: 1s", "interval: 5m"));
-    host.behave("default", Behaviour::Answers(503)).expect("it is open");
+    host.behave("default", Behaviour::Responds(503)).expect("it is open");
     let critical =
         |n| alert(&format!("Old{n}")).label("severity", "critical").starts(0.0).ends(HOUR);
     host.post(&(0..30).map(critical).collect::<Vec<_>>());
@@ -88,7 +88,7 @@ fn a_first_attempt_does_not_wait_for_failing_groups(executable: &Path) {
 
 fn a_rate_limit_delays_only_its_webhook(executable: &Path) {
     let mut host = start(executable, CONFIG);
-    host.behave("default", Behaviour::AsksToWait(429, 50)).expect("it is open");
+    host.behave("default", Behaviour::RetryAfter(429, 50)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR)]);
     host.wait_notified("default", &["firing A"], TIMEOUT);
     host.post(&[
@@ -126,7 +126,7 @@ fn a_fallback_gets_unmuted_alerts_and_their_resolution(executable: &Path) {
         .replace("{name: team,", "{name: team, on_failure: {receiver: other, after: 2s},")
         + "inhibit_rules: [{source_matchers: [alertname=A], target_matchers: [alertname=B]}]";
     let mut host = start(executable, &config);
-    host.behave("default", Behaviour::Answers(404)).expect("it is open");
+    host.behave("default", Behaviour::Responds(404)).expect("it is open");
     host.post(&[alert("A").starts(0.0).ends(HOUR), alert("B").starts(0.0).ends(HOUR)]);
     wait_for(&host, || !host.notifications("other").is_empty());
     host.post(&[alert("B").ends(0.0), alert("A").ends(0.0)]);
@@ -150,7 +150,7 @@ receivers: [{name: team, webhook_configs: [{url: '{{sink}}'}]}]
     let alerts = (0..GROUPS).map(|n| serde_json::json!({"labels": {"alertname": format!("A{n}")}}));
     let body = alerts.collect::<serde_json::Value>().to_string();
     for member in &members {
-        member.sink.behave(Behaviour::AnswersAfter(Duration::from_secs(3)));
+        member.sink.behave(Behaviour::RespondsAfter(Duration::from_secs(3)));
         let response = member.program.request("POST", "/api/v2/alerts", body.as_bytes());
         assert_eq!(response.expect("a response").status, 200);
     }

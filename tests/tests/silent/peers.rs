@@ -92,7 +92,7 @@ fn a_member_notifies_after_an_outage(executable: &Path) {
     }
     thread::sleep(Duration::from_secs(4));
     for member in [&a, &b] {
-        member.sink.behave(Behaviour::Answers(200));
+        member.sink.behave(Behaviour::Responds(200));
     }
     // Allow for the retry backoff.
     wait("a member notifies", &[&a, &b], SLACK * 2, || {
@@ -116,7 +116,7 @@ fn a_released_lease_wakes_the_waiting_member(executable: &Path) {
     // The request in flight is aborted, and the retry gets a response.
     a.sink.behave(Behaviour::Refuses);
     thread::sleep(Duration::from_millis(100));
-    a.sink.behave(Behaviour::Answers(400));
+    a.sink.behave(Behaviour::Responds(400));
     // If the lease were not released, it would outlast this timeout by two seconds.
     wait("the second member notifies", &[&a, &b], Duration::from_secs(4), || {
         b.notifications() == ["firing A"]

@@ -37,7 +37,7 @@ fn fires_again(executable: &Path, flags: &[String]) {
     let mut host = Host::start(executable, CONFIG, flags).expect("it runs");
     host.post(&[alert("A")]);
     host.wait_notified("default", &["firing A"], TIMEOUT);
-    host.behave("default", Behaviour::AnswersAfter(Duration::from_secs(3))).expect("it is open");
+    host.behave("default", Behaviour::RespondsAfter(Duration::from_secs(3))).expect("it is open");
     host.post(&[alert("A").ends(0.0)]);
     let ended = ["firing A", "resolved A"];
     host.wait_notified("default", &ended, TIMEOUT);

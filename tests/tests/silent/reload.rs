@@ -87,7 +87,7 @@ fn a_hanging_url_fixed_by_a_reload_is_notified_at_once(executable: &Path) {
 
 /// The receiver rejects the request, so the delivery has failed when the reload fixes the URL.
 fn a_rejecting_url_fixed_by_a_reload_is_notified_at_once(executable: &Path) {
-    fixed_by_a_reload(executable, Behaviour::Answers(404));
+    fixed_by_a_reload(executable, Behaviour::Responds(404));
 }
 
 fn fixed_by_a_reload(executable: &Path, wrong: Behaviour) {

@@ -86,7 +86,7 @@ fn refiring_after_a_kill_during_the_resolution_is_notified(executable: &Path) {
     host.post(&[alert("A").ends(0.0)]);
     host.wait_notified("default", &[FIRING, RESOLVED], TIMEOUT);
     host.kill();
-    host.behave("default", Behaviour::Answers(200)).expect("it is open");
+    host.behave("default", Behaviour::Responds(200)).expect("it is open");
     host.start_again().expect("it runs again");
     // The interrupted notification is sent again; Alertmanager has forgotten it.
     let is_original = executable.ends_with("alertmanager");
@@ -102,7 +102,7 @@ fn resolving_after_a_kill_during_the_first_send_is_notified(executable: &Path) {
     host.post(&[alert("A")]);
     host.wait_notified("default", &[FIRING], TIMEOUT);
     host.kill();
-    host.behave("default", Behaviour::Answers(200)).expect("it is open");
+    host.behave("default", Behaviour::Responds(200)).expect("it is open");
     host.start_again().expect("it runs again");
     host.post(&[alert("A").ends(0.0)]);
     // The first request got no response, so the alert is still owed.

@@ -25,12 +25,12 @@ use campana_core::{
     rng::Seed,
 };
 use campana_host::{
-    caught::finish,
     client::{Client, Mailer},
     clock::{self, Clock},
     files,
     log::Log,
     process,
+    unwind::run_work,
 };
 
 use crate::session::Failure;
@@ -122,7 +122,7 @@ impl Execute for Executor {
             }
             Output::Read(id, path) => push(&self.inputs, Input::Read(id, files::read(&path))),
             Output::Reply(_, reply) => self.reply = Some(reply),
-            Output::Work(id, work) => push(&self.inputs, Input::Worked(id, finish(work))),
+            Output::Work(id, work) => push(&self.inputs, Input::Worked(id, run_work(work))),
             output => {
                 if let Some(input) = smoothly(output) {
                     push(&self.inputs, input);
@@ -132,7 +132,7 @@ impl Execute for Executor {
     }
 
     fn run(&mut self, work: Work) -> Done {
-        finish(work)
+        run_work(work)
     }
 }
 

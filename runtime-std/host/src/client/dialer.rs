@@ -16,7 +16,7 @@ use rustix::{
 
 use crate::{
     dial::{Race, Step},
-    fault,
+    send_error,
 };
 
 /// The stack size of a thread that waits for the system's resolver.
@@ -29,7 +29,7 @@ pub(super) fn connect(
     deadline: Option<Instant>,
     egress: &Egress,
 ) -> Result<TcpStream, SendError> {
-    let failed = |e: io::Error| fault::connect(host, port, &e);
+    let failed = |e: io::Error| send_error::connect(host, port, &e);
     let mut race = Race::new(egress.pass(look_up(host, port, deadline)?)?, Ok);
     loop {
         let until = match race.advance() {
@@ -42,7 +42,7 @@ pub(super) fn connect(
         };
         let now = Instant::now();
         if deadline.is_some_and(|deadline| deadline <= now) {
-            return Err(fault::late());
+            return Err(send_error::deadline_exceeded());
         }
         let mut sockets: Vec<_> =
             race.sockets().map(|it| PollFd::new(it, PollFlags::OUT)).collect();
@@ -59,7 +59,7 @@ fn look_up(host: &str, port: u16, deadline: Option<Instant>) -> Result<Vec<Socke
     if let Ok(ip) = host.parse::<IpAddr>() {
         return Ok(vec![SocketAddr::new(ip, port)]);
     }
-    let failed = |e: io::Error| fault::lookup(host, port, &e);
+    let failed = |e: io::Error| send_error::lookup(host, port, &e);
     let (sender, receiver) = mpsc::sync_channel(1);
     let name = host.to_owned();
     let resolve = move || sender.send((name, port).to_socket_addrs().map(Iterator::collect)).ok();
@@ -71,5 +71,5 @@ fn look_up(host: &str, port: u16, deadline: Option<Instant>) -> Result<Vec<Socke
         }
         None => receiver.recv().ok(),
     };
-    found.ok_or_else(fault::late)?.map_err(failed)
+    found.ok_or_else(send_error::deadline_exceeded)?.map_err(failed)
 }

@@ -9,9 +9,10 @@ use std::{
 
 use crate::{
     client::dialer,
-    fault::{self, connection, handshake, late, plain},
+    compress,
     log::Log,
-    pack, trust,
+    send_error::{self, connection, deadline_exceeded, handshake, io_message},
+    trust,
 };
 use campana_core::{
     client::{
@@ -47,7 +48,7 @@ impl Mailer {
         let deadline = Instant::now().checked_add(within);
         if let Err(broken) = self.run_session(&mut *session, deadline) {
             let (host, port) = session.place();
-            session.broken(&fault::at(host, port, broken));
+            session.broken(&send_error::at(host, port, broken));
         }
         session.result()
     }
@@ -65,7 +66,7 @@ impl Mailer {
         loop {
             match session.next() {
                 Want::Done(_) => return Ok(()),
-                Want::Pack(bytes) => session.feed(&pack::gzip(&bytes)),
+                Want::Pack(bytes) => session.feed(&compress::gzip(&bytes)),
                 Want::Read(within) => {
                     conn.socket().limit(Some(within));
                     let count = conn.read(&mut buffer).map_err(|e| to_send_error(&e, deadline))?;
@@ -201,10 +202,10 @@ fn is_timeout(e: &io::Error) -> bool {
 /// Converts an I/O error to a `SendError`.
 fn to_send_error(e: &io::Error, deadline: Option<Instant>) -> SendError {
     if !is_timeout(e) {
-        return connection(plain(e));
+        return connection(io_message(e));
     }
     if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-        return late();
+        return deadline_exceeded();
     }
     connection("i/o timeout")
 }

@@ -7,10 +7,11 @@ use std::{
 };
 
 use crate::{
-    client::{Connections, Style, leases::Leases, words},
-    fault::{self, connection, invalid, late},
+    client::{ConnectionSettings, Connections, leases::Leases, to_send_error},
+    compress,
     log::Log,
-    pack, trust,
+    send_error::{self, connection, deadline_exceeded, invalid},
+    trust,
 };
 use campana_core::{
     client::{Answer, Exchange, Redirects, SendError, egress::Egress, http::TlsConfig, way::Way},
@@ -33,7 +34,7 @@ const BUFFER_BYTES: usize = 8 << 10;
 /// Sends HTTP requests and pools their connections.
 pub struct Client {
     /// One agent per set of connection settings, most recently used last.
-    agents: Mutex<Vec<(Style, Agent)>>,
+    agents: Mutex<Vec<(ConnectionSettings, Agent)>>,
     leases: Arc<Leases>,
     egress: Arc<Egress>,
     log: Log,
@@ -47,7 +48,7 @@ impl Client {
 
     /// Sends a request with the timeout `within`, or its own timeout if that is shorter.
     pub fn deliver(&self, exchange: Exchange, within: Duration) -> Result<Answer, SendError> {
-        let exchange = exchange.signed(trust::sign)?.packed(pack::gzip);
+        let exchange = exchange.signed(trust::sign)?.packed(compress::gzip);
         let within = exchange.timeout.map_or(within, |own| own.min(within));
         let deadline = Instant::now().checked_add(within);
         let mut redirects = Redirects::new(exchange);
@@ -67,7 +68,7 @@ impl Client {
     fn send_one(&self, request: &Exchange, deadline: Option<Instant>) -> Result<Answer, SendError> {
         let way = request.way()?;
         self.egress.check_target(&way)?;
-        self.send_over(request, &way, deadline).map_err(|e| fault::at(&way.host, way.port, e))
+        self.send_over(request, &way, deadline).map_err(|e| send_error::at(&way.host, way.port, e))
     }
 
     fn send_over(
@@ -76,10 +77,10 @@ impl Client {
         way: &Way,
         deadline: Option<Instant>,
     ) -> Result<Answer, SendError> {
-        let agent = self.agent(self.style(request, way)?);
+        let agent = self.agent(self.settings(request, way)?);
         let remaining = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
         if remaining.is_some_and(|remaining| remaining.is_zero()) {
-            return Err(late());
+            return Err(deadline_exceeded());
         }
         // Whatever breaks this connection has probably broken the idle ones too.
         let discard = || self.leases.revoke(&way.peer());
@@ -87,28 +88,29 @@ impl Client {
         let (answer, whole) = read(response);
         let Err(e) = whole else { return Ok(answer) };
         discard();
-        request.broken_off(answer, words(Error::Io(e)))
+        request.broken_off(answer, to_send_error(Error::Io(e)))
     }
 
     /// Returns the connection settings of a request. Reads the TLS files if TLS is used.
-    fn style(&self, exchange: &Exchange, way: &Way) -> Result<Style, SendError> {
-        let mut style = Style { proxy: way.proxy.clone(), ..Style::default() };
+    fn settings(&self, exchange: &Exchange, way: &Way) -> Result<ConnectionSettings, SendError> {
+        let mut settings =
+            ConnectionSettings { proxy: way.proxy.clone(), ..ConnectionSettings::default() };
         if way.needs_tls() {
             let tls = exchange.http.tls.as_ref();
             // ureq supports only HTTP/1.1.
             let protocols = [trust::HTTP1];
             let default = TlsConfig::default();
-            let settings =
+            let config =
                 trust::client(tls.unwrap_or(&default), &protocols, &|it| self.log.write(it));
-            style.tls = Some(settings.map_err(connection)?);
-            style.server_name = tls.and_then(|tls| tls.server_name.clone());
+            settings.tls = Some(config.map_err(connection)?);
+            settings.server_name = tls.and_then(|tls| tls.server_name.clone());
         }
-        Ok(style)
+        Ok(settings)
     }
 
-    fn agent(&self, style: Style) -> Agent {
+    fn agent(&self, settings: ConnectionSettings) -> Agent {
         let mut agents = self.agents.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(at) = agents.iter().position(|(known, _)| *known == style) {
+        if let Some(at) = agents.iter().position(|(known, _)| *known == settings) {
             let found = agents.remove(at);
             let agent = found.1.clone();
             agents.push(found);
@@ -128,11 +130,11 @@ impl Client {
             .max_idle_age(IDLE_SEND_AGE)
             .build();
         let (egress, leases) = (self.egress.clone(), self.leases.clone());
-        let agent = Connections { style: style.clone(), egress, leases }.into_agent(config);
+        let agent = Connections { settings: settings.clone(), egress, leases }.into_agent(config);
         if agents.len() == AGENTS_MAX {
             agents.remove(0);
         }
-        agents.push((style, agent.clone()));
+        agents.push((settings, agent.clone()));
         agent
     }
 }
@@ -158,7 +160,7 @@ fn send(
         let request = head.body(&*exchange.body).map_err(unusable)?;
         agent.run(agent.configure_request(request).timeout_global(remaining).build())
     };
-    response.map_err(words)
+    response.map_err(to_send_error)
 }
 
 /// Returns the response as far as it arrived, and the error that cut it short, if any.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::time::Instant;
 
-use crate::notice::Notice;
+use crate::notification::Notification;
 use crate::swarm::{
     analysis::seconds, causes::Cause, deliveries::Deliveries, findings::Findings, runner::Runner,
     truth::Alert,
@@ -18,27 +18,27 @@ pub(super) fn check(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut
 fn check_repeats(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     let repeat = runner.mix.settings.repeat_interval;
     let tolerance = runner.truth.skew * 2 + Duration::from_secs(5);
-    let mut last: BTreeMap<&str, &Notice> = BTreeMap::new();
-    for notice in &deliveries.notices {
-        let Some(before) = last.insert(&notice.group, notice) else { continue };
+    let mut last: BTreeMap<&str, &Notification> = BTreeMap::new();
+    for notification in &deliveries.notifications {
+        let Some(before) = last.insert(&notification.group, notification) else { continue };
         let is_subset = |part: &[String], whole: &[String]| part.iter().all(|a| whole.contains(a));
-        let is_new = !is_subset(&notice.firing, &before.firing)
-            || !is_subset(&notice.resolved, &before.resolved)
-            || notice.firing.is_empty() && !before.firing.is_empty()
-            || notice.at.since(before.at) + tolerance > repeat
-            || has_fired_again(runner, before, notice);
+        let is_new = !is_subset(&notification.firing, &before.firing)
+            || !is_subset(&notification.resolved, &before.resolved)
+            || notification.firing.is_empty() && !before.firing.is_empty()
+            || notification.at.since(before.at) + tolerance > repeat
+            || has_fired_again(runner, before, notification);
         if is_new {
             continue;
         }
-        let cause = runner.explain(deliveries, before, notice);
+        let cause = runner.explain(deliveries, before, notification);
         *findings.duplicates.entry(cause).or_default() += 1;
         if cause == Cause::Unexplained {
             findings.problems.push(format!(
                 "DUPLICATE: {} to {} by {:?} at {:.3}, told by {:?} at {:.3}",
-                notice.group,
+                notification.group,
                 deliveries.integration.server,
-                notice.from,
-                seconds(runner, notice.at),
+                notification.from,
+                seconds(runner, notification.at),
                 before.from,
                 seconds(runner, before.at)
             ));
@@ -48,11 +48,11 @@ fn check_repeats(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Fi
 
 /// Returns whether a notification has an episode of an alert that the sender of the one before had
 /// not received yet. It is news although the labels are the same.
-fn has_fired_again(runner: &Runner, before: &Notice, notice: &Notice) -> bool {
+fn has_fired_again(runner: &Runner, before: &Notification, notification: &Notification) -> bool {
     let sender = &runner.members[before.from.0 as usize];
     runner.truth.alerts.iter().enumerate().any(|(index, alert)| {
-        let fire = alert.fires.iter().rfind(|fire| fire.from <= notice.at);
-        let fire = fire.filter(|_| notice.firing.contains(&alert.label()));
+        let fire = alert.fires.iter().rfind(|fire| fire.from <= notification.at);
+        let fire = fire.filter(|_| notification.firing.contains(&alert.label()));
         fire.is_some_and(|fire| {
             sender.first_post_since(index, fire.from).is_none_or(|at| at > before.at)
         })
@@ -63,22 +63,22 @@ fn has_fired_again(runner: &Runner, before: &Notice, notice: &Notice) -> bool {
 fn check_flaps(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     for alert in &runner.truth.alerts {
         let label = alert.label();
-        let mut over: Option<&Notice> = None;
-        for notice in &deliveries.notices {
-            if notice.resolved.contains(&label) {
-                over = Some(notice);
-            } else if notice.firing.contains(&label)
+        let mut over: Option<&Notification> = None;
+        for notification in &deliveries.notifications {
+            if notification.resolved.contains(&label) {
+                over = Some(notification);
+            } else if notification.firing.contains(&label)
                 && let Some(before) = over.take()
-                && !fired_between(alert, before.at, notice.at)
+                && !fired_between(alert, before.at, notification.at)
             {
-                let cause = runner.explain(deliveries, before, notice);
+                let cause = runner.explain(deliveries, before, notification);
                 *findings.flaps.entry(cause).or_default() += 1;
                 if cause == Cause::Unexplained {
                     findings.problems.push(format!(
                         "FLAP: {label} to {} by {:?} at {:.3}, over by {:?} at {:.3}",
                         deliveries.integration.server,
-                        notice.from,
-                        seconds(runner, notice.at),
+                        notification.from,
+                        seconds(runner, notification.at),
                         before.from,
                         seconds(runner, before.at)
                     ));

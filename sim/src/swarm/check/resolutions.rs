@@ -12,7 +12,7 @@ use crate::swarm::{
     runner::Runner,
     truth::{Disruption, EVALUATION, Span},
 };
-use crate::{notice::Notice, receivers::Behaviour};
+use crate::{notification::Notification, receivers::Behaviour};
 
 /// How long a Prometheus server with the default resend delay takes to post an alert again.
 const REPOST_MAX: Duration = Duration::from_secs(75);
@@ -135,24 +135,25 @@ fn check_last(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findi
 /// have been interrupted.
 fn check_begun(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Findings) {
     let mut begun = BTreeMap::new();
-    for notice in &deliveries.notices {
-        let is_first = begun.insert(&notice.group, ()).is_none();
-        if !is_first || !notice.firing.is_empty() {
+    for notification in &deliveries.notifications {
+        let is_first = begun.insert(&notification.group, ()).is_none();
+        if !is_first || !notification.firing.is_empty() {
             continue;
         }
         // A sender that dies mid-request, or gets an error or no response, cannot know whether the
         // notification was delivered. The end of a flush can also interrupt a rejection.
-        let earlier = deliveries.unconfirmed.iter().take_while(|earlier| earlier.at < notice.at);
-        let mut earlier = earlier.filter(|earlier| earlier.group == notice.group);
+        let earlier =
+            deliveries.unconfirmed.iter().take_while(|earlier| earlier.at < notification.at);
+        let mut earlier = earlier.filter(|earlier| earlier.group == notification.group);
         let is_unconfirmed = earlier.any(|earlier| !earlier.firing.is_empty());
         // A refused connection leaves no record at the receiver.
         let refuses = matches!(deliveries.integration.fault, Some((Behaviour::Refuses, _)));
-        if !is_unconfirmed && !refuses && !may_be_cut_off(runner, deliveries, notice) {
+        if !is_unconfirmed && !refuses && !may_be_cut_off(runner, deliveries, notification) {
             findings.problems.push(format!(
                 "END BEFORE BEGINNING: {} told to {} at {:.1}",
-                notice.group,
+                notification.group,
                 deliveries.integration.server,
-                seconds(runner, notice.at)
+                seconds(runner, notification.at)
             ));
         }
     }
@@ -160,11 +161,15 @@ fn check_begun(runner: &Runner, deliveries: &Deliveries<'_>, findings: &mut Find
 
 /// Returns whether a member went down or the receiver failed between the start of a notification's
 /// resolved alerts and that notification.
-fn may_be_cut_off(runner: &Runner, deliveries: &Deliveries<'_>, notice: &Notice) -> bool {
-    let over = runner.truth.alerts.iter().filter(|it| notice.resolved.contains(&it.label()));
-    let fires = over.filter_map(|alert| alert.over_at(notice.at));
+fn may_be_cut_off(
+    runner: &Runner,
+    deliveries: &Deliveries<'_>,
+    notification: &Notification,
+) -> bool {
+    let over = runner.truth.alerts.iter().filter(|it| notification.resolved.contains(&it.label()));
+    let fires = over.filter_map(|alert| alert.over_at(notification.at));
     let Some(begun) = fires.map(|fire| fire.from).min() else { return false };
-    let since = Span { from: begun, until: notice.at };
+    let since = Span { from: begun, until: notification.at };
     let mut disruptions = runner.truth.disruptions.iter();
     disruptions.any(|(when, what)| match what {
         Disruption::Down(_) => since.has(when.from),

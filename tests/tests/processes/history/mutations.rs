@@ -4,7 +4,7 @@
 use std::{collections::BTreeSet, fs};
 
 use campana_sim::{
-    Chance, Fleet,
+    Fleet, SimRng,
     workload::{Faults, Workload, accepted, history},
 };
 
@@ -13,7 +13,8 @@ use super::{ctl, json_of};
 /// Returns which webhook got which alert as firing.
 fn received(fleet: &Fleet) -> BTreeSet<(&'static str, String)> {
     let all = accepted(fleet).into_iter();
-    all.flat_map(|it| it.notice.firing.into_iter().map(move |alert| (it.hook, alert))).collect()
+    all.flat_map(|it| it.notification.firing.into_iter().map(move |alert| (it.hook, alert)))
+        .collect()
 }
 
 #[test]
@@ -23,7 +24,7 @@ fn what_if_and_a_generated_test_find_each_mistake_that_matters() {
     // The last two need milliseconds and the age of an alert.
     for seed in (1..=seeds).chain([360, 1327]) {
         let workload = Workload::new(seed, Faults::default());
-        let (mistake, mutated) = workload.setup.mutated(&mut Chance::new(seed, 1));
+        let (mistake, mutated) = workload.setup.mutated(&mut SimRng::new(seed, 1));
         let mut fleet = workload.play(None).expect("it runs");
         let (before, after) =
             (received(&fleet), received(&workload.play(Some(&mutated)).expect("it runs")));

@@ -7,13 +7,13 @@ use campana_core::time::Instant;
 
 use super::{
     checker::{self, Problem},
-    facts::{Fact, Facts, NEVER, Word},
+    facts::{AlertPost, Fact, Facts, NEVER},
     scenario::{Alert, FaultScenario, NOBODY, Step},
 };
 use crate::{
     fleet::Fleet,
     host::{HostId, HostSpec},
-    notice::Notice,
+    notification::Notification,
     receivers::Behaviour,
     sender::Sender,
 };
@@ -26,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The result of a scenario.
 #[derive(Clone, Debug)]
-pub struct Played {
+pub struct Outcome {
     /// The violations, one line each.
     pub problems: Vec<String>,
     /// The events as readable lines, in order.
@@ -51,7 +51,7 @@ struct Player {
 ///
 /// # Errors
 /// The cluster does not start, or rejects a request.
-pub fn play(scenario: &FaultScenario, traces: bool) -> Result<Played, String> {
+pub fn play(scenario: &FaultScenario, traces: bool) -> Result<Outcome, String> {
     let mut player = Player::new(scenario, traces)?;
     let steps = scenario.steps.iter().map(|(after, step)| (player.facts.began + *after, step));
     for (at, step) in steps.collect::<Vec<_>>() {
@@ -79,7 +79,7 @@ impl Player {
         if traces {
             fleet.world.keep_trace_lines();
         }
-        fleet.world.receivers_mut().behave(NOBODY, Behaviour::Refuses);
+        fleet.world.receivers_mut().set_behaviour(NOBODY, Behaviour::Refuses);
         fleet.world.run_for(BEGINNING.saturating_sub(fleet.world.age()));
         let facts = Facts::new(scenario.clone(), fleet.world.now());
         let sender = |alert: &Alert| {
@@ -134,7 +134,7 @@ impl Player {
                 self.facts.note(now, Fact::Down { host: *host, is_killed: true });
             }
             Step::Stop(host) => {
-                self.fleet.world.ask_to_stop(hosts[*host]);
+                self.fleet.world.begin_shutdown(hosts[*host]);
                 self.facts.note(now, Fact::Down { host: *host, is_killed: false });
             }
             Step::Start(host) if self.facts.up_since(*host, now).is_some() => {}
@@ -157,15 +157,17 @@ impl Player {
                 self.fleet.silence_label(*host, ("instance", instance), *seconds + ahead)?;
                 self.facts.note(self.fleet.world.now(), Fact::Silence(*host, instance, until));
             }
-            Step::Behave(host, webhook, behaviour) => {
+            Step::SetBehaviour(host, webhook, behaviour) => {
                 let receivers = self.fleet.world.receivers_mut();
                 match host {
-                    Some(host) => {
-                        receivers.behave_to(hosts[*host], webhook, Some(behaviour.clone()))
-                    }
-                    None => receivers.behave(webhook, behaviour.clone()),
+                    Some(host) => receivers.set_behaviour_for_host(
+                        hosts[*host],
+                        webhook,
+                        Some(behaviour.clone()),
+                    ),
+                    None => receivers.set_behaviour(webhook, behaviour.clone()),
                 }
-                self.facts.note(now, Fact::Way(*host, webhook, behaviour.clone()));
+                self.facts.note(now, Fact::Behaviour(*host, webhook, behaviour.clone()));
             }
             Step::Clock(host, seconds) => {
                 self.fleet.world.clock_mut(hosts[*host]).offset_ns += seconds * 1_000_000_000;
@@ -201,11 +203,12 @@ impl Player {
     fn record_posts(&mut self, alert: usize, took: &[HostId]) {
         let at = self.fleet.world.now();
         let (fires, since) = self.facts.truth(alert, at);
-        let until = if fires { at + self.senders[alert].ahead() } else { since };
+        let until = if fires { at + self.senders[alert].validity() } else { since };
         for id in took {
             let host = self.fleet.hosts().iter().position(|it| it == id);
             let host = host.expect("the fleet has every host");
-            self.facts.note(at, Fact::Word { host, alert, word: Word { at, fires, until } });
+            self.facts
+                .note(at, Fact::AlertPost { host, alert, post: AlertPost { at, fires, until } });
         }
     }
 
@@ -234,7 +237,7 @@ impl Player {
         self.run_until(self.fleet.world.now() + self.facts.scenario.watch)
     }
 
-    fn result(self) -> Played {
+    fn result(self) -> Outcome {
         let began = self.facts.began;
         let seconds = |at: Instant| at.as_nanos() as f64 / 1e9 - began.as_nanos() as f64 / 1e9;
         let problems = checker::check(&self.facts, &self.fleet);
@@ -246,14 +249,17 @@ impl Player {
         let mut delivered = 0;
         for name in receivers.names() {
             for received in receivers.received(name) {
-                let notice = Notice::read(received);
-                delivered += usize::from(notice.accepted);
-                let taken = if notice.accepted { "tells" } else { "says in vain to" };
+                let notification = Notification::read(received);
+                delivered += usize::from(notification.accepted);
+                let taken = if notification.accepted { "tells" } else { "says in vain to" };
                 timeline.push((
-                    notice.at,
+                    notification.at,
                     format!(
                         "    {:?} {taken} {name}: firing {:?}, resolved {:?} ({})",
-                        notice.from, notice.firing, notice.resolved, notice.reason
+                        notification.from,
+                        notification.firing,
+                        notification.resolved,
+                        notification.reason
                     ),
                 ));
             }
@@ -265,7 +271,7 @@ impl Player {
             timeline.push((*at, format!("        {line}")));
         }
         timeline.sort_by_key(|(at, _)| *at);
-        Played {
+        Outcome {
             problems: problems
                 .iter()
                 .map(|it| format!("{} at {:.3}", it.text, seconds(it.at)))

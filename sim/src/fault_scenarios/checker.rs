@@ -11,7 +11,7 @@ use super::{
 use crate::{
     fleet::Fleet,
     host::HostId,
-    notice::Notice,
+    notification::Notification,
     receivers::Behaviour,
     timing::{Placement, SLACK, Settings},
 };
@@ -46,7 +46,7 @@ enum Need {
 /// The notifications that one webhook accepted.
 struct Deliveries<'a> {
     webhook: &'static str,
-    notices: Vec<Notice>,
+    notifications: Vec<Notification>,
     facts: &'a Facts,
     labels: Vec<String>,
 }
@@ -92,7 +92,7 @@ pub(super) fn max_wait(facts: &Facts) -> Duration {
 fn all_deliveries<'a>(facts: &'a Facts, fleet: &Fleet) -> Vec<Deliveries<'a>> {
     let deliveries = |webhook: &&'static str| Deliveries {
         webhook,
-        notices: fleet.notices(webhook),
+        notifications: fleet.notifications(webhook),
         facts,
         labels: facts.scenario.alerts.iter().map(|alert| alert.label()).collect(),
     };
@@ -104,10 +104,10 @@ impl Deliveries<'_> {
     /// arrived.
     fn last(&self, alert: usize, at: Instant) -> Option<(bool, Instant)> {
         let label = &self.labels[alert];
-        let before = self.notices.iter().rev().filter(|notice| notice.at <= at);
-        before.clone().find_map(|notice| {
-            let fires = notice.firing.contains(label);
-            (fires || notice.resolved.contains(label)).then_some((fires, notice.at))
+        let before = self.notifications.iter().rev().filter(|notification| notification.at <= at);
+        before.clone().find_map(|notification| {
+            let fires = notification.firing.contains(label);
+            (fires || notification.resolved.contains(label)).then_some((fires, notification.at))
         })
     }
 
@@ -119,8 +119,8 @@ impl Deliveries<'_> {
         let (file, loaded) = facts.file(at);
         let (fires, since) = facts.truth(alert, at);
         let reaches = matches!(
-            facts.way(host, self.webhook, at),
-            Behaviour::Answers { status: 200..=299, .. }
+            facts.behaviour(host, self.webhook, at),
+            Behaviour::Responds { status: 200..=299, .. }
         );
         let is_wanted = file.webhooks(setup).contains(&self.webhook);
         if !is_wanted || !reaches || facts.sees_firing(host, alert, at) != Some(fires) {
@@ -130,7 +130,7 @@ impl Deliveries<'_> {
         if fires {
             // A member that only got an earlier episode, whose resolution was delivered since, does
             // not know this one. An alert that is posted once may yield to a peer's resolution.
-            let received_at = facts.word(host, alert, at)?.at;
+            let received_at = facts.last_post(host, alert, at)?.at;
             let is_old =
                 received_at < facts.truth(alert, at).1 || !facts.scenario.alerts[alert].repeats;
             let is_outdated = is_old
@@ -191,7 +191,8 @@ impl Deliveries<'_> {
 
     /// Returns the sender of a notification if it was killed before its peers could learn of it.
     fn notifier_died(&self, notified_at: Instant) -> Option<usize> {
-        let notifier = self.notices.iter().find(|notice| notice.at == notified_at)?.from;
+        let notifier =
+            self.notifications.iter().find(|notification| notification.at == notified_at)?.from;
         let notifier = self.host(notifier);
         let known_at = notified_at + self.facts.slowest(self.webhook) + IN_FLIGHT;
         let died = self.facts.list.iter().any(|(at, fact)| {
@@ -224,8 +225,8 @@ impl Deliveries<'_> {
         (0..facts.scenario.setup.members as usize).any(|host| {
             let placement = placement(facts, host, facts.slowest(self.webhook));
             let up = facts.up_since(host, began).unwrap_or(NEVER).max(ended);
-            let word = facts.word(host, alert, before(began));
-            let received_at = word.filter(|word| !word.fires).map_or(NEVER, |word| word.at).max(up);
+            let post = facts.last_post(host, alert, before(began));
+            let received_at = post.filter(|post| !post.fires).map_or(NEVER, |post| post.at).max(up);
             settings(facts).deadline(&placement, up, received_at) < began
         })
     }
@@ -234,7 +235,7 @@ impl Deliveries<'_> {
     fn check_bound(&self, alert: usize, end: Instant, problems: &mut Vec<Problem>) {
         let facts = self.facts;
         let mut moments = facts.moments();
-        moments.extend(self.notices.iter().map(|notice| notice.at));
+        moments.extend(self.notifications.iter().map(|notification| notification.at));
         moments.retain(|&moment| moment <= end);
         moments.sort_unstable();
         moments.dedup();
@@ -295,26 +296,32 @@ impl Deliveries<'_> {
     fn check_content(&self, alert: usize, problems: &mut Vec<Problem>) {
         let facts = self.facts;
         let label = &self.labels[alert];
-        for notice in &self.notices {
-            let host = self.host(notice.from);
-            let (fires, since) = facts.truth(alert, notice.at);
-            let is_old = notice.at > since + IN_FLIGHT;
+        for notification in &self.notifications {
+            let host = self.host(notification.from);
+            let (fires, since) = facts.truth(alert, notification.at);
+            let is_old = notification.at > since + IN_FLIGHT;
             let knows = |fires| {
-                let then = Instant::from_nanos(notice.at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
-                facts.sees_firing(host, alert, notice.at) == Some(fires)
+                let then =
+                    Instant::from_nanos(notification.at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
+                facts.sees_firing(host, alert, notification.at) == Some(fires)
                     && facts.sees_firing(host, alert, then) == Some(fires)
             };
-            let text = if notice.resolved.contains(label) && fires && is_old && knows(true) {
+            let text = if notification.resolved.contains(label) && fires && is_old && knows(true) {
                 "FALSE END"
-            } else if notice.firing.contains(label) && self.was_muted(host, alert, notice.at) {
+            } else if notification.firing.contains(label)
+                && self.was_muted(host, alert, notification.at)
+            {
                 "MUTED ALL THE TIME"
-            } else if notice.firing.contains(label) && !fires && self.is_revived(alert, notice) {
+            } else if notification.firing.contains(label)
+                && !fires
+                && self.is_revived(alert, notification)
+            {
                 "FIRING AFTER ITS RESOLUTION"
             } else {
                 continue;
             };
             let text = format!("{text}: {label} by host {host} to {}", self.webhook);
-            problems.push(Problem { at: notice.at, text });
+            problems.push(Problem { at: notification.at, text });
         }
     }
 
@@ -349,8 +356,8 @@ impl Deliveries<'_> {
         let is_inhibited = file == File::Inhibits
             && facts.cause(alert).is_some_and(|cause| {
                 let (fires, since) = facts.truth(cause, at);
-                let word = facts.word(host, cause, began);
-                let is_known = word.is_some_and(|word| word.fires && word.at < began);
+                let post = facts.last_post(host, cause, began);
+                let is_known = post.is_some_and(|post| post.fires && post.at < began);
                 fires
                     && since < began
                     && is_known
@@ -361,56 +368,60 @@ impl Deliveries<'_> {
 
     /// Returns whether a member sends a resolved alert as firing although it was posted the
     /// resolution and has delivered that. Only an owed alert is sent as firing after it resolved.
-    fn is_revived(&self, alert: usize, notice: &Notice) -> bool {
+    fn is_revived(&self, alert: usize, notification: &Notification) -> bool {
         let facts = self.facts;
-        let (_, ended) = facts.truth(alert, notice.at);
-        let word = facts.word(self.host(notice.from), alert, notice.at);
-        let resolves = |earlier: &&Notice| {
-            (earlier.from, &earlier.group) == (notice.from, &notice.group)
+        let (_, ended) = facts.truth(alert, notification.at);
+        let post = facts.last_post(self.host(notification.from), alert, notification.at);
+        let resolves = |earlier: &&Notification| {
+            (earlier.from, &earlier.group) == (notification.from, &notification.group)
                 && ended <= earlier.at
-                && earlier.at < notice.at
+                && earlier.at < notification.at
                 && earlier.resolved.contains(&self.labels[alert])
         };
         // A resolved notification for another alert can list one that was never due.
-        let was_delivered = self.notices.iter().any(|it| {
-            it.at < notice.at
+        let was_delivered = self.notifications.iter().any(|it| {
+            it.at < notification.at
                 && it.at >= facts.truth(alert, before(ended)).1
                 && it.firing.contains(&self.labels[alert])
         });
-        let resolution = self.notices.iter().find(resolves);
+        let resolution = self.notifications.iter().find(resolves);
         // A clock that was set back before the `endsAt` makes the alert fire again.
         was_delivered
-            && notice.at > ended + facts.skew()
-            && word.is_some_and(|word| !word.fires)
-            && resolution.is_some_and(|it| !self.is_other_receiver(it.at, facts.file(notice.at).0))
+            && notification.at > ended + facts.skew()
+            && post.is_some_and(|post| !post.fires)
+            && resolution
+                .is_some_and(|it| !self.is_other_receiver(it.at, facts.file(notification.at).0))
     }
 
     /// Checks that no notification is duplicated unless a fault explains it.
     fn check_once(&self, problems: &mut Vec<Problem>) {
         let facts = self.facts;
         // For each alert, whether it was last notified as firing, and that notification.
-        let mut known: BTreeMap<&str, (bool, &Notice)> = BTreeMap::new();
-        for notice in &self.notices {
-            let alerts = notice.firing.iter().map(|alert| (alert, true));
-            let alerts = alerts.chain(notice.resolved.iter().map(|alert| (alert, false)));
+        let mut known: BTreeMap<&str, (bool, &Notification)> = BTreeMap::new();
+        for notification in &self.notifications {
+            let alerts = notification.firing.iter().map(|alert| (alert, true));
+            let alerts = alerts.chain(notification.resolved.iter().map(|alert| (alert, false)));
             let alerts: Vec<(&String, bool)> = alerts.collect();
             let before = alerts.iter().map(|(alert, fires)| {
                 let (was_firing, by) = known.get(alert.as_str())?;
-                (was_firing == fires && !self.has_changed(alert, by.at, notice.at)).then_some(*by)
+                (was_firing == fires && !self.has_changed(alert, by.at, notification.at))
+                    .then_some(*by)
             });
             // The earlier notifications with the same statuses; `None` if any alert has changed.
-            let before = before.collect::<Option<Vec<&Notice>>>();
+            let before = before.collect::<Option<Vec<&Notification>>>();
             // One alert that had to be sent again justifies the whole notification.
-            let before = before.filter(|all| !all.iter().any(|it| self.is_explained(it, notice)));
-            let before = before.and_then(|all| all.into_iter().max_by_key(|notice| notice.at));
+            let before =
+                before.filter(|all| !all.iter().any(|it| self.is_explained(it, notification)));
+            let before =
+                before.and_then(|all| all.into_iter().max_by_key(|notification| notification.at));
             // An alert that was omitted while it was muted is sent again afterwards.
-            let was_muted = |before: &Notice| {
+            let was_muted = |before: &Notification| {
                 // The first notification was decided shortly before it arrived.
                 let from = Instant::from_nanos(before.at.as_nanos() - IN_FLIGHT.as_nanos() as u64);
                 let labels = self.labels.iter().enumerate();
                 let mut named =
                     labels.filter(|(_, label)| alerts.iter().any(|(it, _)| it == label));
-                named.any(|(alert, _)| self.was_muted_between(alert, from, notice.at))
+                named.any(|(alert, _)| self.was_muted_between(alert, from, notification.at))
             };
             if let Some(before) = before
                 && !was_muted(before)
@@ -418,21 +429,22 @@ impl Deliveries<'_> {
                 let text = format!(
                     "TWICE: {} was told {:?}, {:?} by {:?} at {:.3}, and by {:?}",
                     self.webhook,
-                    notice.firing,
-                    notice.resolved,
+                    notification.firing,
+                    notification.resolved,
                     before.from,
                     before.at.since(facts.began).as_secs_f64(),
-                    notice.from
+                    notification.from
                 );
-                problems.push(Problem { at: notice.at, text });
+                problems.push(Problem { at: notification.at, text });
             }
             // Rule 6: a resolved notification resolves the whole group at the receiver, so a member
             // that still has a firing alert in the group sends it again.
-            if notice.firing.is_empty() {
-                known.retain(|_, (fires, by)| !*fires || by.group != notice.group);
+            if notification.firing.is_empty() {
+                known.retain(|_, (fires, by)| !*fires || by.group != notification.group);
             }
-            known
-                .extend(alerts.into_iter().map(|(alert, fires)| (alert.as_str(), (fires, notice))));
+            known.extend(
+                alerts.into_iter().map(|(alert, fires)| (alert.as_str(), (fires, notification))),
+            );
         }
     }
 
@@ -454,7 +466,7 @@ impl Deliveries<'_> {
     }
 
     /// Returns whether a fault, a reload or `repeat_interval` explains a repeated notification.
-    fn is_explained(&self, before: &Notice, notice: &Notice) -> bool {
+    fn is_explained(&self, before: &Notification, notification: &Notification) -> bool {
         let facts = self.facts;
         let setup = &facts.scenario.setup;
         let slowest = facts.slowest(self.webhook);
@@ -466,49 +478,54 @@ impl Deliveries<'_> {
         let placement = placement(facts, setup.members as usize - 1, slowest);
         let flush_max = settings(facts).flush_max(&placement);
         let is_repeat = steps > 0 && setup.repeat_interval < Duration::from_secs(3600)
-            || notice.at.since(before.at) + IN_FLIGHT + flush_max >= setup.repeat_interval;
+            || notification.at.since(before.at) + IN_FLIGHT + flush_max >= setup.repeat_interval;
         let flushed = Instant::from_nanos(before.at.as_nanos() - flush_max.as_nanos() as u64);
         let is_another = facts.list.iter().any(|(at, fact)| match fact {
             // A new receiver or a new group has no log entry of earlier notifications.
-            Fact::Load(file) if flushed < *at && *at <= notice.at => {
+            Fact::Load(file) if flushed < *at && *at <= notification.at => {
                 is_other(*file, facts.file(flushed.max(facts.began)).0)
             }
             _ => false,
         });
         // A member that was down when an earlier configuration came back has the old log entries of
         // that configuration, but not those written since.
-        let sender = self.host(notice.from);
+        let sender = self.host(notification.from);
         let has_missed = facts.list.iter().any(|(at, fact)| {
             matches!(fact, Fact::Load(_))
-                && *at <= notice.at
+                && *at <= notification.at
                 && facts.up_since(sender, *at).is_none()
         });
         let has_moved = facts.list.iter().any(|(_, fact)| matches!(fact, Fact::Load(File::Moved)));
         let is_back = has_missed && has_moved;
         // A member that was killed while sending does not know whether the request arrived.
-        let mut own = self.notices.iter().filter(|it| it.from == notice.from && it.at < notice.at);
+        let mut own = self
+            .notifications
+            .iter()
+            .filter(|it| it.from == notification.from && it.at < notification.at);
         let was_cut_off = own.any(|own| self.notifier_died(own.at) == Some(sender));
         // After such a kill it gossips unconfirmed deliveries: those it sent or was about to send.
         let has_unconfirmed = (0..setup.members as usize).any(|member| {
-            let up = facts.up_since(member, notice.at);
+            let up = facts.up_since(member, notification.at);
             let is_back = up.is_some_and(|up| up + SILENCE_PROPAGATION > before.at);
-            is_back && self.was_killed_while_sending(member, notice.at, flush_max)
+            is_back && self.was_killed_while_sending(member, notification.at, flush_max)
         });
         // Members that could not reach each other sent opposite statuses, and only now sync.
-        let is_contradicted = self.notices.iter().filter(|it| it.at < before.at).any(|other| {
-            let notifier = self.host(other.from);
-            let is_opposite = notice.firing.iter().any(|alert| other.resolved.contains(alert))
-                || notice.resolved.iter().any(|alert| other.firing.contains(alert));
-            let up = facts.up_since(notifier, notice.at);
-            is_opposite
-                && up.is_some_and(|up| up > before.at)
-                && !self.could_learn(self.host(before.from), other, before.at)
-        });
+        let is_contradicted =
+            self.notifications.iter().filter(|it| it.at < before.at).any(|other| {
+                let notifier = self.host(other.from);
+                let is_opposite =
+                    notification.firing.iter().any(|alert| other.resolved.contains(alert))
+                        || notification.resolved.iter().any(|alert| other.firing.contains(alert));
+                let up = facts.up_since(notifier, notification.at);
+                is_opposite
+                    && up.is_some_and(|up| up > before.at)
+                    && !self.could_learn(self.host(before.from), other, before.at)
+            });
         let mut cut = false;
         let mut is_cut = false;
         let mut is_cut_off = false;
         let ended = before.at + slowest + IN_FLIGHT;
-        for (at, fact) in facts.list.iter().filter(|(at, _)| *at <= notice.at) {
+        for (at, fact) in facts.list.iter().filter(|(at, _)| *at <= notification.at) {
             match fact {
                 Fact::Cut => cut = true,
                 Fact::Heal if cut => {
@@ -529,7 +546,7 @@ impl Deliveries<'_> {
         }
         is_repeat
             || is_slow
-            || !self.have_met(before, notice)
+            || !self.have_met(before, notification)
             || cut
             || is_cut
             || is_cut_off
@@ -543,7 +560,7 @@ impl Deliveries<'_> {
     /// Returns whether a member was killed before `until` while it was sending, or while it had a
     /// change that it may have been trying to send.
     fn was_killed_while_sending(&self, member: usize, until: Instant, flush_max: Duration) -> bool {
-        let sent = self.notices.iter().filter(|it| it.at < until);
+        let sent = self.notifications.iter().filter(|it| it.at < until);
         let mut notifiers = sent.filter_map(|it| self.notifier_died(it.at));
         let killed = self.facts.list.iter().filter_map(|(at, fact)| {
             let is_it = matches!(fact, Fact::Down { host, is_killed: true } if *host == member);
@@ -559,15 +576,15 @@ impl Deliveries<'_> {
 
     /// Returns whether the senders of two notifications were both running at some time between
     /// them, so that the second could learn of the first.
-    fn have_met(&self, before: &Notice, notice: &Notice) -> bool {
-        self.could_learn(self.host(notice.from), before, notice.at)
+    fn have_met(&self, before: &Notification, notification: &Notification) -> bool {
+        self.could_learn(self.host(notification.from), before, notification.at)
     }
 
     /// Returns whether a member and the sender of a notification were both running at some time
     /// before `until` and after the response, which is when the log entry is written.
-    fn could_learn(&self, host: usize, notice: &Notice, until: Instant) -> bool {
-        let notifier = self.host(notice.from);
-        let known_at = notice.at + self.facts.slowest(self.webhook) + GOSSIP_DELAY;
+    fn could_learn(&self, host: usize, notification: &Notification, until: Instant) -> bool {
+        let notifier = self.host(notification.from);
+        let known_at = notification.at + self.facts.slowest(self.webhook) + GOSSIP_DELAY;
         let moments = self.facts.moments().into_iter().chain([known_at]);
         let mut moments = moments.filter(|&at| known_at <= at && at <= until);
         moments.any(|at| {
@@ -577,12 +594,12 @@ impl Deliveries<'_> {
 
     /// Returns whether a member cannot know of the notification at `notified_at`.
     fn is_unknown_to(&self, host: usize, notified_at: Instant, until: Instant) -> bool {
-        let sent = self.notices.iter().filter(|notice| notice.at == notified_at);
-        let mut others = sent.filter(|notice| self.host(notice.from) != host);
-        others.any(|notice| {
+        let sent = self.notifications.iter().filter(|notification| notification.at == notified_at);
+        let mut others = sent.filter(|notification| self.host(notification.from) != host);
+        others.any(|notification| {
             // A sender that is still running will gossip it.
-            let is_there = self.facts.up_since(self.host(notice.from), until).is_some();
-            !is_there && !self.could_learn(host, notice, until)
+            let is_there = self.facts.up_since(self.host(notification.from), until).is_some();
+            !is_there && !self.could_learn(host, notification, until)
         })
     }
 
@@ -633,17 +650,17 @@ fn placement(facts: &Facts, position: usize, response_time: Duration) -> Placeme
 
 #[cfg(test)]
 mod tests {
-    use super::{super::facts::Word, *};
-    use crate::courses::{Alert, FaultScenario, grid};
+    use super::{super::facts::AlertPost, *};
+    use crate::fault_scenarios::{Alert, FaultScenario, grid};
 
     /// Returns facts that claim that one alert fires from the start. Nothing is posted, except by
     /// the test itself.
     fn firing_facts(fleet: &mut Fleet, scenario: &FaultScenario) -> Facts {
         let began = fleet.world.now();
         let mut facts = Facts::new(scenario.clone(), began);
-        let word = Word { at: began, fires: true, until: NEVER };
+        let post = AlertPost { at: began, fires: true, until: NEVER };
         facts.note(began, Fact::Fires(0, true));
-        facts.note(began, Fact::Word { host: 0, alert: 0, word });
+        facts.note(began, Fact::AlertPost { host: 0, alert: 0, post });
         facts
     }
 

@@ -10,11 +10,11 @@ use campana_core::{
     view::View,
 };
 
-use crate::{clock, history, pack, process};
+use crate::{clock, compress, history, process};
 
 /// Returns the response to a query (for a long list, its first chunk), gzipped if the client
 /// accepts that. `traffic` is only called for a metrics scrape.
-pub fn look_up(
+pub fn respond(
     site: &Site,
     head: &Head<'_>,
     query: &Query,
@@ -24,7 +24,7 @@ pub fn look_up(
 ) -> (Response, Option<Rest>) {
     let is_scrape = head.target.split('?').next().is_some_and(|path| path.ends_with("/metrics"));
     let (traffic, process) = if is_scrape {
-        (traffic(), process::figures())
+        (traffic(), process::metrics())
     } else {
         (Traffic::new(0), Process::default())
     };
@@ -47,14 +47,14 @@ pub fn look_up(
     };
     let (mut response, rest) = query.begin(site, view, now, &side, ANSWER_PIECE_BYTES);
     if response.compressible && rest.is_none() && accepts_gzip(head) {
-        response.body = pack::gzip(&response.body);
+        response.body = compress::gzip(&response.body);
         response.headers.push(("Content-Encoding", "gzip".into()));
     }
     (response, rest)
 }
 
 /// Returns the 500 response for a computation that panicked; the log has the reason.
-pub fn failed() -> Response {
+pub fn internal_error() -> Response {
     let headers = vec![("Content-Type", "text/plain; charset=utf-8".into())];
     let body = b"Internal Server Error\n".to_vec();
     Response { status: 500, headers, body, ..Response::default() }

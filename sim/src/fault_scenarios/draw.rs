@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::scenario::{Alert, CAUSE, FaultScenario, File, Setup, Step, WEBHOOKS};
-use crate::{receivers::Behaviour, rng::Chance};
+use crate::{receivers::Behaviour, rng::SimRng};
 
 const HOURS: Duration = Duration::from_secs(4 * 3600);
 /// A short `repeat_interval`. Log entries last twice as long, which exceeds every downtime.
@@ -16,7 +16,7 @@ const DOWNTIMES: [u64; 8] = [1, 500, 2_000, 10_000, 20_000, 70_000, 245_000, 310
 
 /// Generates the scenario of a seed.
 pub fn draw(seed: u64) -> FaultScenario {
-    let mut rng = Chance::new(seed, 20);
+    let mut rng = SimRng::new(seed, 20);
     let setup = setup(&mut rng);
     let mut draw = Draw { steps: Vec::new(), moments: Vec::new(), setup, rng };
     let file = match draw.rng.below(8) {
@@ -44,7 +44,7 @@ pub fn draw(seed: u64) -> FaultScenario {
     FaultScenario { name, seed, setup: draw.setup, file, alerts, steps, watch }
 }
 
-fn setup(rng: &mut Chance) -> Setup {
+fn setup(rng: &mut SimRng) -> Setup {
     let millis = |&millis: &u64| Duration::from_millis(millis);
     let group_interval = millis(rng.pick(&[1000, 5000, 10_000, 30_000, 60_000]));
     let quiet = 1 + rng.below(2) as u32;
@@ -65,7 +65,7 @@ fn setup(rng: &mut Chance) -> Setup {
 }
 
 struct Draw {
-    rng: Chance,
+    rng: SimRng,
     setup: Setup,
     steps: Vec<(Duration, Step)>,
     /// The critical moments: flushes, responses and the ends of peer waits.
@@ -112,8 +112,8 @@ impl Draw {
             _ => Duration::ZERO,
         };
         if !slow.is_zero() {
-            let way = Behaviour::Answers { status: 200, headers: Vec::new(), after: slow };
-            self.steps.push((Duration::ZERO, Step::Behave(None, WEBHOOKS[0], way)));
+            let way = Behaviour::Responds { status: 200, headers: Vec::new(), after: slow };
+            self.steps.push((Duration::ZERO, Step::SetBehaviour(None, WEBHOOKS[0], way)));
         }
         for flush in 0..4 {
             let tick = fires_at + self.setup.group_wait + self.setup.group_interval * flush;
@@ -191,13 +191,14 @@ impl Draw {
                 let way = match self.rng.below(4) {
                     0 => Behaviour::Refuses,
                     1 => Behaviour::Hangs,
-                    2 => Behaviour::answers(400),
-                    _ => Behaviour::answers(503),
+                    2 => Behaviour::responds(400),
+                    _ => Behaviour::responds(503),
                 };
                 let at = if self.rng.happens(0.3) { Duration::ZERO } else { at };
-                self.steps.push((at, Step::Behave(from, webhook, way)));
+                self.steps.push((at, Step::SetBehaviour(from, webhook, way)));
                 if self.rng.happens(0.7) {
-                    self.steps.push((later, Step::Behave(from, webhook, Behaviour::answers(200))));
+                    self.steps
+                        .push((later, Step::SetBehaviour(from, webhook, Behaviour::responds(200))));
                 }
             }
             8 => {

@@ -13,9 +13,9 @@ pub fn listeners() -> Result<Vec<TcpListener>, String> {
     let pid = env::var("LISTEN_PID").ok();
     let fds = env::var("LISTEN_FDS").ok();
     let files = cli::handed_over(getpid().as_raw_pid(), pid.as_deref(), fds.as_deref())?;
-    let mut handed = ListenFd::from_env();
+    let mut inherited = ListenFd::from_env();
     let take = |(index, file)| {
-        let listener = handed.take_tcp_listener(index).ok().flatten();
+        let listener = inherited.take_tcp_listener(index).ok().flatten();
         let listener = listener
             .filter(|listener| SockRef::from(listener).is_listener().unwrap_or(false))
             .ok_or_else(|| format!("file descriptor {file} is not a listening TCP socket"))?;

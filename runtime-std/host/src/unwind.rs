@@ -8,12 +8,12 @@ use std::{
 use campana_core::node::{Done, Work};
 
 /// Runs work to completion; a panic becomes `Done::Panicked`.
-pub fn finish(work: Work) -> Done {
-    caught(|| work.run()).unwrap_or_else(Done::Panicked)
+pub fn run_work(work: Work) -> Done {
+    catch_panic(|| work.run()).unwrap_or_else(Done::Panicked)
 }
 
 /// Runs a computation; the error is its panic message.
-pub fn caught<T>(work: impl FnOnce() -> T) -> Result<T, String> {
+pub fn catch_panic<T>(work: impl FnOnce() -> T) -> Result<T, String> {
     panic::catch_unwind(AssertUnwindSafe(work)).map_err(|panic| panic_message(&*panic))
 }
 

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
-use super::{Expected, alerts_of, time::span_text};
+use super::{Expected, alerts_of, time::duration_text};
 
 /// A notification that reached a sink.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Notice {
+pub struct Notification {
     /// Seconds on the scenario's timeline.
     pub at: f64,
     /// The sink that received it.
@@ -32,15 +32,15 @@ impl Tolerance {
     /// Allows only for the rounding of decimal seconds.
     pub const NONE: Self = Self { early: 1e-6, late: 1e-6 };
 
-    fn admits(self, expected: &Expected, notice: &Notice) -> bool {
+    fn admits(self, expected: &Expected, notification: &Notification) -> bool {
         let window = expected.window;
-        (window.from - self.early..=window.to + self.late).contains(&notice.at)
+        (window.from - self.early..=window.to + self.late).contains(&notification.at)
     }
 }
 
 /// An executed step, for the timeline.
 #[derive(Clone, Debug)]
-pub struct Done {
+pub struct ExecutedStep {
     /// Seconds on the scenario's timeline.
     pub at: f64,
     /// A description of the step.
@@ -53,18 +53,19 @@ pub struct Done {
 ///
 /// # Errors
 /// The timeline, with each failure marked.
-pub fn judge(
-    done: &[Done],
+pub fn check(
+    done: &[ExecutedStep],
     expected: &[&Expected],
-    others_are_fine: bool,
-    notices: &[Notice],
+    allows_unexpected: bool,
+    notifications: &[Notification],
     tolerance: Tolerance,
 ) -> Result<(), Vec<Line>> {
     let mut counts = vec![0; expected.len()];
-    let mut taken_by: Vec<Option<usize>> = Vec::with_capacity(notices.len());
-    for notice in notices {
-        let fits =
-            |(i, e): &(usize, &&Expected)| counts[*i] < e.most && describes(e, notice, tolerance);
+    let mut taken_by: Vec<Option<usize>> = Vec::with_capacity(notifications.len());
+    for notification in notifications {
+        let fits = |(i, e): &(usize, &&Expected)| {
+            counts[*i] < e.count_max && describes(e, notification, tolerance)
+        };
         let candidates = expected.iter().enumerate().filter(fits);
         let first = candidates.min_by(|(_, a), (_, b)| a.window.to.total_cmp(&b.window.to));
         let taken = first.map(|(i, _)| i);
@@ -73,13 +74,13 @@ pub fn judge(
         }
         taken_by.push(taken);
     }
-    let missing = expected.iter().zip(&counts).any(|(e, count)| *count < e.least);
+    let missing = expected.iter().zip(&counts).any(|(e, count)| *count < e.count_min);
     let failed = done.iter().any(|done| done.failure.is_some());
-    let is_fine = |(notice, taken): (&Notice, &Option<usize>)| {
-        let exceeds = |e: &&Expected| e.is_capped && describes(e, notice, tolerance);
-        taken.is_some() || others_are_fine && !expected.iter().any(exceeds)
+    let is_fine = |(notification, taken): (&Notification, &Option<usize>)| {
+        let exceeds = |e: &&Expected| e.is_capped && describes(e, notification, tolerance);
+        taken.is_some() || allows_unexpected && !expected.iter().any(exceeds)
     };
-    if !missing && !failed && notices.iter().zip(&taken_by).all(is_fine) {
+    if !missing && !failed && notifications.iter().zip(&taken_by).all(is_fine) {
         return Ok(());
     }
     let mut lines = Vec::new();
@@ -88,35 +89,35 @@ pub fn judge(
         lines.push(Line { at: done.at, order: 0, text: format!("do      {}", done.text), mark });
     }
     for (e, count) in expected.iter().zip(&counts) {
-        let mark = match (*count < e.least, e.least) {
+        let mark = match (*count < e.count_min, e.count_min) {
             (false, _) => None,
             (true, 1) => Some("MISSING".to_owned()),
-            (true, least) => Some(format!("SENT {count} OF {least} TIMES")),
+            (true, count_min) => Some(format!("SENT {count} OF {count_min} TIMES")),
         };
         lines.push(Line { at: e.window.from, order: 1, text: e.text(), mark });
     }
-    for (notice, taken) in notices.iter().zip(&taken_by) {
-        let why = || format!("UNEXPECTED: {}", why_not(notice, expected, &counts, tolerance));
-        let mark = (!is_fine((notice, taken))).then(why);
-        let alerts = alerts_of(&notice.body);
-        let sink = &notice.sink;
-        let reason = notice.body["notification_reason"].as_str().unwrap_or_default();
-        let status = match notice.status {
+    for (notification, taken) in notifications.iter().zip(&taken_by) {
+        let why = || format!("UNEXPECTED: {}", why_not(notification, expected, &counts, tolerance));
+        let mark = (!is_fine((notification, taken))).then(why);
+        let alerts = alerts_of(&notification.body);
+        let sink = &notification.sink;
+        let reason = notification.body["notification_reason"].as_str().unwrap_or_default();
+        let status = match notification.status {
             200 => String::new(),
             status => format!(", response status {status}"),
         };
         let text = format!("sent    {sink}: {alerts} ({reason}{status})");
-        lines.push(Line { at: notice.at, order: 2, text, mark });
+        lines.push(Line { at: notification.at, order: 2, text, mark });
     }
     lines.sort_by(|a, b| (a.at, a.order).partial_cmp(&(b.at, b.order)).expect("times are numbers"));
     Err(lines)
 }
 
 /// Returns whether a notification has the receiver, time and content of an expectation.
-fn describes(expected: &Expected, notice: &Notice, tolerance: Tolerance) -> bool {
-    expected.sink == notice.sink
-        && tolerance.admits(expected, notice)
-        && expected.told.difference(&notice.body).is_none()
+fn describes(expected: &Expected, notification: &Notification, tolerance: Tolerance) -> bool {
+    expected.sink == notification.sink
+        && tolerance.admits(expected, notification)
+        && expected.content.difference(&notification.body).is_none()
 }
 
 /// A line of the timeline.
@@ -131,12 +132,19 @@ pub struct Line {
     pub mark: Option<String>,
 }
 
+impl Line {
+    /// Creates a line of explanation, which is neither a step nor a notification.
+    pub(super) fn note(at: f64, text: &str) -> Self {
+        Self { at, order: 3, text: format!("note    {text}"), mark: None }
+    }
+}
+
 /// Formats a timeline.
 pub fn show(lines: &[Line]) -> String {
     let mut out = String::new();
     for Line { at, text, mark, .. } in lines {
         let mark = mark.as_ref().map(|mark| format!("   <-- {mark}")).unwrap_or_default();
-        writeln!(out, "{:>12}  {text}{mark}", span_text(*at))
+        writeln!(out, "{:>12}  {text}{mark}", duration_text(*at))
             .expect("writing to a string cannot fail");
     }
     out
@@ -144,29 +152,31 @@ pub fn show(lines: &[Line]) -> String {
 
 /// Explains why a notification does not match the expectation nearest in time.
 fn why_not(
-    notice: &Notice,
+    notification: &Notification,
     expected: &[&Expected],
     counts: &[usize],
     tolerance: Tolerance,
 ) -> String {
-    let distance = |e: &Expected| (e.window.from - notice.at).max(notice.at - e.window.to).max(0.0);
-    let same_sink = expected.iter().zip(counts).filter(|(e, _)| e.sink == notice.sink);
+    let distance = |e: &Expected| {
+        (e.window.from - notification.at).max(notification.at - e.window.to).max(0.0)
+    };
+    let same_sink = expected.iter().zip(counts).filter(|(e, _)| e.sink == notification.sink);
     let nearest = same_sink.min_by(|(a, _), (b, _)| distance(a).total_cmp(&distance(b)));
     let Some((nearest, count)) = nearest else {
         return "no notification is expected for this receiver".into();
     };
-    match nearest.told.difference(&notice.body) {
-        None if nearest.is_capped && *count >= nearest.most => {
-            format!("more than {} sent {}", nearest.most, nearest.window)
+    match nearest.content.difference(&notification.body) {
+        None if nearest.is_capped && *count >= nearest.count_max => {
+            format!("more than {} sent {}", nearest.count_max, nearest.window)
         }
-        _ if *count >= nearest.most => {
+        _ if *count >= nearest.count_max => {
             format!("the notification expected {} was already sent", nearest.window)
         }
         Some(difference) => {
             format!("does not match the notification expected {}: {difference}", nearest.window)
         }
-        None if tolerance.admits(nearest, notice) => "sent more often than expected".into(),
-        None => format!("{} outside the expected time", span_text(distance(nearest))),
+        None if tolerance.admits(nearest, notification) => "sent more often than expected".into(),
+        None => format!("{} outside the expected time", duration_text(distance(nearest))),
     }
 }
 
@@ -177,15 +187,15 @@ mod tests {
     use super::*;
     use crate::scenario::{Scenario, at, between, firing};
 
-    fn notice(at: f64, names: &[&str]) -> Notice {
+    fn notification(at: f64, names: &[&str]) -> Notification {
         let alert = |name: &&str| json!({"status": "firing", "labels": {"alertname": name}});
         let alerts: Vec<Value> = names.iter().map(alert).collect();
-        Notice { at, sink: "default".into(), body: json!({"alerts": alerts}), status: 200 }
+        Notification { at, sink: "default".into(), body: json!({"alerts": alerts}), status: 200 }
     }
 
-    fn verdict(scenario: &Scenario, notices: &[Notice]) -> Result<(), String> {
+    fn verdict(scenario: &Scenario, notifications: &[Notification]) -> Result<(), String> {
         let expected: Vec<&Expected> = scenario.expected.iter().collect();
-        judge(&[], &expected, false, notices, Tolerance { early: 0.0, late: 0.2 })
+        check(&[], &expected, false, notifications, Tolerance { early: 0.0, late: 0.2 })
             .map_err(|lines| show(&lines))
     }
 
@@ -195,12 +205,16 @@ mod tests {
             .expect("default", at(1.0), firing(["A"]))
             .expect("default", between(2.0, 3.0), firing(["A", "B"]))
             .times(1, 2);
-        let good = [notice(1.1, &["A"]), notice(2.0, &["B", "A"]), notice(2.5, &["A", "B"])];
+        let good = [
+            notification(1.1, &["A"]),
+            notification(2.0, &["B", "A"]),
+            notification(2.5, &["A", "B"]),
+        ];
         assert_eq!(verdict(&scenario, &good), Ok(()));
         assert_eq!(verdict(&scenario, &good[..2]), Ok(()));
         let text = verdict(&scenario, &good[..1]).expect_err("one is missing");
         assert!(text.contains("MISSING"), "{text}");
-        let late = [notice(1.4, &["A"]), notice(2.0, &["B", "A"])];
+        let late = [notification(1.4, &["A"]), notification(2.0, &["B", "A"])];
         let text = verdict(&scenario, &late).expect_err("one is late");
         assert!(text.contains("UNEXPECTED: 400ms outside the expected time"), "{text}");
     }

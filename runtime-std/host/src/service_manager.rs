@@ -22,7 +22,7 @@ pub const STOPPING: &str = "STOPPING=1";
 const WATCHDOG: &str = "WATCHDOG=1";
 
 /// Sends a state to the service manager, if `NOTIFY_SOCKET` is set.
-pub fn tell(log: &Log, state: &str) {
+pub fn notify(log: &Log, state: &str) {
     let Some(name) = env::var_os("NOTIFY_SOCKET") else { return };
     if let Err(e) = send(&name, state) {
         log.write(&Event::ServiceManagerUntold { err: e.to_string() });
@@ -33,11 +33,11 @@ pub fn tell(log: &Log, state: &str) {
 ///
 /// `is_alive` makes a request to the event loop. No ping is sent while that call blocks, so a hung
 /// server is restarted. The thread ends when it returns false because the event loop has exited.
-pub fn assure(log: Log, is_alive: impl Fn() -> bool + Send + 'static) -> io::Result<()> {
+pub fn start_watchdog(log: Log, is_alive: impl Fn() -> bool + Send + 'static) -> io::Result<()> {
     let Some(watchdog_timeout) = watchdog_timeout() else { return Ok(()) };
     let work = move || {
         while is_alive() {
-            tell(&log, WATCHDOG);
+            notify(&log, WATCHDOG);
             thread::sleep(watchdog_timeout / 3);
         }
     };

@@ -74,16 +74,16 @@ fn scenario(
         let behaviour = match way {
             "hangs" => Behaviour::Hangs,
             "refuses" => Behaviour::Refuses,
-            "fails" => Behaviour::answers(503),
+            "fails" => Behaviour::responds(503),
             _ => {
                 let after = Duration::from_secs(3);
-                Behaviour::Answers { status: 200, headers: Vec::new(), after }
+                Behaviour::Responds { status: 200, headers: Vec::new(), after }
             }
         };
         let is_everywhere = place == "webhook";
         setup.webhooks = if is_everywhere { 2 } else { 1 };
         let from = if is_everywhere { None } else { Some(0) };
-        steps.push((Duration::ZERO, Step::Behave(from, WEBHOOKS[0], behaviour)));
+        steps.push((Duration::ZERO, Step::SetBehaviour(from, WEBHOOKS[0], behaviour)));
     }
     steps.push((FIRES_AT, Step::Fire(0)));
     let at = FIRES_AT + setup.group_wait + Duration::from_millis(500);

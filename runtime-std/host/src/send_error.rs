@@ -15,13 +15,13 @@ pub fn invalid(message: impl Into<String>) -> SendError {
 }
 
 /// Returns the error for an exceeded deadline.
-pub fn late() -> SendError {
+pub fn deadline_exceeded() -> SendError {
     let message = "context deadline exceeded".into();
     SendError { kind: SendErrorKind::Timeout, message }
 }
 
 /// Returns an I/O error's message without the `(os error N)` suffix.
-pub fn plain(e: &io::Error) -> String {
+pub fn io_message(e: &io::Error) -> String {
     let text = e.to_string();
     match text.split_once(" (os error") {
         Some((plain, _)) => plain.to_lowercase(),
@@ -31,14 +31,14 @@ pub fn plain(e: &io::Error) -> String {
 
 /// Returns the error for a failed DNS lookup.
 pub fn lookup(host: &str, port: u16, e: &io::Error) -> SendError {
-    let text = plain(e);
+    let text = io_message(e);
     let cause = text.strip_prefix("failed to lookup address information: ").unwrap_or(&text);
     connection(format!("dial tcp {}: lookup failed: {cause}", endpoint(host, port)))
 }
 
 /// Returns the error for a host none of whose addresses accepts a connection.
 pub fn connect(host: &str, port: u16, e: &io::Error) -> SendError {
-    connection(format!("dial tcp {}: connect: {}", endpoint(host, port), plain(e)))
+    connection(format!("dial tcp {}: connect: {}", endpoint(host, port), io_message(e)))
 }
 
 /// Prefixes a connection error or timeout with the host and port of the request, unless it starts
@@ -68,7 +68,7 @@ pub fn handshake(e: &io::Error) -> String {
     const VERSIONS: &str = "campana supports TLS 1.2 and 1.3, not TLS 1.0 or 1.1";
     const SUITES: &str = "campana supports ECDHE with AES-GCM or ChaCha20, not CBC cipher suites \
                           or RSA key exchange";
-    let text = plain(e);
+    let text = io_message(e);
     match e.get_ref().and_then(|inner| inner.downcast_ref::<Error>()) {
         Some(
             Error::AlertReceived(Alert::ProtocolVersion)

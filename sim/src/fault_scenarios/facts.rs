@@ -25,20 +25,20 @@ pub(super) enum Fact {
     /// An alert fires (`true`) or resolves.
     Fires(usize, bool),
     /// A member accepted a post of an alert.
-    Word {
+    AlertPost {
         /// The member.
         host: usize,
         /// The alert.
         alert: usize,
         /// The content of the post.
-        word: Word,
+        post: AlertPost,
     },
     /// A configuration is loaded.
     Load(File),
     /// A member acknowledged a silence for an instance, with its end time.
     Silence(usize, &'static str, Instant),
     /// A webhook changes its behaviour, for one member or for all.
-    Way(Option<usize>, &'static str, Behaviour),
+    Behaviour(Option<usize>, &'static str, Behaviour),
     /// A member's clock has stepped by some seconds.
     Clock(u64),
     /// A partition begins.
@@ -49,7 +49,7 @@ pub(super) enum Fact {
 
 /// One post of an alert.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Word {
+pub(super) struct AlertPost {
     pub(super) at: Instant,
     pub(super) fires: bool,
     /// The `endsAt` of the post.
@@ -85,7 +85,7 @@ impl Facts {
         let mut moments: Vec<Instant> = self.list.iter().map(|(at, _)| *at).collect();
         for (_, fact) in &self.list {
             match fact {
-                Fact::Word { host, word, .. } => moments.push(self.expires_at(*host, *word)),
+                Fact::AlertPost { host, post, .. } => moments.push(self.expires_at(*host, *post)),
                 Fact::Silence(_, _, until) => moments.push(*until),
                 _ => {}
             }
@@ -126,30 +126,32 @@ impl Facts {
     }
 
     /// Returns the last post of an alert that a member accepted.
-    pub(super) fn word(&self, host: usize, alert: usize, at: Instant) -> Option<Word> {
+    pub(super) fn last_post(&self, host: usize, alert: usize, at: Instant) -> Option<AlertPost> {
         self.before(at).find_map(|(_, fact)| match fact {
-            Fact::Word { host: to, alert: of, word } if (*to, *of) == (host, alert) => Some(*word),
+            Fact::AlertPost { host: to, alert: of, post } if (*to, *of) == (host, alert) => {
+                Some(*post)
+            }
             _ => None,
         })
     }
 
     /// Returns whether an alert fires according to a member's posts, or `None` if that is unknown.
     pub(super) fn sees_firing(&self, host: usize, alert: usize, at: Instant) -> Option<bool> {
-        let word = self.word(host, alert, at)?;
+        let post = self.last_post(host, alert, at)?;
         // A member whose clock is behind sees the resolution's `endsAt` in the future, and keeps
         // the later `endsAt` that it already has. Only a repeated resolution is certain to take
         // effect.
-        if !word.fires && !self.scenario.alerts[alert].repeats && !self.skew().is_zero() {
+        if !post.fires && !self.scenario.alerts[alert].repeats && !self.skew().is_zero() {
             return None;
         }
-        Some(word.fires && at < self.expires_at(host, word))
+        Some(post.fires && at < self.expires_at(host, post))
     }
 
     /// Returns when a post expires at a member. If the member is down at that time, the post is
     /// valid for another validity period after the restart.
-    pub(super) fn expires_at(&self, host: usize, word: Word) -> Instant {
-        let span = word.until.since(word.at).min(EXPIRED_KEPT_MAX);
-        let mut until = word.until;
+    pub(super) fn expires_at(&self, host: usize, post: AlertPost) -> Instant {
+        let span = post.until.since(post.at).min(EXPIRED_KEPT_MAX);
+        let mut until = post.until;
         while self.up_since(host, until).is_none() {
             let start = self.list.iter().find_map(|(when, fact)| {
                 let is_it = *when > until && matches!(fact, Fact::Up(it) if *it == host);
@@ -162,23 +164,23 @@ impl Facts {
     }
 
     /// Returns how a webhook treats a member's requests.
-    pub(super) fn way(&self, host: usize, webhook: &str, at: Instant) -> Behaviour {
+    pub(super) fn behaviour(&self, host: usize, webhook: &str, at: Instant) -> Behaviour {
         let mut ways: BTreeMap<Option<usize>, &Behaviour> = BTreeMap::new();
         for (_, fact) in self.before(at) {
-            if let Fact::Way(from, to, behaviour) = fact
+            if let Fact::Behaviour(from, to, behaviour) = fact
                 && *to == webhook
             {
                 ways.entry(*from).or_insert(behaviour);
             }
         }
         let way = ways.get(&Some(host)).or_else(|| ways.get(&None));
-        way.map_or(Behaviour::answers(200), |way| (*way).clone())
+        way.map_or(Behaviour::responds(200), |way| (*way).clone())
     }
 
     /// Returns the longest response time of a webhook in this scenario, not counting hangs.
     pub(super) fn slowest(&self, webhook: &str) -> Duration {
         let spans = self.list.iter().map(|(_, fact)| match fact {
-            Fact::Way(_, to, Behaviour::Answers { after, .. }) if *to == webhook => *after,
+            Fact::Behaviour(_, to, Behaviour::Responds { after, .. }) if *to == webhook => *after,
             _ => Duration::ZERO,
         });
         spans.max().unwrap_or_default()
@@ -222,9 +224,9 @@ impl Facts {
         let mut hosts = 0..self.scenario.setup.members as usize;
         let skew = self.skew();
         let may_see_firing = |host| {
-            let Some(word) = self.word(host, cause, at) else { return false };
+            let Some(post) = self.last_post(host, cause, at) else { return false };
             // A clock that is behind sees the resolution's `endsAt` in the future.
-            let is_fresh = !skew.is_zero() && at < word.at + skew;
+            let is_fresh = !skew.is_zero() && at < post.at + skew;
             is_fresh || self.sees_firing(host, cause, at) != Some(false)
         };
         self.file(at).0 == File::Inhibits && (self.truth(cause, at).0 || hosts.any(may_see_firing))

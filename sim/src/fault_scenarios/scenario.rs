@@ -77,7 +77,7 @@ pub struct Alert {
 }
 
 impl Alert {
-    /// Returns `<alertname>/<instance>`, as used in a [`Notice`](crate::Notice).
+    /// Returns `<alertname>/<instance>`, as used in a [`Notification`](crate::Notification).
     pub fn label(&self) -> String {
         format!("{}/{}", self.name, self.instance)
     }
@@ -101,7 +101,7 @@ pub enum Step {
     /// A silence for an instance is created at a member, with a duration in seconds.
     Silence(usize, &'static str, f64),
     /// A webhook changes its behaviour, for one member or for all.
-    Behave(Option<usize>, &'static str, Behaviour),
+    SetBehaviour(Option<usize>, &'static str, Behaviour),
     /// A member's clock steps by some seconds.
     Clock(usize, i64),
     /// A member is partitioned from the others.

@@ -16,6 +16,6 @@ pub use self::{
     command::{courses_command, grid_command},
     draw::draw,
     grid::grid,
-    play::{Played, play},
+    play::{Outcome, play},
     scenario::{Alert, FaultScenario, File, Setup, Step, WEBHOOKS},
 };

@@ -24,7 +24,7 @@ pub struct Received {
 
 /// A notification that reached a receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Notice {
+pub struct Notification {
     /// The time of arrival.
     pub at: Instant,
     /// The sender.
@@ -41,7 +41,7 @@ pub struct Notice {
     pub resolved: Vec<String>,
 }
 
-impl Notice {
+impl Notification {
     /// Parses a webhook body. Missing fields are empty.
     pub fn read(received: &Received) -> Self {
         let body: Value = serde_json::from_slice(&received.body).unwrap_or(Value::Null);
@@ -58,7 +58,7 @@ impl Notice {
     }
 }
 
-/// Returns the firing and the resolved alerts of a webhook's body, as [`Notice`] has them.
+/// Returns the firing and the resolved alerts of a webhook's body, as [`Notification`] has them.
 pub(crate) fn alerts(body: &[u8]) -> [Vec<String>; 2] {
     labels(&serde_json::from_slice(body).unwrap_or(Value::Null))
 }
