@@ -13,7 +13,9 @@ use campana_core::{
     node::{Input, Served},
     view::View,
 };
-use campana_host::{answer, caught::caught, clock, log::Log, refusals::Refusals, web::WebConfig};
+use campana_host::{
+    clock, log::Log, refusals::Refusals, response, unwind::catch_panic, web::WebConfig,
+};
 use http_body_util::BodyExt as _;
 use hyper::{
     HeaderMap, Method, Request, StatusCode,
@@ -24,8 +26,8 @@ use hyper::{
 use smol::{Executor, channel, future, lock::Semaphore};
 
 use crate::{
-    body::{BufferPool, MetricsGuard, ResponseBody},
-    node::Mailbox,
+    body::{Aborted, BufferPool, MetricsGuard, ResponseBody, Tail},
+    mailbox::Mailbox,
     pace::ActiveRequest,
 };
 
@@ -60,18 +62,6 @@ impl Server {
     }
 }
 
-/// An error that closes the connection without a complete response.
-#[derive(Debug)]
-pub(crate) struct Aborted;
-
-impl std::fmt::Display for Aborted {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the request was incomplete, or its response could not be generated")
-    }
-}
-
-impl std::error::Error for Aborted {}
-
 /// Serves one request. An error closes the connection.
 pub(crate) async fn respond(
     server: &'static Server,
@@ -101,17 +91,17 @@ pub(crate) async fn respond(
         }
     };
     server.observe_refusal(&head, &response);
-    let metrics_guard = MetricsGuard::new(server, head.method.clone(), &response, begun);
-    let rest = rest.map(|rest| (rest, metrics_guard));
+    let metrics_guard = MetricsGuard::new(&server.traffic, head.method.clone(), &response, begun);
+    let tail = rest.map(|rest| Tail::new(rest, metrics_guard, &server.buffer_pool));
     if server.mailbox.is_traced.load(Relaxed) {
         let served = head.with(|head| Served::new(head, &response, begun.elapsed()));
         server.mailbox.push(Input::Served(Box::new(served)));
     }
     let response = match server.web {
-        Some(web) => web.dress(response),
+        Some(web) => web.add_headers(response),
         None => response,
     };
-    Ok(assemble(response, rest, is_head, serving))
+    Ok(assemble(response, tail, is_head, serving))
 }
 
 /// Authenticates a request. The error is the response that rejects it.
@@ -121,7 +111,7 @@ async fn authenticate(
     head: &OwnedHead,
 ) -> Result<(), Response> {
     if web.is_due() {
-        smol::unblock(|| web.look()).await;
+        smol::unblock(|| web.reload()).await;
     }
     let proof = match head.with(|head| web.check(head)) {
         Checked::Pass => return Ok(()),
@@ -132,13 +122,13 @@ async fn authenticate(
     let prove = async move {
         let _permit = server.password_checks.acquire().await;
         // The result is cached even if the client has disconnected.
-        sender.try_send(caught(|| web.prove(&proof))).ok();
+        sender.try_send(catch_panic(|| web.verify_password(&proof))).ok();
     };
     // Detached, because every password check that was started must complete.
     server.compute.spawn(prove).detach();
     match verdict.recv().await {
         Ok(Ok(verdict)) => verdict,
-        _ => Err(answer::failed()),
+        _ => Err(response::internal_error()),
     }
 }
 
@@ -168,7 +158,9 @@ async fn dispatch(
     } else {
         handle(server, head, &body)
     };
-    let Ok(Handled { action, events }) = handled else { return Ok((answer::failed(), None)) };
+    let Ok(Handled { action, events }) = handled else {
+        return Ok((response::internal_error(), None));
+    };
     events.iter().for_each(|event| server.log.write(event));
     let response = match action {
         Action::Respond(response) => response,
@@ -182,7 +174,7 @@ async fn dispatch(
             Some(view) => {
                 let head = head.clone();
                 let reads_disk = query.wants_history(&server.site, clock::wall()).is_some();
-                let work = move || caught(|| look_up(server, &head, &query, &view));
+                let work = move || catch_panic(|| run_query(server, &head, &query, &view));
                 let result = if reads_disk {
                     // A slow disk must not occupy the threads that render notifications.
                     let permit = server.history_queries.acquire().await;
@@ -190,7 +182,7 @@ async fn dispatch(
                 } else {
                     server.compute.spawn(async move { work() }).await
                 };
-                return Ok(result.unwrap_or_else(|_| (answer::failed(), None)));
+                return Ok(result.unwrap_or_else(|_| (response::internal_error(), None)));
             }
         },
     };
@@ -198,10 +190,10 @@ async fn dispatch(
 }
 
 fn handle(server: &Server, head: &OwnedHead, body: &[u8]) -> Result<Handled, String> {
-    caught(|| head.with(|head| server.site.handle(head, body)))
+    catch_panic(|| head.with(|head| server.site.handle(head, body)))
 }
 
-fn look_up(
+fn run_query(
     server: &Server,
     head: &OwnedHead,
     query: &Query,
@@ -209,7 +201,7 @@ fn look_up(
 ) -> (Response, Option<Rest>) {
     let packets_dropped = server.mailbox.dropped();
     let traffic = || server.traffic().clone();
-    head.with(|head| answer::look_up(&server.site, head, query, view, packets_dropped, traffic))
+    head.with(|head| response::respond(&server.site, head, query, view, packets_dropped, traffic))
 }
 
 /// Reads a body of at most `limit` bytes; `None` if it is longer.
@@ -268,18 +260,16 @@ async fn discard(head: &OwnedHead, mut body: Incoming) {
 
 fn assemble(
     response: Response,
-    rest: Option<(Rest, MetricsGuard)>,
+    tail: Option<Tail>,
     is_head: bool,
     serving: ActiveRequest,
 ) -> hyper::Response<ResponseBody> {
     // A streamed response has no known length.
-    let length = rest.is_none().then_some(response.body.len());
-    let body = match rest {
+    let length = tail.is_none().then_some(response.body.len());
+    let body = match tail {
         _ if is_head => ResponseBody::whole(Vec::new(), serving),
         None => ResponseBody::whole(response.body, serving),
-        Some((rest, metrics_guard)) => {
-            ResponseBody::long(response.body, rest, metrics_guard, serving)
-        }
+        Some(tail) => ResponseBody::long(response.body, tail, serving),
     };
     let mut assembled = hyper::Response::new(body);
     *assembled.status_mut() =

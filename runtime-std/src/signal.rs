@@ -6,13 +6,13 @@ use campana_core::{
     event::{self, Event},
     node::Input,
 };
-use campana_host::{log::Log, ready};
+use campana_host::{log::Log, service_manager};
 use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGTERM},
     iterator::Signals,
 };
 
-use crate::node::Mailbox;
+use crate::mailbox::Mailbox;
 
 /// Installs the handlers, so that these signals no longer terminate the process directly.
 pub(crate) fn take() -> io::Result<Signals> {
@@ -38,7 +38,7 @@ pub(crate) fn pass(
                 _ => event::Signal::Terminate,
             };
             log.write(&Event::SignalReceived { signal });
-            ready::tell(&log, ready::STOPPING);
+            service_manager::notify(&log, service_manager::STOPPING);
             match stop.take() {
                 Some(stop) => {
                     stop();

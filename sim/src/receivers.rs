@@ -1,56 +1,23 @@
 //! Simulated receivers: servers by host name that record requests and respond as configured.
 
 mod attempts;
+mod behaviour;
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use campana_core::{
     client::{Answer, Exchange, SendError, SendErrorKind, smtp::Session},
     time::Instant,
 };
 
-use self::attempts::Request;
-use crate::{host::HostId, mail::submit, schedule::Responder};
-
-/// How a receiver treats requests.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Behaviour {
-    /// Responds after a delay.
-    Answers {
-        /// The status code.
-        status: u16,
-        /// Header lines; names in lower case.
-        headers: Vec<(String, String)>,
-        /// The response time.
-        after: Duration,
-    },
-    /// Accepts requests and never responds.
-    Hangs,
-    /// Refuses connections: the request is not received.
-    Refuses,
-}
-
-impl Behaviour {
-    /// Returns the behaviour that responds immediately with a status.
-    pub const fn answers(status: u16) -> Self {
-        Self::Answers { status, headers: Vec::new(), after: Duration::ZERO }
-    }
-}
-
-/// A request that a receiver got.
-#[derive(Clone, Debug)]
-pub struct Received {
-    /// The time of arrival.
-    pub at: Instant,
-    /// The sender.
-    pub from: HostId,
-    /// The path of the URL; mails have none.
-    pub path: String,
-    /// The body.
-    pub body: Arc<[u8]>,
-    /// The response status; 0 if there is no response.
-    pub status: u16,
-}
+use self::attempts::AttemptLog;
+pub use self::behaviour::Behaviour;
+use crate::{
+    host::HostId,
+    mail::submit,
+    notification::Received,
+    schedule::{Attempt, Responder, Schedule},
+};
 
 /// A receiver's reaction to a request.
 #[derive(Clone, Debug)]
@@ -70,20 +37,22 @@ pub struct Receivers {
     /// Behaviours for requests whose body contains a string: receiver, string and behaviour.
     body_overrides: Vec<(String, String, Behaviour)>,
     received: BTreeMap<String, Vec<Received>>,
-    /// The webhooks that respond as a schedule says, by URL.
-    scripts: BTreeMap<String, Responder>,
-    /// Every HTTP request, refused connections included.
-    requests: Vec<Request>,
+    attempt_log: AttemptLog,
 }
 
 impl Receivers {
     /// Changes how the receiver of a host name treats requests that reach it from now on.
-    pub fn behave(&mut self, name: &str, behaviour: Behaviour) {
+    pub fn set_behaviour(&mut self, name: &str, behaviour: Behaviour) {
         self.behaviours.insert(name.to_owned(), behaviour);
     }
 
     /// Overrides a receiver's behaviour for the requests of one host; `None` removes the override.
-    pub fn behave_to(&mut self, from: HostId, name: &str, behaviour: Option<Behaviour>) {
+    pub fn set_behaviour_for_host(
+        &mut self,
+        from: HostId,
+        name: &str,
+        behaviour: Option<Behaviour>,
+    ) {
         let key = (from, name.to_owned());
         match behaviour {
             Some(behaviour) => self.host_overrides.insert(key, behaviour),
@@ -92,7 +61,7 @@ impl Receivers {
     }
 
     /// Overrides a receiver's behaviour for requests whose body contains `text`, from any host.
-    pub fn behave_about(&mut self, name: &str, text: &str, behaviour: Behaviour) {
+    pub fn set_behaviour_for_body(&mut self, name: &str, text: &str, behaviour: Behaviour) {
         self.body_overrides.retain(|(known, about, _)| known != name || about != text);
         self.body_overrides.push((name.to_owned(), text.to_owned(), behaviour));
     }
@@ -107,15 +76,28 @@ impl Receivers {
         self.received.keys().map(String::as_str)
     }
 
+    /// Lets a webhook of a schedule respond to the requests for a URL.
+    pub(crate) fn script(&mut self, url: String, responder: Responder) {
+        self.attempt_log.script(url, responder);
+    }
+
+    /// Returns the requests for some URLs as attempts, in order. A URL's index is its webhook.
+    ///
+    /// # Panics
+    /// If a request has no alert, or one that is not in the schedule.
+    pub(crate) fn attempts(&self, schedule: &Schedule, urls: &[String]) -> Vec<Attempt> {
+        self.attempt_log.attempts(schedule, urls)
+    }
+
     pub(crate) fn take(&mut self, at: Instant, from: HostId, exchange: &Exchange) -> Reaction {
         let name = host_name(exchange.url.expose());
-        let scripted = self.scripted(at, from, exchange);
+        let scripted = self.attempt_log.scripted(at, from, exchange);
         let behaviour = scripted.unwrap_or_else(|| self.behaviour(from, name, &exchange.body, 200));
-        self.requests.push(Request::new(at, from, exchange, &behaviour));
+        self.attempt_log.record(at, from, exchange, &behaviour);
         let (status, reaction) = match behaviour {
             Behaviour::Refuses => return Reaction::After(Duration::ZERO, Err(refused())),
             Behaviour::Hangs => (0, Reaction::Nothing),
-            Behaviour::Answers { status, headers, after } => {
+            Behaviour::Responds { status, headers, after } => {
                 (status, Reaction::After(after, Ok(Answer { status, headers, body: Vec::new() })))
             }
         };
@@ -125,8 +107,8 @@ impl Receivers {
         reaction
     }
 
-    /// Delivers a mail to the receiver `host:port`. The status of [`Behaviour::Answers`] is used as
-    /// the SMTP reply code, with any 2xx mapped to 250.
+    /// Delivers a mail to the receiver `host:port`. The status of [`Behaviour::Responds`] is used
+    /// as the SMTP reply code, with any 2xx mapped to 250.
     pub(crate) fn take_mail(
         &mut self,
         at: Instant,
@@ -141,7 +123,7 @@ impl Receivers {
                 return Reaction::After(Duration::ZERO, session.result());
             }
             Behaviour::Hangs => (0, Reaction::Nothing, Vec::new()),
-            Behaviour::Answers { status, after, .. } => {
+            Behaviour::Responds { status, after, .. } => {
                 let code = if (200..300).contains(&status) { 250 } else { status };
                 let submission = submit(&mut session, code);
                 (code, Reaction::After(after, submission.result), submission.content)
@@ -160,7 +142,7 @@ impl Receivers {
         let way = self.host_overrides.get(&(from, name.to_owned()));
         let behaviour = topic.map(|(_, _, behaviour)| behaviour).or(way);
         let behaviour = behaviour.or_else(|| self.behaviours.get(name));
-        behaviour.cloned().unwrap_or(Behaviour::answers(usual))
+        behaviour.cloned().unwrap_or(Behaviour::responds(usual))
     }
 }
 

@@ -18,17 +18,16 @@ use campana_core::{
 };
 
 use crate::{
+    clock::START,
     heap::Heap,
     host::{Host, HostId, HostOutput, HostSpec},
     network::Network,
     receivers::{Reaction, Receivers},
-    rng::Chance,
+    rng::SimRng,
     streams::{Side as StreamSide, Streams},
     trace::Trace,
 };
 
-/// Where the monotonic clock begins; not zero, so that nothing relies on that.
-pub(crate) const START: Instant = Instant::from_nanos(1_000_000_000_000);
 /// The number of rounds without the clock advancing after which a run counts as stuck.
 const ROUNDS_MAX: u32 = 100_000;
 /// The timeout for an API call or a shutdown.
@@ -126,7 +125,7 @@ impl World {
     /// Cuts a host's power: the process dies, and unsynced writes may be lost.
     pub fn cut_power(&mut self, id: HostId) {
         self.kill(id);
-        let mut rng = Chance::new(self.seed ^ self.now.as_nanos(), 9);
+        let mut rng = SimRng::new(self.seed ^ self.now.as_nanos(), 9);
         self.host_mut(id).disk.lose_power(&mut rng);
     }
 
@@ -146,7 +145,7 @@ impl World {
     }
 
     /// Starts a graceful shutdown of a host's process, without waiting for it.
-    pub fn ask_to_stop(&mut self, id: HostId) {
+    pub fn begin_shutdown(&mut self, id: HostId) {
         self.put(id, Input::Shutdown);
     }
 

@@ -18,16 +18,17 @@ use campana_core::{
     config::{self, Origin},
     label::quote::quote,
     limits::IDLE_SEND_AGE,
+    template::escape_query,
 };
 use campana_host::{
-    client::{self, Style},
+    client::{self, ConnectionSettings},
     files, trust,
 };
 use serde::Deserialize;
 use ureq::{Agent, http::Request};
 
 use crate::{
-    address::{Address, percent},
+    address::Address,
     date,
     session::{Failure, Session, now},
     source,
@@ -98,8 +99,8 @@ impl Client {
             .build();
         let tls = http.tls.as_ref().map(|tls| trust::client(tls, &[], &|_| {})).transpose()?;
         let server_name = http.tls.as_ref().and_then(|tls| tls.server_name.clone());
-        let style = Style { proxy: way.proxy, tls, server_name };
-        let agent = client::agent(config, style);
+        let settings = ConnectionSettings { proxy: way.proxy, tls, server_name };
+        let agent = client::agent(config, settings);
         let within = session.duration("timeout").unwrap_or_default();
         let deadline = Instant::now() + within.min(Duration::from_secs(86_400 * 365));
         Ok(Self { agent, address, headers, deadline, ahead: Mutex::new(None) })
@@ -172,7 +173,7 @@ impl Client {
                     .run(self.agent.configure_request(request).timeout_global(Some(rest)).build())
             }
         };
-        let mut response = run().map_err(|e| failed(&client::words(e).message))?;
+        let mut response = run().map_err(|e| failed(&client::to_send_error(e).message))?;
         if let Some(theirs) =
             response.headers().get("date").and_then(|d| date::parse(d.to_str().ok()?))
         {
@@ -181,7 +182,7 @@ impl Client {
         }
         let status = response.status().as_u16();
         let read = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_vec();
-        let body = read.map_err(|e| failed(&client::words(e).message))?;
+        let body = read.map_err(|e| failed(&client::to_send_error(e).message))?;
         Ok((status, body, url))
     }
 
@@ -356,7 +357,7 @@ impl Query {
         self.0.push(if self.0.is_empty() { '?' } else { '&' });
         self.0.push_str(name);
         self.0.push('=');
-        percent(&mut self.0, value);
+        self.0.push_str(&escape_query(value));
     }
 }
 

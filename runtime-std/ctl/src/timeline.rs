@@ -15,10 +15,9 @@ use campana_host::trust;
 
 use self::run::{Flush, Plan, Simulation};
 use crate::{
-    args,
+    args, configuration,
     model::{Pairs, to_json},
     session::{Failure, OutputFormat, Session, now, print},
-    source,
 };
 
 /// The maximum duration to simulate.
@@ -29,7 +28,7 @@ const FLUSHES_MAX: usize = 200_000;
 
 /// Prints when an alert's notifications would be sent.
 pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
-    let config = source::load(session)?;
+    let config = configuration::load(session)?;
     let labels = args::sample(session)?;
     let start = args::time(session, "from")?.map_or_else(now, |from| from.0.at);
     let resend = session.duration("resend").unwrap_or_default();
@@ -38,7 +37,7 @@ pub(crate) fn timeline(session: &Session) -> Result<(), Failure> {
     }
     // Template files are available only with `--config.file`; a server's are on its own host.
     let config = if session.optional("config.file").is_some() {
-        let templates = trust::gather(&config.needs(), |_| {})?;
+        let templates = trust::check_and_read_files(&config.needs(), |_| {})?;
         config.complete(&templates).map_err(|e| e.to_string())?
     } else {
         config

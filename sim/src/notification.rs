@@ -1,13 +1,30 @@
-//! Notifications as a webhook received them.
+//! Requests as a receiver got them, and the webhook notifications in them.
+
+use std::sync::Arc;
 
 use campana_core::time::Instant;
 use serde_json::Value;
 
-use crate::{host::HostId, receivers::Received};
+use crate::host::HostId;
+
+/// A request that a receiver got.
+#[derive(Clone, Debug)]
+pub struct Received {
+    /// The time of arrival.
+    pub at: Instant,
+    /// The sender.
+    pub from: HostId,
+    /// The path of the URL; mails have none.
+    pub path: String,
+    /// The body.
+    pub body: Arc<[u8]>,
+    /// The response status; 0 if there is no response.
+    pub status: u16,
+}
 
 /// A notification that reached a receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Notice {
+pub struct Notification {
     /// The time of arrival.
     pub at: Instant,
     /// The sender.
@@ -24,7 +41,7 @@ pub struct Notice {
     pub resolved: Vec<String>,
 }
 
-impl Notice {
+impl Notification {
     /// Parses a webhook body. Missing fields are empty.
     pub fn read(received: &Received) -> Self {
         let body: Value = serde_json::from_slice(&received.body).unwrap_or(Value::Null);
@@ -41,7 +58,7 @@ impl Notice {
     }
 }
 
-/// Returns the firing and the resolved alerts of a webhook's body, as [`Notice`] has them.
+/// Returns the firing and the resolved alerts of a webhook's body, as [`Notification`] has them.
 pub(crate) fn alerts(body: &[u8]) -> [Vec<String>; 2] {
     labels(&serde_json::from_slice(body).unwrap_or(Value::Null))
 }
