@@ -3,141 +3,28 @@
 //! The table behind [`Event`] declares each event once: its fields, level, component and message.
 //! A runtime writes the ones at or above its level with [`write_logfmt`] or [`write_json`].
 
+mod kinds;
 mod record;
 mod table;
 mod write;
 
-use alloc::string::String;
-
-use serde::{Deserialize, Serialize};
-
 pub use self::{
+    kinds::{Level, Part, Signal, SilenceChange},
     record::{Record, Value},
     table::Event,
-    write::{write_json, write_logfmt},
+    write::{Format, write_json, write_logfmt},
 };
-use crate::time::Timestamp;
-
-/// The severity of an event.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub enum Level {
-    /// Detail for troubleshooting.
-    Debug,
-    /// Normal operation.
-    #[default]
-    Info,
-    /// Something that may need attention.
-    Warn,
-    /// An unexpected failure.
-    Error,
-}
-
-impl Level {
-    /// Returns the level as log lines show it.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Debug => "DEBUG",
-            Self::Info => "INFO",
-            Self::Warn => "WARN",
-            Self::Error => "ERROR",
-        }
-    }
-}
-
-/// The format of log lines.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Format {
-    /// `key=value` pairs.
-    #[default]
-    Logfmt,
-    /// One JSON object per line.
-    Json,
-}
-
-/// A component with state on disk.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Part {
-    /// The alert store.
-    Alerts,
-    /// The notification log.
-    Nflog,
-    /// The silences.
-    Silences,
-    /// The journal of changes since the last checkpoint.
-    Journal,
-}
-
-impl Part {
-    /// Returns the component that log lines show.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::Alerts => "provider",
-            Self::Nflog => "nflog",
-            Self::Silences => "silences",
-            Self::Journal => "journal",
-        }
-    }
-}
-
-/// The signal that shuts down the process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Signal {
-    /// SIGINT, as from a terminal.
-    Interrupt,
-    /// SIGTERM, as from a service manager.
-    Terminate,
-}
-
-impl Signal {
-    const fn message(self) -> &'static str {
-        match self {
-            Self::Interrupt => "Received SIGINT, exiting gracefully...",
-            Self::Terminate => "Received SIGTERM, exiting gracefully...",
-        }
-    }
-}
-
-/// A kind of change to a silence.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SilenceChange {
-    /// The silence was created.
-    Create,
-    /// The silence was updated in place.
-    Update,
-    /// The silence was expired.
-    Expire,
-}
-
-impl SilenceChange {
-    const fn message(self) -> &'static str {
-        match self {
-            Self::Create => "create silence",
-            Self::Update => "update silence",
-            Self::Expire => "expire silence",
-        }
-    }
-}
-
-impl Event {
-    /// Appends the event as one line, with its newline.
-    pub fn write_line(&self, wall: Timestamp, format: Format, out: &mut String) {
-        let record = self.record(wall);
-        match format {
-            Format::Logfmt => write_logfmt(&record, out),
-            Format::Json => write_json(&record, out),
-        }
-        out.push('\n');
-    }
-}
 
 #[cfg(test)]
 mod tests {
-    use alloc::{string::ToString as _, vec};
+    use alloc::{
+        string::{String, ToString as _},
+        vec,
+    };
     use core::time::Duration;
 
     use super::*;
+    use crate::time::Timestamp;
 
     const WALL: Timestamp = Timestamp::from_parts(1_795_308_882, 486_000_700);
 

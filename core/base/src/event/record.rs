@@ -3,7 +3,7 @@
 use alloc::{string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{Level, Part, Signal, SilenceChange};
+use super::kinds::{Level, Part, Signal, SilenceChange};
 use crate::time::Timestamp;
 
 /// A log line before it is written.

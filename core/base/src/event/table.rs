@@ -6,9 +6,11 @@ use core::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Level::{self, Debug, Error, Info, Warn},
-    Part, Record, Signal, SilenceChange, Value,
-    record::Field as _,
+    kinds::{
+        Level::{self, Debug, Error, Info, Warn},
+        Part, Signal, SilenceChange,
+    },
+    record::{Field as _, Record, Value},
 };
 use crate::time::Timestamp;
 

@@ -3,12 +3,39 @@
 use alloc::string::String;
 use core::fmt::Write as _;
 
-use super::{Record, Value};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    record::{Record, Value},
+    table::Event,
+};
 use crate::{
     limits::LOG_VALUE_BYTES_MAX,
-    time::{Stamp, duration::format_go_span, rfc3339},
+    time::{Stamp, Timestamp, duration::format_go_span, rfc3339},
     wire::json::{Escape, Json},
 };
+
+/// The format of log lines.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Format {
+    /// `key=value` pairs.
+    #[default]
+    Logfmt,
+    /// One JSON object per line.
+    Json,
+}
+
+impl Event {
+    /// Appends the event as one line, with its newline.
+    pub fn write_line(&self, wall: Timestamp, format: Format, out: &mut String) {
+        let record = self.record(wall);
+        match format {
+            Format::Logfmt => write_logfmt(&record, out),
+            Format::Json => write_json(&record, out),
+        }
+        out.push('\n');
+    }
+}
 
 /// Appends a record as `key=value` pairs, without a newline. Times are UTC with milliseconds.
 pub fn write_logfmt(record: &Record<'_>, out: &mut String) {

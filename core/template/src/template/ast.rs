@@ -1,9 +1,9 @@
 //! The syntax tree of a template, and the formatting of its nodes in error messages.
 
-use alloc::{boxed::Box, string::String, sync::Arc, vec::Vec};
+use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::fmt::{self, Display, Write as _};
 
-use super::quote::quote;
+use super::{escaper::Escaper, quote::quote};
 
 /// Byte offset of a node in its source.
 pub(super) type Pos = usize;
@@ -14,6 +14,9 @@ pub(super) struct Source {
     pub(super) name: Arc<str>,
     pub(super) text: Arc<str>,
 }
+
+/// Templates by name.
+pub(super) type Templates = BTreeMap<Arc<str>, Tree>;
 
 /// A named template.
 #[derive(Clone, Debug)]
@@ -43,7 +46,7 @@ pub(super) enum Node {
 pub(super) struct Action {
     pub(super) pos: Pos,
     pub(super) pipe: Pipe,
-    pub(super) escapers: Vec<super::Escaper>,
+    pub(super) escapers: Vec<Escaper>,
 }
 
 /// `{{template "name" pipeline}}`.

@@ -8,10 +8,12 @@ use alloc::{
 
 use super::{
     exec::Exec,
+    html::escape_html,
     print::{self, sprint, sprint_results, sprintf, sprintln},
     quote::{is_print, lossy},
     value::{IntType, Val, Value},
 };
+use crate::wire::url::escape_query;
 
 type Result = core::result::Result<Val, String>;
 
@@ -170,23 +172,6 @@ pub(super) fn html(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::text(escape_html(&text_of(exec, args))).into())
 }
 
-/// Escapes HTML special characters.
-pub(super) fn escape_html(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '\0' => out.push('\u{fffd}'),
-            '"' => out.push_str("&#34;"),
-            '\'' => out.push_str("&#39;"),
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            c => out.push(c),
-        }
-    }
-    out
-}
-
 pub(super) fn js(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let text = text_of(exec, args);
     let mut out = String::with_capacity(text.len());
@@ -208,18 +193,4 @@ pub(super) fn js(exec: &mut Exec<'_>, args: &[Val]) -> Result {
 
 pub(super) fn url_query(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::text(escape_query(&text_of(exec, args))).into())
-}
-
-/// Escapes a string for a URL query, as Go's `url.QueryEscape`.
-pub fn escape_query(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b' ' => out.push('+'),
-            b'-' | b'_' | b'.' | b'~' => out.push(char::from(byte)),
-            _ if byte.is_ascii_alphanumeric() => out.push(char::from(byte)),
-            _ => out.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    out
 }

@@ -1,10 +1,9 @@
 //! Go's `time.Time` as far as templates can see it.
 
-use alloc::string::String;
+use alloc::{string::String, sync::Arc};
 
 use jiff::tz::TimeZone;
 
-use super::{layout, value::Text};
 use crate::time::{
     Stamp, Timestamp,
     civil::{self, Civil},
@@ -21,9 +20,9 @@ pub enum Zone {
     #[default]
     Utc,
     /// A fixed offset in seconds east of UTC, with its name, which may be empty.
-    Fixed(i32, Text),
+    Fixed(i32, Arc<str>),
     /// A zone of the bundled database.
-    Named(Text, TimeZone),
+    Named(Arc<str>, TimeZone),
 }
 
 impl Zone {
@@ -71,7 +70,7 @@ impl Zone {
     }
 
     /// Returns the offset in seconds east of UTC and the abbreviation at a point in time.
-    fn at(&self, secs: i64) -> (i64, Text) {
+    fn at(&self, secs: i64) -> (i64, Arc<str>) {
         match self {
             Self::Utc => (0, "UTC".into()),
             Self::Fixed(0, name) if &**name == "Local" => (0, "UTC".into()),
@@ -154,7 +153,7 @@ impl From<Timestamp> for Time {
 pub(super) struct Fields {
     pub(super) civil: Civil,
     pub(super) offset: i64,
-    pub(super) abbreviation: Text,
+    pub(super) abbreviation: Arc<str>,
     pub(super) weekday: u8,
     pub(super) year_day: i64,
 }
@@ -282,46 +281,5 @@ impl Time {
         );
         time.nanos = self.nanos;
         time
-    }
-
-    /// Formats the time as Go's `Time.String`.
-    pub(super) fn to_text(&self) -> String {
-        self.format("2006-01-02 15:04:05.999999999 -0700 MST")
-    }
-
-    /// Formats by a Go layout.
-    pub fn format(&self, layout: &str) -> String {
-        layout::format(self, layout)
-    }
-
-    /// Formats the time for JSON; fails if the year is out of range.
-    pub(super) fn to_json(&self) -> Result<String, String> {
-        let year = self.fields().civil.year;
-        if !(0..=9999).contains(&year) {
-            return Err("Time.MarshalJSON: year outside of range [0,9999]".into());
-        }
-        Ok(self.format("2006-01-02T15:04:05.999999999Z07:00"))
-    }
-
-    /// Formats the time for `%#v`.
-    pub(super) fn to_go(&self) -> String {
-        let Civil { year, month, day, hour, minute, second, nanos } = self.fields().civil;
-        let month = layout::month_name(i64::from(month));
-        let zone = match &self.zone {
-            Zone::Utc => "time.UTC".into(),
-            zone if zone.name() == "Local" => "time.Local".into(),
-            zone => alloc::format!("time.Location({})", super::quote::quote(zone.name())),
-        };
-        alloc::format!(
-            "time.Date({year}, time.{month}, {day}, {hour}, {minute}, {second}, {nanos}, {zone})"
-        )
-    }
-
-    /// Parses a time in its JSON form.
-    ///
-    /// # Errors
-    /// The string is not a valid RFC 3339 time.
-    pub fn parse_rfc3339(text: &str) -> Result<Self, String> {
-        layout::parse("2006-01-02T15:04:05Z07:00", text)
     }
 }

@@ -3,11 +3,12 @@
 use alloc::{format, string::String, vec::Vec};
 
 use super::{
-    Env, ExecError, Templates,
-    ast::{Action, At, Branch, Call, List, Node, Pipe, Tree},
+    ast::{Action, At, Branch, Call, List, Node, Pipe, Templates, Tree},
+    env::Env,
+    error::ExecError,
     print,
     quote::quote,
-    value::{Kv, Text, Val, Value},
+    value::{Kv, Text, Val, Value, entries},
 };
 use crate::time::zone::LocalZone;
 
@@ -78,20 +79,6 @@ pub(super) fn failure(tree: &Tree, at: At<'_>, message: &str) -> String {
     let location = tree.source.location(at.pos());
     let name = quote(&tree.name);
     format!("template: {location}: executing {name} at <{at}>: {message}")
-}
-
-/// Returns the entries of a map or set by key.
-pub(super) fn entries(value: &Value) -> Vec<(Text, Val)> {
-    match value {
-        Value::Map(map, _) => {
-            map.iter().map(|(key, item)| (key.clone(), Val::dynamic(item.clone()))).collect()
-        }
-        Value::Kv(kv) => {
-            let pairs = kv.pairs().iter();
-            pairs.map(|pair| (pair.name.clone(), Value::Str(pair.value.clone()).into())).collect()
-        }
-        _ => Vec::new(),
-    }
 }
 
 impl<'a> Exec<'a> {

@@ -8,4 +8,4 @@ pub(super) mod escape;
 mod text;
 mod transition;
 
-pub(super) use content::Escaper;
+pub(super) use content::escape_html;

@@ -4,7 +4,10 @@ use alloc::{format, string::String};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
-use super::{exec::entries, float::format_float, value::Value};
+use super::{
+    float::format_float,
+    value::{Value, entries},
+};
 
 /// Writes compact JSON.
 ///

@@ -7,7 +7,7 @@ use super::{
     clock::{Time, Zone},
     quote::quote,
 };
-use crate::time::civil;
+use crate::time::civil::{self, Civil};
 
 const MONTHS: [&str; 12] = [
     "January",
@@ -26,6 +26,49 @@ const MONTHS: [&str; 12] = [
 
 const WEEKDAYS: [&str; 7] =
     ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
+
+impl Time {
+    /// Formats the time as Go's `Time.String`.
+    pub(super) fn to_text(&self) -> String {
+        self.format("2006-01-02 15:04:05.999999999 -0700 MST")
+    }
+
+    /// Formats by a Go layout.
+    pub fn format(&self, layout: &str) -> String {
+        format(self, layout)
+    }
+
+    /// Formats the time for JSON; fails if the year is out of range.
+    pub(super) fn to_json(&self) -> Result<String, String> {
+        let year = self.fields().civil.year;
+        if !(0..=9999).contains(&year) {
+            return Err("Time.MarshalJSON: year outside of range [0,9999]".into());
+        }
+        Ok(self.format("2006-01-02T15:04:05.999999999Z07:00"))
+    }
+
+    /// Formats the time for `%#v`.
+    pub(super) fn to_go(&self) -> String {
+        let Civil { year, month, day, hour, minute, second, nanos } = self.fields().civil;
+        let month = month_name(i64::from(month));
+        let zone = match &self.zone {
+            Zone::Utc => "time.UTC".into(),
+            zone if zone.name() == "Local" => "time.Local".into(),
+            zone => format!("time.Location({})", quote(zone.name())),
+        };
+        format!(
+            "time.Date({year}, time.{month}, {day}, {hour}, {minute}, {second}, {nanos}, {zone})"
+        )
+    }
+
+    /// Parses a time in its JSON form.
+    ///
+    /// # Errors
+    /// The string is not a valid RFC 3339 time.
+    pub fn parse_rfc3339(text: &str) -> Result<Self, String> {
+        parse("2006-01-02T15:04:05Z07:00", text)
+    }
+}
 
 /// Returns the name of a month, January being 1.
 pub(super) fn month_name(month: i64) -> String {
@@ -149,7 +192,7 @@ fn fraction(text: &str) -> Option<(usize, Element)> {
 }
 
 /// Formats a time by a layout.
-pub(super) fn format(time: &Time, layout: &str) -> String {
+fn format(time: &Time, layout: &str) -> String {
     let fields = time.fields();
     let civil = &fields.civil;
     let mut out = String::new();

@@ -10,11 +10,11 @@ use alloc::{
 };
 
 use super::{
-    ParseError,
     ast::{
         Action, Branch, Call, Command, List, Node, Operand, OperandKind, Pipe, Source, Tree,
         is_empty,
     },
+    error::ParseError,
     func,
     lex::{Kind, Lexer, Token},
     number, quote,

@@ -9,7 +9,7 @@ use alloc::{
 use super::{
     float::format_float,
     quote::{is_print, quote_with},
-    value::{IntType, Value},
+    value::{IntType, Value, entries},
 };
 
 mod opaque;
@@ -359,7 +359,7 @@ impl Printer {
             }
         }
         self.out.push_str(if self.flags.sharp_v { "{" } else { "map[" });
-        for (i, (key, item)) in super::exec::entries(value).into_iter().enumerate() {
+        for (i, (key, item)) in entries(value).into_iter().enumerate() {
             if i > 0 {
                 self.out.push_str(self.separator());
             }

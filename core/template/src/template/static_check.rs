@@ -7,10 +7,10 @@
 use alloc::{collections::BTreeSet, format, string::String, vec::Vec};
 
 use super::{
-    Set, Templates,
-    ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Tree},
-    check_length, exec, html, method, parse,
+    ast::{At, Branch, Command, List, Node, Operand, OperandKind, Pipe, Templates, Tree},
+    exec, html, method, parse,
     quote::quote,
+    set::{Set, check_length},
     value::{Text, Value},
 };
 use crate::limits::TEMPLATE_FLAWS_MAX;

@@ -440,3 +440,17 @@ impl From<Value> for Val {
         Self { value, dynamic: false }
     }
 }
+
+/// Returns the entries of a map or set by key.
+pub(super) fn entries(value: &Value) -> Vec<(Text, Val)> {
+    match value {
+        Value::Map(map, _) => {
+            map.iter().map(|(key, item)| (key.clone(), Val::dynamic(item.clone()))).collect()
+        }
+        Value::Kv(kv) => {
+            let pairs = kv.pairs().iter();
+            pairs.map(|pair| (pair.name.clone(), Value::Str(pair.value.clone()).into())).collect()
+        }
+        _ => Vec::new(),
+    }
+}

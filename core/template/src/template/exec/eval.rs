@@ -4,7 +4,6 @@ use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
 
 use super::{
     super::{
-        DEPTH_MAX,
         ast::{At, Command, Number, Operand, OperandKind},
         clock::Zone,
         func::{Call, Function, Param, lookup},
@@ -14,6 +13,7 @@ use super::{
     },
     Exec, Result,
 };
+use crate::limits::TEMPLATE_VALUE_DEPTH_MAX;
 
 impl<'a> Exec<'a> {
     fn not_a_function(&self, args: &[Operand], last: Option<&Val>) -> Result<()> {
@@ -245,7 +245,8 @@ impl<'a> Exec<'a> {
         let message = match result {
             Ok(value) => {
                 let size = value.value.as_text().map_or(0, |text| text.len());
-                if size <= self.env.limits.output && value.value.depth() <= DEPTH_MAX {
+                if size <= self.env.limits.output && value.value.depth() <= TEMPLATE_VALUE_DEPTH_MAX
+                {
                     self.charge(size / 256)?;
                     return Ok(value);
                 }

@@ -3,8 +3,10 @@
 use alloc::vec::Vec;
 
 use super::{
-    super::ast::{Action, OperandKind},
-    content::Escaper,
+    super::{
+        ast::{Action, OperandKind},
+        escaper::Escaper,
+    },
     context::{Context, Delim, JsCtx, State, UrlPart},
 };
 

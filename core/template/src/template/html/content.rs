@@ -8,42 +8,18 @@ use alloc::{
 
 use super::{
     super::{
-        builtin::{escape_html, escape_query},
+        escaper::Escaper,
         json::to_json,
         print::sprint,
         value::{Safe, Value},
     },
     attribute::{self, Kind},
-    transition::{is_js_ident, strip_tags},
+    transition::{decode_css, is_js_ident, strip_tags},
 };
+use crate::wire::url::escape_query;
 
 /// The replacement for a value that cannot be made safe.
 const FAILSAFE: &str = "ZgotmplZ";
-
-/// An escaping function that is applied to an action's result.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in super::super) enum Escaper {
-    Attr,
-    Comment,
-    Css,
-    CssValue,
-    Html,
-    HtmlName,
-    JsRegexp,
-    JsStr,
-    JsTmplLit,
-    JsVal,
-    NoSpace,
-    RcData,
-    Srcset,
-    UrlEscape,
-    UrlFilter,
-    UrlNormalize,
-    /// An explicit call of `html` in the template, which replaces an escaper.
-    AuthorHtml,
-    /// An explicit call of `urlquery` in the template, which replaces an escaper.
-    AuthorUrlQuery,
-}
 
 impl Escaper {
     /// Escapes a value.
@@ -86,6 +62,23 @@ fn stringify(value: &Value, max: usize) -> (String, Option<Safe>) {
         Value::Safe(safe, text) => (text.to_string(), Some(*safe)),
         value => (sprint(core::slice::from_ref(value), max), None),
     }
+}
+
+/// Escapes HTML special characters.
+pub(in super::super) fn escape_html(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '\0' => out.push('\u{fffd}'),
+            '"' => out.push_str("&#34;"),
+            '\'' => out.push_str("&#39;"),
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            c => out.push(c),
+        }
+    }
+    out
 }
 
 fn replace(
@@ -215,31 +208,6 @@ fn css(text: &str) -> String {
             c => out.push(c),
         }
     }
-    out
-}
-
-/// Decodes the escapes of CSS.
-pub(super) fn decode_css(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once('\\') {
-        out.push_str(before);
-        let digits = after.bytes().take(6).take_while(u8::is_ascii_hexdigit).count();
-        if digits == 0 {
-            let Some(c) = after.chars().next() else { return out };
-            out.push(c);
-            rest = &after[c.len_utf8()..];
-            continue;
-        }
-        let code = u32::from_str_radix(&after[..digits], 16).unwrap_or(0);
-        out.push(char::from_u32(code).unwrap_or('\u{fffd}'));
-        rest = &after[digits..];
-        rest = rest
-            .strip_prefix("\r\n")
-            .or_else(|| rest.strip_prefix([' ', '\t', '\n', '\u{c}', '\r']))
-            .unwrap_or(rest);
-    }
-    out.push_str(rest);
     out
 }
 

@@ -13,13 +13,14 @@ use alloc::{
 
 use super::{
     super::{
-        Env, ExecError, Templates, Value,
-        ast::{Action, Branch, Call, List, Node, Source, Tree},
+        ast::{Action, Branch, Call, List, Node, Source, Templates, Tree},
+        env::Env,
+        error::ExecError,
+        escaper::Escaper,
         quote::quote,
-        value::Text,
+        value::{Text, Value},
     },
     action::{choose, disallowed, with_escapers},
-    content::Escaper,
     context::{Context, Element, State},
     text::escape_text,
 };

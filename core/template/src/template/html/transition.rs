@@ -511,10 +511,35 @@ fn css_string(mut context: Context, text: &str) -> Step {
             return Ok((context, at + 1));
         }
         from = after_escape(text, at + 1, "CSS")?;
-        context = in_url(context, &super::content::decode_css(&text[..from]));
+        context = in_url(context, &decode_css(&text[..from]));
     }
-    let context = in_url(context, &super::content::decode_css(&text[from..]));
+    let context = in_url(context, &decode_css(&text[from..]));
     Ok((context, text.len()))
+}
+
+/// Decodes the escapes of CSS.
+pub(super) fn decode_css(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    let mut rest = text;
+    while let Some((before, after)) = rest.split_once('\\') {
+        out.push_str(before);
+        let digits = after.bytes().take(6).take_while(u8::is_ascii_hexdigit).count();
+        if digits == 0 {
+            let Some(c) = after.chars().next() else { return out };
+            out.push(c);
+            rest = &after[c.len_utf8()..];
+            continue;
+        }
+        let code = u32::from_str_radix(&after[..digits], 16).unwrap_or(0);
+        out.push(char::from_u32(code).unwrap_or('\u{fffd}'));
+        rest = &after[digits..];
+        rest = rest
+            .strip_prefix("\r\n")
+            .or_else(|| rest.strip_prefix([' ', '\t', '\n', '\u{c}', '\r']))
+            .unwrap_or(rest);
+    }
+    out.push_str(rest);
+    out
 }
 
 /// Removes the tags from HTML, keeping the text.
