@@ -42,6 +42,7 @@ mod merge;
 mod part;
 mod peers;
 mod probe;
+mod purpose;
 mod queue;
 mod rejoin;
 mod settle;
@@ -63,13 +64,13 @@ use core::net::SocketAddr;
 
 use self::{
     address::AddressCheck,
-    bulk::{Bulk, EncodedBatch},
-    exchange::{Dial, Exchange},
+    bulk::{Bulk, EncodedBatch, RecordName},
+    exchange::Exchange,
     formula::Health,
-    gossip::RecordName,
     member::{MemberId, Name, Table, random_duration},
     peers::Peers,
     probe::{Probe, Relay},
+    purpose::Dial,
     queue::Queue,
     rejoin::Rejoin,
     settle::Settle,

@@ -192,12 +192,7 @@ impl Field for Any {
     fn print(&self) -> Out {
         match self {
             Self::Null | Self::Bool(_) | Self::Int(_) => Out::Bare(self.key_text()),
-            Self::Float(value) => Out::Bare(match value {
-                value if value.is_nan() => ".nan".into(),
-                value if value.is_infinite() && *value > 0.0 => ".inf".into(),
-                value if value.is_infinite() => "-.inf".into(),
-                value => format_float(*value, 'g', None),
-            }),
+            Self::Float(value) => value.print(),
             Self::Text(text) => Out::text(text),
             Self::List(items) => Out::List(items.iter().map(Self::print).collect()),
             Self::Map(entries) => print_map(entries),

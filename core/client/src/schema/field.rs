@@ -10,8 +10,11 @@ use alloc::{
 };
 use core::ops::ControlFlow;
 
-use super::{Any, Context};
-use crate::yaml::{Abort, At, Out, scalar::Resolved};
+use super::Context;
+use crate::{
+    template::format_float,
+    yaml::{Abort, At, Out, scalar::Resolved},
+};
 
 /// A value of the configuration.
 pub trait Field {
@@ -136,7 +139,12 @@ impl Field for f64 {
     }
 
     fn print(&self) -> Out {
-        Any::Float(*self).print()
+        Out::Bare(match *self {
+            value if value.is_nan() => ".nan".into(),
+            value if value.is_infinite() && value > 0.0 => ".inf".into(),
+            value if value.is_infinite() => "-.inf".into(),
+            value => format_float(value, 'g', None),
+        })
     }
 
     fn is_zero(&self) -> bool {

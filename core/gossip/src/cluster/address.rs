@@ -10,8 +10,8 @@ use core::net::SocketAddr;
 
 use super::{
     Cluster, Leaving, Timer,
-    exchange::SyncReason,
     member::{MemberId, Name},
+    purpose::SyncReason,
 };
 use crate::{
     event::Event,

@@ -12,7 +12,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{gossip::RecordName, member::MemberId};
+use super::member::MemberId;
 use crate::{
     limits::{GOSSIP_BULK_BYTES_MAX, GOSSIP_BULK_MESSAGE_BYTES},
     time::Instant,
@@ -24,6 +24,9 @@ const RETRY: Duration = Duration::from_secs(1);
 /// The size charged per record in addition to its bytes, so that many small records are bounded
 /// too.
 const RECORD_OVERHEAD: usize = 64;
+
+/// The key of a record's state, and the record's name within it.
+pub(super) type RecordName = (&'static str, Arc<[u8]>);
 
 /// The records of every key.
 #[derive(Debug, Default)]

@@ -10,8 +10,9 @@ use super::{
     digest::Digest,
     formula::push_pull_interval,
     inbound::{Inbound, Message, Outcome, Parts, PeerState, Read, Unread},
-    member::{MemberId, Name, random_duration},
+    member::{Name, random_duration},
     part,
+    purpose::{Dial, Kind, SyncReason},
     state::{Given, StateMessage, Wanted},
     transfer::{InboundSync, OutboundSync},
     types::Source,
@@ -45,30 +46,6 @@ fn write(label: &[u8], batch: &Batch) -> EncodedBatch {
     EncodedBatch { key: batch.key, data: batch.data.clone(), part_bytes, bytes }
 }
 
-/// The reason for a full exchange.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SyncReason {
-    /// A configured peer, at startup.
-    Join,
-    /// A peer's name resolves to an address that no member has.
-    Refresh,
-    /// A peer that failed.
-    Reconnect,
-    /// A member that failed and returned on its own.
-    Return,
-    /// Periodically, with a random member or one that has yet to accept this node's address.
-    Periodic,
-    /// A member has more state than fits into one exchange.
-    Chunk,
-}
-
-/// A queued full exchange.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Dial {
-    pub(super) to: SocketAddr,
-    pub(super) reason: SyncReason,
-}
-
 /// A stream that is open, or being opened.
 #[derive(Debug)]
 pub(super) struct Exchange {
@@ -82,27 +59,6 @@ pub(super) struct Exchange {
     /// The cursor after which the local state continues, if the peer got only part of it.
     next: Option<Place>,
     pub(super) kind: Kind,
-}
-
-#[derive(Debug)]
-pub(super) enum Kind {
-    /// An inbound TLS connection, which carries packets unless it turns out to be a stream. Holds
-    /// the bytes of an incomplete frame.
-    Framed(Vec<u8>),
-    /// An outbound TLS connection for packets.
-    Pipe,
-    /// An inbound stream whose request is not complete yet.
-    Served,
-    /// An inbound stream whose peer sent its state and waits for the local one.
-    Responding(PeerState),
-    /// An outbound full exchange.
-    Sync(SyncReason),
-    /// An outbound TCP ping, with its sequence number and the name of its target.
-    Ping(u32, Name),
-    /// An outbound batch of records.
-    Records(Batch),
-    /// A chunk of the local state, pushed to a member that does not request chunks.
-    ChunkPush(MemberId),
 }
 
 impl Exchange {

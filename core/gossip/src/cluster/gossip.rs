@@ -5,6 +5,7 @@ use core::{net::SocketAddr, time::Duration};
 
 use super::{
     Cluster, Effect,
+    bulk::RecordName,
     formula::{DEAD_TIME, RETRANSMIT_MULT, transmit_limit},
     member::MemberId,
     part,
@@ -24,9 +25,6 @@ use crate::{
         takes_checksum,
     },
 };
-
-/// The key of a record's state, and the record's name within it.
-pub(super) type RecordName = (&'static str, Arc<[u8]>);
 
 /// Records whose message is larger than this travel on streams: half a packet.
 const OVERSIZE: usize = GOSSIP_PACKET_BYTES / 2;

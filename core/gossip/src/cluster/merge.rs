@@ -8,10 +8,10 @@ use core::time::Duration;
 
 use super::{
     Cluster, Effect, Leaving, Peer, Timer,
-    exchange::SyncReason,
     formula::confirmations_wanted,
     gossip::encoded,
     member::{MemberId, Name},
+    purpose::SyncReason,
     queue::Class,
     suspicion::Suspicion,
 };

@@ -13,7 +13,7 @@ use core::{
 use super::{
     Cluster, Effect, Leaving, Timer,
     advertise::is_elsewhere,
-    exchange::{Dial, SyncReason},
+    purpose::{Dial, SyncReason},
     types::{is_unroutable, split_host_port},
 };
 use crate::{

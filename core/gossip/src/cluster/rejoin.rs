@@ -7,7 +7,7 @@
 use alloc::{collections::BTreeSet, string::ToString as _, vec::Vec};
 use core::net::SocketAddr;
 
-use super::{Cluster, exchange::SyncReason};
+use super::{Cluster, purpose::SyncReason};
 use crate::{
     event::Event,
     limits::GOSSIP_MEMBERS_MAX,

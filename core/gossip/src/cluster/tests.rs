@@ -14,7 +14,7 @@ use alloc::{
 use core::net::SocketAddr;
 
 use self::net::{KEY, Net, ms, s};
-use super::{Settings, Status, Timer, exchange::SyncReason};
+use super::{Settings, Status, Timer, purpose::SyncReason};
 use crate::{
     event::Event,
     limits::GOSSIP_DIALS_MAX,

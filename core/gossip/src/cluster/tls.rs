@@ -12,8 +12,7 @@ use alloc::{collections::BTreeMap, string::ToString as _, vec::Vec};
 use core::{net::SocketAddr, time::Duration};
 
 use super::{
-    Cluster, Effect, Secured, StreamCommand, StreamEvent, Timer,
-    exchange::{Exchange, Kind},
+    Cluster, Effect, Secured, StreamCommand, StreamEvent, Timer, exchange::Exchange, purpose::Kind,
 };
 use crate::{
     id::StreamId,

@@ -17,9 +17,9 @@ use core::{net::SocketAddr, time::Duration};
 
 use super::{
     Cluster, Effect, Leaving, Timer,
-    exchange::{Kind, SyncReason},
     inbound::PeerState,
     member::{Member, MemberId},
+    purpose::{Kind, SyncReason},
     rejoin::Listing,
 };
 use crate::{

@@ -68,6 +68,20 @@ impl Matcher {
         Ok(Self { name: Arc::from(name), op, value: Arc::from(value), regex })
     }
 
+    /// Creates a matcher, or clones `known` if it is equal. In fallback mode `known` is the other
+    /// parser's result, and compiling a regular expression costs far more than parsing.
+    pub(super) fn new_or_clone(
+        known: Option<&Self>,
+        name: &str,
+        op: Op,
+        value: &str,
+    ) -> Result<Self, RegexError> {
+        match known {
+            Some(m) if m.name() == name && m.op() == op && m.value() == value => Ok(m.clone()),
+            _ => Self::new(name, op, value),
+        }
+    }
+
     /// Returns the label's name.
     #[inline]
     pub fn name(&self) -> &str {

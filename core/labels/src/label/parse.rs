@@ -4,6 +4,7 @@
 //! migrated and clients show the messages.
 
 mod classic;
+mod error;
 #[cfg(test)]
 mod tests;
 mod utf8;
@@ -14,9 +15,9 @@ use alloc::{
 };
 use core::fmt;
 
-use thiserror::Error;
-
-use super::{Matcher, Mode, Op, regex::RegexError};
+pub use self::error::ParseError;
+use self::error::syntax;
+use super::{Matcher, Mode};
 use crate::limits::MATCHERS_BYTES;
 
 /// The result of parsing a matcher list.
@@ -26,26 +27,6 @@ pub struct Parsed {
     pub matchers: Vec<Matcher>,
     /// The warning to log about the input, in fallback mode.
     pub warning: Option<Warning>,
-}
-
-/// A matcher parse error; displays as Alertmanager's message.
-#[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub enum ParseError {
-    /// The input does not follow the grammar.
-    #[error("{0}")]
-    Syntax(String),
-    /// The classic parser found a regular expression that does not compile.
-    #[error("{0}")]
-    Expression(RegexError),
-    /// The UTF-8 parser found a regular expression that does not compile.
-    #[error("failed to create matcher: {0}")]
-    Utf8Expression(RegexError),
-    /// The input exceeds the length limit.
-    #[error("matchers of {bytes} bytes are too long: the limit is {MATCHERS_BYTES} bytes")]
-    TooLong {
-        /// The input length.
-        bytes: usize,
-    },
 }
 
 /// A warning about input that fallback mode accepted; displays as Alertmanager's log message.
@@ -159,17 +140,4 @@ fn suggest(input: &str, error: ParseError, matchers: &[Matcher]) -> Warning {
         suggestion.push_str(&matcher.to_string());
     }
     Warning::Suggestion { input: input.to_string(), error, suggestion }
-}
-
-fn syntax(text: fmt::Arguments<'_>) -> ParseError {
-    ParseError::Syntax(text.to_string())
-}
-
-/// Creates a matcher, or clones the other parser's if it is equal, since compiling a regular
-/// expression costs far more than parsing.
-fn make(known: Option<&Matcher>, name: &str, op: Op, value: &str) -> Result<Matcher, RegexError> {
-    match known {
-        Some(m) if m.name() == name && m.op() == op && m.value() == value => Ok(m.clone()),
-        _ => Matcher::new(name, op, value),
-    }
 }

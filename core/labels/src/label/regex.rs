@@ -4,10 +4,11 @@
 use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
 use core::{fmt, ops::Range};
 
+pub use self::error::{RegexError, RegexErrorKind};
 use self::{literal::Plan, names::Names, parse::Parsed};
 use crate::limits::{
     REGEX_BYTES_MAX, REGEX_ENGINE_DEPTH_MAX, REGEX_LITERALS_MAX, REGEX_NAMES_BYTES_MAX,
-    REGEX_NFA_BYTES_MAX, REGEX_SHOWN_BYTES_MAX,
+    REGEX_NFA_BYTES_MAX,
 };
 use regex_automata::{
     Input,
@@ -17,11 +18,13 @@ use regex_automata::{
 };
 
 mod class;
+mod error;
 mod escape;
 mod literal;
 mod names;
 mod parse;
 mod size;
+mod state;
 #[cfg(test)]
 mod tests;
 
@@ -60,90 +63,6 @@ type Lazy = lazy::Lazy<Engine, Box<dyn Fn() -> Engine + Send + Sync>>;
 
 /// The byte range of a capture group; `None` if the group did not participate in the match.
 pub type Group = Option<Range<usize>>;
-
-/// A regular expression compile error, with Go's message.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct RegexError {
-    kind: RegexErrorKind,
-    expr: Box<str>,
-}
-
-/// The kind of a compile error.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum RegexErrorKind {
-    /// A character class is unknown, or a range in it is reversed.
-    ClassRange,
-    /// An escape sequence is unknown.
-    Escape,
-    /// The name of a group is missing, ill-formed or not closed.
-    NamedCapture,
-    /// The syntax after `(?` is unknown.
-    PerlSyntax,
-    /// A repetition follows a repetition.
-    NestedRepeat,
-    /// A repeat count is above 1000 or its bounds are reversed.
-    RepeatCount,
-    /// A `[` is not closed.
-    MissingBracket,
-    /// A `(` is not closed.
-    MissingParen,
-    /// A repetition has nothing to repeat.
-    MissingRepeatArgument,
-    /// The expression ends in a backslash.
-    TrailingBackslash,
-    /// A `)` has no matching `(`.
-    UnexpectedParen,
-    /// The expression exceeds a nesting limit.
-    NestingDepth,
-    /// The expression exceeds a size limit.
-    TooLarge,
-}
-
-impl RegexErrorKind {
-    const fn as_str(self) -> &'static str {
-        match self {
-            Self::ClassRange => "invalid character class range",
-            Self::Escape => "invalid escape sequence",
-            Self::NamedCapture => "invalid named capture",
-            Self::PerlSyntax => "invalid or unsupported Perl syntax",
-            Self::NestedRepeat => "invalid nested repetition operator",
-            Self::RepeatCount => "invalid repeat count",
-            Self::MissingBracket => "missing closing ]",
-            Self::MissingParen => "missing closing )",
-            Self::MissingRepeatArgument => "missing argument to repetition operator",
-            Self::TrailingBackslash => "trailing backslash at end of expression",
-            Self::UnexpectedParen => "unexpected )",
-            Self::NestingDepth => "expression nests too deeply",
-            Self::TooLarge => "expression too large",
-        }
-    }
-}
-
-impl RegexError {
-    fn new(kind: RegexErrorKind, expr: &str) -> Self {
-        Self { kind, expr: expr.into() }
-    }
-
-    /// Returns the kind of the error.
-    pub const fn kind(&self) -> RegexErrorKind {
-        self.kind
-    }
-
-    /// Returns the invalid part of the expression.
-    pub fn expr(&self) -> &str {
-        &self.expr
-    }
-}
-
-impl fmt::Display for RegexError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let shown = &self.expr[..self.expr.floor_char_boundary(REGEX_SHOWN_BYTES_MAX)];
-        let rest = if shown.len() < self.expr.len() { "…" } else { "" };
-        write!(f, "error parsing regexp: {}: `{shown}{rest}`", self.kind.as_str())
-    }
-}
-
-impl core::error::Error for RegexError {}
 
 impl fmt::Debug for Regex {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

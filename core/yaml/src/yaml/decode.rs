@@ -14,7 +14,10 @@ use alloc::{
 };
 use core::{cell::RefCell, fmt, ops::ControlFlow};
 
-use super::{Node, Value, scalar::Resolved};
+use super::{
+    node::{Node, Value},
+    scalar::Resolved,
+};
 
 /// An error or warning with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]

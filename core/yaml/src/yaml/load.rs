@@ -12,7 +12,12 @@ use alloc::{
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use granit_parser::{Event, Parser, ScalarStyle, ScanError, Span, StrInput, Tag};
 
-use super::{Form, Node, Problem, Scalar, Value, scalar::resolve, scan};
+use super::{
+    decode::Problem,
+    node::{Form, Node, Scalar, Value},
+    scalar::resolve,
+    scan,
+};
 use crate::limits::{CONFIG_ALIAS_NODES_MAX, CONFIG_DEPTH_MAX, CONFIG_NODES_MAX};
 
 /// Parses the first document of the input; `None` if there is none.

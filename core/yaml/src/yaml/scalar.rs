@@ -2,7 +2,7 @@
 
 use alloc::string::String;
 
-use super::{Form, Scalar};
+use super::node::{Form, Node, Scalar, Value};
 
 /// The resolved type and value of a scalar.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -19,6 +19,27 @@ pub enum Resolved {
     Time,
     /// Anything else.
     Text,
+}
+
+impl Node {
+    /// Returns whether the value is a null that even types with a custom unmarshaler treat as
+    /// unset: every form except an unquoted `Null` or `NULL`.
+    pub fn is_unset(&self) -> bool {
+        match &self.value {
+            Value::Scalar(Scalar { text, form }) => {
+                self.is_null() && (*form == Form::Tagged || !matches!(&**text, "Null" | "NULL"))
+            }
+            _ => false,
+        }
+    }
+
+    /// Returns whether the value is null: `~`, `null` or nothing at all.
+    pub fn is_null(&self) -> bool {
+        match &self.value {
+            Value::Scalar(scalar) => scalar.resolve() == Resolved::Null,
+            _ => false,
+        }
+    }
 }
 
 impl Resolved {

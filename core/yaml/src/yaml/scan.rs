@@ -3,7 +3,7 @@
 
 use alloc::{borrow::Cow, format, string::String};
 
-use super::Problem;
+use super::decode::Problem;
 
 /// Checks the directives and tabs of the first document, and normalizes the input for the parser:
 /// indenting tabs inside brackets and quotes become spaces, and under-indented continuation lines

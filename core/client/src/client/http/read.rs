@@ -1,13 +1,23 @@
 //! Parses `http_config` and its nested settings.
 
 mod oauth2;
+mod proxy;
+mod tls;
+mod value;
 
 use alloc::{boxed::Box, format, string::ToString as _, sync::Arc, vec::Vec};
 
-use super::{Auth, Header, OAuth2, ProxyConfig, TextSource, TlsConfig, TlsVersion};
+#[doc(hidden)]
+pub use self::tls::OLD_VERSIONS;
+pub use self::tls::{read_tls, version};
+use self::{
+    proxy::{check_proxy, read_proxy},
+    value::{Pair, path, refuse_ref, value},
+};
+use super::{Auth, Header, OAuth2};
 use crate::{
-    client::{HttpConfig, Secret, SecretSource},
-    schema::{Context, url},
+    client::{HttpConfig, Secret},
+    schema::Context,
     yaml::{Abort, At},
 };
 
@@ -48,42 +58,6 @@ const RESERVED: [&str; 18] = [
     "x-amz-security-token",
     "x-amz-content-sha256",
 ];
-
-/// A value that may be inline or in a file, as written.
-#[derive(Default)]
-struct Pair {
-    inline: Option<Arc<str>>,
-    file: Option<Arc<str>>,
-}
-
-impl Pair {
-    fn both(&self) -> bool {
-        self.inline.is_some() && self.file.is_some()
-    }
-
-    fn any(&self) -> bool {
-        self.inline.is_some() || self.file.is_some()
-    }
-
-    fn secret(self) -> Option<SecretSource> {
-        self.file
-            .map(SecretSource::File)
-            .or_else(|| self.inline.map(|text| SecretSource::Inline(Secret::new(text))))
-    }
-
-    fn text(self) -> Option<TextSource> {
-        self.file.map(TextSource::File).or_else(|| self.inline.map(TextSource::Inline))
-    }
-}
-
-/// Reads a string. An empty one counts as unset, as in Alertmanager.
-fn value(at: &At<'_>) -> Option<Arc<str>> {
-    at.text().filter(|text| !text.is_empty()).map(Arc::from)
-}
-
-fn path(at: &At<'_>, context: &Context<'_>) -> Option<Arc<str>> {
-    value(at).map(|path| Arc::from(context.join(&path)))
-}
 
 #[derive(Default)]
 struct Authorization {
@@ -138,51 +112,6 @@ pub fn read(at: &At<'_>, context: &Context<'_>) -> Result<HttpConfig, Abort> {
     http.auth = auth(basic, authorization, bearer, oauth2).map_err(|text| at.fail(text))?;
     check_proxy(&http.proxy).map_err(|text| at.fail(text))?;
     Ok(http)
-}
-
-/// Reads `key` if it is a proxy setting, and ignores it otherwise.
-fn read_proxy(key: &str, at: &At<'_>, proxy: &mut ProxyConfig) -> Result<(), Abort> {
-    match key {
-        "proxy_url" => {
-            if let Some(text) = at.text() {
-                let url = url::parse_any(text).map_err(|error| at.fail(error))?;
-                proxy.url = Some(Secret::new(url));
-            }
-        }
-        "no_proxy" => proxy.no_proxy = at.text().unwrap_or_default().into(),
-        "proxy_from_environment" => proxy.from_environment = at.boolean().unwrap_or(false),
-        "proxy_connect_header" => {
-            at.entries(|name, at| {
-                let values = at.texts().unwrap_or_default();
-                let text = |at: &At<'_>| Secret::new(at.text().unwrap_or_default());
-                proxy.connect_header.push((name.into(), values.iter().map(text).collect()));
-                Ok(())
-            })?;
-            proxy.connect_header.sort_by(|(a, _), (b, _)| a.cmp(b));
-        }
-        _ => {}
-    }
-    Ok(())
-}
-
-fn check_proxy(proxy: &ProxyConfig) -> Result<(), &'static str> {
-    // The URL may be empty, which some of the rules count as set.
-    let has_url = proxy.url.as_ref().is_some_and(|url| !url.is_empty());
-    let has_exceptions = !proxy.no_proxy.is_empty();
-    if !proxy.connect_header.is_empty() && !proxy.from_environment && !has_url {
-        return Err("if proxy_connect_header is configured, proxy_url or proxy_from_environment \
-                    must also be configured");
-    }
-    if proxy.from_environment && has_url {
-        return Err("if proxy_from_environment is configured, proxy_url must not be configured");
-    }
-    if proxy.from_environment && has_exceptions {
-        return Err("if proxy_from_environment is configured, no_proxy must not be configured");
-    }
-    if has_exceptions && proxy.url.is_none() {
-        return Err("if no_proxy is configured, proxy_url must also be configured");
-    }
-    Ok(())
 }
 
 /// Decides what the `Authorization` header carries; the checks run in Alertmanager's order.
@@ -278,102 +207,6 @@ fn read_authorization(at: &At<'_>, context: &Context<'_>) -> Result<Authorizatio
         Ok(())
     })?;
     Ok(read)
-}
-
-/// Refuses the `*_ref` keys at load; Alertmanager accepts them and fails when it builds the client.
-fn refuse_ref(at: &At<'_>) {
-    if value(at).is_some() {
-        at.note("cannot use secret ref without manager; give the value itself or a file");
-    }
-}
-
-/// Reads a client's `tls_config`.
-///
-/// # Errors
-/// The first invalid value.
-pub fn read_tls(at: &At<'_>, context: &Context<'_>) -> Result<TlsConfig, Abort> {
-    let mut ca = Pair::default();
-    let mut cert = Pair::default();
-    let mut key = Pair::default();
-    let mut tls = TlsConfig::default();
-    let keys = [
-        "ca",
-        "ca_file",
-        "ca_ref",
-        "cert",
-        "cert_file",
-        "cert_ref",
-        "key",
-        "key_file",
-        "key_ref",
-        "server_name",
-        "insecure_skip_verify",
-        "min_version",
-        "max_version",
-    ];
-    at.fields(&keys, |name, at| {
-        match name {
-            "ca" => ca.inline = value(&at),
-            "ca_file" => ca.file = path(&at, context),
-            "cert" => cert.inline = value(&at),
-            "cert_file" => cert.file = path(&at, context),
-            "key" => key.inline = value(&at),
-            "key_file" => key.file = path(&at, context),
-            "server_name" => tls.server_name = value(&at),
-            "insecure_skip_verify" => tls.insecure_skip_verify = at.boolean().unwrap_or(false),
-            "min_version" => {
-                tls.min_version = version(&at)?;
-                if tls.min_version.is_some_and(|min| min < TlsVersion::Tls12) {
-                    context.warn(&at, format!("{OLD_VERSIONS}; the server must offer TLS 1.2"));
-                }
-            }
-            "max_version" => {
-                tls.max_version = version(&at)?;
-                if tls.max_version.is_some_and(|max| max < TlsVersion::Tls12) {
-                    let text = format!("{OLD_VERSIONS}, so every TLS connection will fail");
-                    context.warn_untold(&at, text);
-                }
-            }
-            _ => refuse_ref(&at),
-        }
-        Ok(())
-    })?;
-    let wrong = if ca.both() {
-        "at most one of ca, ca_file & ca_ref must be configured"
-    } else if cert.both() {
-        "at most one of cert, cert_file & cert_ref must be configured"
-    } else if key.both() {
-        "at most one of key and key_file must be configured"
-    } else if cert.any() && !key.any() {
-        "exactly one of key or key_file must be configured when a client certificate is configured"
-    } else if key.any() && !cert.any() {
-        "exactly one of cert or cert_file must be configured when a client key is configured"
-    } else if matches!((tls.min_version, tls.max_version), (Some(min), Some(max)) if max < min) {
-        "tls_config.max_version must be greater than or equal to tls_config.min_version if both \
-         are specified"
-    } else {
-        (tls.ca, tls.cert, tls.key) = (ca.text(), cert.text(), key.secret());
-        return Ok(tls);
-    };
-    Err(at.fail(wrong))
-}
-
-/// The start of every message about a configured version below TLS 1.2.
-#[doc(hidden)]
-pub const OLD_VERSIONS: &str = "campana does not support TLS 1.0 and 1.1";
-
-/// Reads the name of a TLS version.
-///
-/// # Errors
-/// The value is not a known TLS version.
-pub fn version(at: &At<'_>) -> Result<Option<TlsVersion>, Abort> {
-    let Some(text) = at.text() else { return Ok(None) };
-    match TlsVersion::parse(text) {
-        Some(version) => Ok(Some(version)),
-        None => {
-            Err(at.fail(format!("unknown TLS version: {text}; write TLS10, TLS11, TLS12 or TLS13")))
-        }
-    }
 }
 
 fn read_headers(at: &At<'_>, context: &Context<'_>) -> Result<Vec<(Arc<str>, Header)>, Abort> {

@@ -2,7 +2,7 @@
 
 use alloc::{string::String, vec::Vec};
 
-use super::{ParseError, make, syntax};
+use super::error::{ParseError, syntax};
 use crate::label::{Matcher, Op};
 
 /// The characters of Go's regular expression class `\s`.
@@ -48,7 +48,7 @@ pub(super) fn matcher(text: &str, known: Option<&Matcher>) -> Result<Matcher, Pa
     let value = unescape(value).ok_or_else(|| {
         syntax(format_args!("matcher value contains unescaped double quote: {value}"))
     })?;
-    make(known, name, op, &value).map_err(ParseError::Expression)
+    Matcher::new_or_clone(known, name, op, &value).map_err(ParseError::Expression)
 }
 
 /// Splits a matcher into its name, its operator and its value as written.

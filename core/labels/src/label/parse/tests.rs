@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use serde_json::Value;
 
 use super::*;
-use crate::label::{Labels, Matchers};
+use crate::label::{Labels, Matchers, Op};
 
 const VECTORS: &str = include_str!("../../../testdata/matchers.jsonl");
 

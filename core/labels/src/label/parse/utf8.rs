@@ -5,7 +5,7 @@
 use alloc::{borrow::Cow, format, string::String, vec::Vec};
 use core::fmt;
 
-use super::{ParseError, make, syntax};
+use super::error::{ParseError, syntax};
 use crate::label::{
     Matcher, Op,
     quote::{is_reserved, unquote},
@@ -111,7 +111,7 @@ impl<'a> Lexer<'a> {
         )?;
         let Kind::Op(op) = token.kind else { unreachable!("only operators are accepted") };
         let value = self.expect(is_word, "expected label value")?.word()?;
-        make(None, &name, op, &value).map_err(ParseError::Utf8Expression)
+        Matcher::new(&name, op, &value).map_err(ParseError::Utf8Expression)
     }
 
     /// Reads the closing brace, which is required if and only if there was an opening one, and

@@ -8,8 +8,9 @@ use regex_syntax::{
 };
 
 use super::{
-    RegexError, RegexErrorKind as Kind, escape,
-    parse::{Budget, Flags},
+    error::{RegexError, RegexErrorKind as Kind},
+    escape,
+    state::{Budget, Flags},
 };
 
 /// Case folding visits each member of a class. In larger classes, only cased members are folded.

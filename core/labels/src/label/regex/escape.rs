@@ -1,6 +1,6 @@
 //! Escape sequences that denote one character.
 
-use super::{RegexError, RegexErrorKind as Kind};
+use super::error::{RegexError, RegexErrorKind as Kind};
 
 /// Parses the escape at the start of `s`. Returns its code point, which may be a surrogate, and the
 /// remaining input.

@@ -4,8 +4,13 @@ use alloc::{boxed::Box, string::String, vec, vec::Vec};
 
 use regex_syntax::hir::{Capture, Class, Dot, Hir, Look, Repetition};
 
-use super::{RegexError, RegexErrorKind as Kind, class, escape};
-use crate::limits::{REGEX_BYTES_MAX, REGEX_CLASS_RANGES_MAX, REGEX_DEPTH_MAX, REGEX_REPEAT_MAX};
+use super::{
+    class,
+    error::{RegexError, RegexErrorKind as Kind},
+    escape,
+    state::{Budget, Flags},
+};
+use crate::limits::{REGEX_BYTES_MAX, REGEX_DEPTH_MAX, REGEX_REPEAT_MAX};
 
 /// A parsed expression.
 pub(super) struct Parsed {
@@ -29,7 +34,7 @@ pub(super) fn parse(whole: &str, groups: bool) -> Result<Parsed, RegexError> {
         frames: vec![Frame::default()],
         groups: vec![None],
         keep_groups: groups,
-        budget: Budget { whole, ranges: REGEX_CLASS_RANGES_MAX },
+        budget: Budget::new(whole),
     };
     let mut last_repeat = None;
     while let Some(c) = parser.rest.chars().next() {
@@ -40,38 +45,6 @@ pub(super) fn parse(whole: &str, groups: bool) -> Result<Parsed, RegexError> {
         return Err(RegexError::new(Kind::MissingParen, whole));
     }
     Ok(Parsed { hir: node.hir, height: node.height, groups: parser.groups })
-}
-
-/// The flags that `(?imsU)` sets.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Flags {
-    /// `i`: letters match in both cases.
-    pub fold: bool,
-    /// `m`: `^` and `$` match at line boundaries.
-    multi: bool,
-    /// `s`: `.` matches a line feed.
-    dot_all: bool,
-    /// `U`: repetitions are lazy by default, and greedy with `?`.
-    lazy: bool,
-}
-
-/// The remaining budget for character classes.
-pub(super) struct Budget<'a> {
-    whole: &'a str,
-    ranges: usize,
-}
-
-impl Budget<'_> {
-    /// Takes `ranges` from the budget.
-    pub(super) fn charge(&mut self, ranges: usize) -> Result<(), RegexError> {
-        match self.ranges.checked_sub(ranges) {
-            Some(left) => {
-                self.ranges = left;
-                Ok(())
-            }
-            None => Err(RegexError::new(Kind::TooLarge, self.whole)),
-        }
-    }
 }
 
 /// A part of the expression.

@@ -2,7 +2,11 @@
 
 use alloc::{sync::Arc, vec::Vec};
 
-use super::{Pair, check_proxy, path, read_proxy, read_tls, refuse_ref, value};
+use super::{
+    proxy::{check_proxy, read_proxy},
+    tls::read_tls,
+    value::{Pair, path, refuse_ref, value},
+};
 use crate::{
     client::http::{JWT_BEARER, OAuth2},
     schema::{Context, Field as _},
