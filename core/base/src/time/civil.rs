@@ -2,6 +2,10 @@
 //!
 //! The conversion between a day number and year, month, day is the era-based one published by
 //! Howard Hinnant ("chrono-Compatible Low-Level Date Algorithms").
+//!
+//! jiff does not replace these functions. They run for every timestamp that is parsed or printed,
+//! and jiff converts day numbers only by way of range-checked timestamps or durations. Its years
+//! also end at 9999, whereas templates compute with later ones.
 
 use super::Timestamp;
 
@@ -103,6 +107,18 @@ pub fn weekday(day_number: i64) -> u8 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_calendar_agrees_with_jiff() {
+        for day in (-800_000..800_000).step_by(97) {
+            let at = jiff::Timestamp::from_second(day * 86_400).expect("in range");
+            let date = jiff::tz::Offset::UTC.to_datetime(at).date();
+            let (y, m, d) = date_of(day);
+            assert_eq!((y, m as i8, d as i8), (date.year().into(), date.month(), date.day()));
+            assert_eq!(days_in_month(y, m) as i8, date.days_in_month());
+            assert_eq!(weekday(day) as i8, date.weekday().to_sunday_zero_offset());
+        }
+    }
 
     #[test]
     fn dates_and_day_numbers_are_inverse() {

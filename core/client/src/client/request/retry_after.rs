@@ -2,10 +2,12 @@
 
 use core::time::Duration;
 
-use crate::time::{
-    Timestamp,
-    civil::{Civil, days_in_month},
-};
+use jiff::civil::{self, DateTime};
+
+use crate::time::Timestamp;
+
+/// 1970-01-01 in UTC.
+const EPOCH: DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
 
 /// Parses the header's value. A date is relative to `now`; one in the past means no wait.
 ///
@@ -21,6 +23,9 @@ pub(super) fn parse(value: &str, now: Timestamp) -> Option<Duration> {
 
 /// `Sun, 06 Nov 1994 08:49:37 GMT`, `Sunday, 06-Nov-94 08:49:37 GMT` or
 /// `Sun Nov  6 08:49:37 1994`.
+///
+/// The fields are split here, because jiff's RFC 2822 parser reads only the first format, accepts
+/// other zones and checks the weekday.
 fn date(text: &str) -> Option<Timestamp> {
     let mut words = text.split([' ', ',', '-', ':']).filter(|word| !word.is_empty());
     let mut word = || words.next();
@@ -39,35 +44,28 @@ fn date(text: &str) -> Option<Timestamp> {
     if words.next().is_some() {
         return None;
     }
-    let year = match (number(year, 9999)?, year.len()) {
-        (year, 2) => i64::from(year) + if year < 70 { 2000 } else { 1900 },
-        (year, 4) => i64::from(year),
+    let year = match (number(year)?, year.len()) {
+        (year, 2) => year + if year < 70 { 2000 } else { 1900 },
+        (year, 4) => year,
         _ => return None,
     };
-    let day = number(day, u16::from(days_in_month(year, month)))? as u8;
-    let fields = Civil {
-        year,
-        month,
-        day: (day > 0).then_some(day)?,
-        hour: number(hour, 23)? as u8,
-        minute: number(minute, 59)? as u8,
-        // A leap second has the number 60.
-        second: number(second, 60)? as u8,
-        nanos: 0,
-    };
-    Some(Timestamp::from_parts(fields.unix_seconds(0), 0))
+    let field = |text| i8::try_from(number(text)?).ok();
+    // A leap second has the number 60, which jiff does not accept.
+    let second = field(second).filter(|second| *second <= 60)?;
+    let start = DateTime::new(year, month, field(day)?, field(hour)?, field(minute)?, 0, 0).ok()?;
+    Some(Timestamp::from_parts(start.duration_since(EPOCH).as_secs() + i64::from(second), 0))
 }
 
-fn month(name: &str) -> Option<u8> {
+fn month(name: &str) -> Option<i8> {
     const NAMES: [&str; 12] =
         ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     NAMES.iter().zip(1..).find(|(known, _)| **known == name).map(|(_, month)| month)
 }
 
-/// Parses one to four digits as a number up to `max`.
-fn number(text: &str, max: u16) -> Option<u16> {
+/// Parses one to four digits.
+fn number(text: &str) -> Option<i16> {
     let is_short = (1..=4).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_digit());
-    is_short.then(|| text.parse().ok()).flatten().filter(|number| *number <= max)
+    is_short.then(|| text.parse().ok()).flatten()
 }
 
 #[cfg(test)]
@@ -90,9 +88,11 @@ mod tests {
             ("Sun Nov  6 08:50:07 1994", 30),
             ("Sun, 06 Nov 1994 08:49:36 GMT", 0),
             ("Sun, 06 Nov 1994 08:49:60 GMT", 23),
+            ("Sat, 01 Jan 0000 00:00:00 GMT", 0),
         ] {
             assert_eq!(parse(value, NOW), Some(Duration::from_secs(secs)), "{value}");
         }
+        assert_eq!(date("Fri, 31 Dec 9999 23:59:60 GMT"), Some(Timestamp::MAX));
         for value in [
             "",
             "-1",

@@ -8,7 +8,8 @@ use alloc::{
 use core::fmt::Write as _;
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use md5::{Digest as _, Md5};
+use hmac::{Hmac, KeyInit as _, Mac as _};
+use md5::Md5;
 
 use crate::client::{Secret, hidden::Hidden};
 
@@ -194,13 +195,6 @@ impl AuthExchange {
 
 /// HMAC-MD5 (RFC 2104), as required by RFC 2195.
 pub(super) fn hmac_md5(key: &[u8], message: &[u8]) -> [u8; 16] {
-    let mut block = [0_u8; 64];
-    if key.len() > block.len() {
-        block[..16].copy_from_slice(&Md5::digest(key));
-    } else {
-        block[..key.len()].copy_from_slice(key);
-    }
-    let pad = |with: u8| block.map(|byte| byte ^ with);
-    let inner = Md5::new().chain_update(pad(0x36)).chain_update(message).finalize();
-    Md5::new().chain_update(pad(0x5c)).chain_update(inner).finalize().into()
+    let hmac = Hmac::<Md5>::new_from_slice(key).expect("HMAC accepts keys of any length");
+    hmac.chain_update(message).finalize().into_bytes().into()
 }
