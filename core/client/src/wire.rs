@@ -3,4 +3,4 @@
 pub mod http2;
 pub mod punycode;
 
-pub(crate) use campana_base::wire::text;
+pub(crate) use campana_base::wire::{text, url};

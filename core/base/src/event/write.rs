@@ -12,7 +12,10 @@ use super::{
 use crate::{
     limits::LOG_VALUE_BYTES_MAX,
     time::{Stamp, Timestamp, duration::format_go_span, rfc3339},
-    wire::json::{Escape, Json},
+    wire::{
+        json::{Escape, Json},
+        literal::push_quoted,
+    },
 };
 
 /// The format of log lines.
@@ -154,32 +157,7 @@ fn is_mark(c: char) -> bool {
 fn quote(out: &mut String, text: &str) {
     out.push('"');
     for c in text.chars() {
-        let escape = match c {
-            '"' => "\\\"",
-            '\\' => "\\\\",
-            '\x07' => "\\a",
-            '\x08' => "\\b",
-            '\x0c' => "\\f",
-            '\n' => "\\n",
-            '\r' => "\\r",
-            '\t' => "\\t",
-            '\x0b' => "\\v",
-            c if is_printable(c) || c == '\u{fffd}' => {
-                out.push(c);
-                continue;
-            }
-            c => {
-                let n = u32::from(c);
-                match n {
-                    0..0x80 => write!(out, "\\x{n:02x}"),
-                    0x80..0x1_0000 => write!(out, "\\u{n:04x}"),
-                    _ => write!(out, "\\U{n:08x}"),
-                }
-                .expect("writing to a String cannot fail");
-                continue;
-            }
-        };
-        out.push_str(escape);
+        push_quoted(out, c, '"', |c| is_printable(c) || c == '\u{fffd}');
     }
     out.push('"');
 }

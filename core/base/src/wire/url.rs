@@ -1,17 +1,20 @@
-//! URLs by the rules of Go's `net/url`.
+//! URLs by the rules of Go's `net/url`: validation, splitting, percent-encoding and resolution.
+//!
+//! Alertmanager keeps a URL almost as it is written, which a WHATWG URL parser does not. No error
+//! repeats the URL, since it may contain a secret.
 
-use alloc::{format, string::String};
+mod escape;
+mod parse;
+mod resolve;
+mod split;
 
-/// Escapes a string for a URL query, as Go's `url.QueryEscape`.
-pub fn escape_query(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b' ' => out.push('+'),
-            b'-' | b'_' | b'.' | b'~' => out.push(char::from(byte)),
-            _ if byte.is_ascii_alphanumeric() => out.push(char::from(byte)),
-            _ => out.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    out
-}
+pub use self::{
+    escape::{
+        InvalidEscape, decode, escape, escape_invalid, escape_query, is_unreserved, unescape,
+    },
+    parse::{UrlError, parse_any, parse_http},
+    resolve::resolve,
+    split::{
+        authority, host, join_host_port, redact, split_authority, split_host_port, split_userinfo,
+    },
+};

@@ -23,7 +23,10 @@ use super::{
 };
 use crate::{
     limits::{ERROR_DETAIL_BYTES_MAX, GRPC_ANSWER_MAX, GRPC_HEADERS_MAX, GRPC_WAIT},
-    wire::http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
+    wire::{
+        http2::{self, Frame, PAYLOAD_MAX, WINDOW, WINDOW_MAX, flag, hpack, kind},
+        url,
+    },
 };
 
 /// The HTTP/2 stream ID of the call.
@@ -327,7 +330,7 @@ impl Call {
             match &**name {
                 b":status" if is_first => self.status = text.parse().ok(),
                 b"grpc-status" => self.grpc_status = text.parse().ok(),
-                b"grpc-message" => self.grpc_message = percent_decoded(value),
+                b"grpc-message" => self.grpc_message = url::decode(value),
                 _ => {}
             }
         }
@@ -469,25 +472,6 @@ const CODES: [&str; 17] = [
     "DataLoss",
     "Unauthenticated",
 ];
-
-/// Decodes `%XX` escapes.
-fn percent_decoded(bytes: &[u8]) -> String {
-    let digit = |byte: &u8| char::from(*byte).to_digit(16);
-    let mut out = Vec::new();
-    let mut rest = bytes;
-    while let [first, after @ ..] = rest {
-        rest = after;
-        if let (b'%', [a, b, after @ ..]) = (first, after)
-            && let (Some(a), Some(b)) = (digit(a), digit(b))
-        {
-            out.push((a * 16 + b) as u8);
-            rest = after;
-        } else {
-            out.push(*first);
-        }
-    }
-    String::from_utf8_lossy(&out).into_owned()
-}
 
 impl core::fmt::Debug for Call {
     fn fmt(&self, f: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {

@@ -4,18 +4,13 @@ mod exceptions;
 #[cfg(test)]
 mod tests;
 
-use alloc::{
-    borrow::ToOwned as _,
-    format,
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{borrow::ToOwned as _, format, string::String, sync::Arc, vec::Vec};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use self::exceptions::Exceptions;
 use super::{Environment, Secret, http::ProxyConfig, url::decode};
+use crate::wire::url::{split_authority, split_host_port, split_userinfo};
 
 /// The rules that select the proxy for a request.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -119,13 +114,9 @@ impl Proxy {
             "socks5" | "socks5h" => (ProxyKind::Socks5, 1080),
             _ => return Err("the proxy URL's scheme must be http, https or socks5".into()),
         };
-        let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-        let (user, authority) = match authority.rsplit_once('@') {
-            Some((user, host)) => (Some(user), host),
-            None => (None, authority),
-        };
-        let (host, port) =
-            split(authority, default).ok_or("the proxy URL has no valid host and port")?;
+        let (user, authority) = split_userinfo(split_authority(rest).0);
+        let (host, port) = split_host_port(authority, default)
+            .ok_or("the proxy URL has no valid host and port")?;
         let user = user.map(|user| {
             let (user, password) = user.split_once(':').unwrap_or((user, ""));
             (Secret::new(decode(user)), Secret::new(decode(password)))
@@ -148,26 +139,5 @@ impl Proxy {
         let (user, password) = self.user.as_ref()?;
         let pair = format!("{}:{}", user.expose(), password.expose());
         Some(Secret::new(format!("Basic {}", STANDARD.encode(pair))))
-    }
-}
-
-/// Returns the host, without brackets, and the port of an authority.
-pub(super) fn split(authority: &str, default: u16) -> Option<(&str, u16)> {
-    let (host, port) = match authority.rsplit_once(':') {
-        // A colon inside brackets belongs to an IPv6 address.
-        Some((host, port)) if !port.contains(']') => (host, port),
-        _ => (authority, ""),
-    };
-    let port = if port.is_empty() { default } else { port.parse().ok()? };
-    let host = host.strip_prefix('[').and_then(|h| h.strip_suffix(']')).unwrap_or(host);
-    (!host.is_empty()).then_some((host, port))
-}
-
-/// Returns `host:port`, an IPv6 address in brackets.
-pub(super) fn join(host: &str, port: u16) -> String {
-    if host.contains(':') {
-        format!("[{host}]:{port}")
-    } else {
-        host.to_string() + ":" + &port.to_string()
     }
 }

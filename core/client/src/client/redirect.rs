@@ -13,7 +13,10 @@ use super::{
     Answer, Exchange, Secret, SendError, SendErrorKind,
     url::{self, host},
 };
-use crate::limits::{REDIRECTS_MAX, SEE_OTHER_WAIT};
+use crate::{
+    limits::{REDIRECTS_MAX, SEE_OTHER_WAIT},
+    wire::url::resolve,
+};
 
 /// The header that [`Redirects`] adds to the result of a request that was accepted with 303.
 const SEE_OTHER: &str = "campana-see-other";
@@ -183,7 +186,8 @@ impl Exchange {
         }
         let location = response.header("location").filter(|location| !location.is_empty())?;
         let url = resolve(self.url.expose(), location)
-            .and_then(|url| url::usable(&url).map_err(String::from));
+            .ok_or("the URL has no scheme")
+            .and_then(|url| url::usable(&url));
         let url = match url {
             Ok(url) => url,
             Err(why) => return Some(Err(failure(format!("failed to follow a redirect: {why}")))),
@@ -234,46 +238,6 @@ fn login_error(request: &Exchange) -> SendError {
 
 const fn failure(message: String) -> SendError {
     SendError { kind: SendErrorKind::Connection, message }
-}
-
-/// Resolves `location` against the absolute URL `base`.
-fn resolve(base: &str, location: &str) -> Result<String, String> {
-    let has_scheme = location.split(['/', '?', '#']).next().is_some_and(|s| s.contains(':'));
-    if has_scheme {
-        return Ok(location.to_string());
-    }
-    let (scheme, rest) = base.split_once("://").ok_or("the URL has no scheme")?;
-    if location.starts_with("//") {
-        return Ok(format!("{scheme}:{location}"));
-    }
-    let (authority, path) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-    let path = path.split(['?', '#']).next().unwrap_or_default();
-    let path = match location.as_bytes().first() {
-        Some(b'/') => remove_dot_segments(location),
-        Some(b'?' | b'#') | None => format!("{path}{location}"),
-        Some(_) => remove_dot_segments(&format!(
-            "{}/{location}",
-            path.rsplit_once('/').map_or("", |p| p.0)
-        )),
-    };
-    Ok(format!("{scheme}://{authority}{path}"))
-}
-
-/// Removes `.` and `..` from a path, which may have a query.
-fn remove_dot_segments(path: &str) -> String {
-    let (path, query) = path.split_at(path.find(['?', '#']).unwrap_or(path.len()));
-    let mut kept: Vec<&str> = Vec::new();
-    for segment in path.split('/').skip(1) {
-        match segment {
-            "." => {}
-            ".." => drop(kept.pop()),
-            segment => kept.push(segment),
-        }
-    }
-    if path.ends_with("/.") || path.ends_with("/..") {
-        kept.push("");
-    }
-    format!("/{}{query}", kept.join("/"))
 }
 
 /// Returns whether `other` may receive the credentials for `origin`: it is the same host or a
@@ -456,18 +420,6 @@ mod tests {
         let http = HttpConfig { follow_redirects: false, ..HttpConfig::default() };
         let stays = Exchange { http: Arc::new(http), ..first.clone() };
         assert!(stays.redirected(&first, &response(302, "/b")).is_none());
-    }
-
-    #[test]
-    fn locations_are_resolved() {
-        let to = |location| resolve("http://h:1/a/b?q#f", location).expect("a URL");
-        assert_eq!(to("https://x/y"), "https://x/y");
-        assert_eq!(to("//x/y"), "http://x/y");
-        assert_eq!(to("/y/../z?r"), "http://h:1/z?r");
-        assert_eq!(to("c"), "http://h:1/a/c");
-        assert_eq!(to("../../.."), "http://h:1/");
-        assert_eq!(to("?r"), "http://h:1/a/b?r");
-        assert_eq!(resolve("http://h", "c").expect("a URL"), "http://h/c");
     }
 
     #[test]

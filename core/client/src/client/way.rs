@@ -13,8 +13,9 @@ use alloc::{
 pub use self::tunnel::{Tunnel, TunnelStep};
 use super::{
     Exchange, Secret, SendError, SendErrorKind,
-    proxy::{self, Proxy, ProxyKind},
+    proxy::{Proxy, ProxyKind},
 };
+use crate::wire::url::{split_authority, split_host_port, split_userinfo};
 
 /// The connection plan for one request.
 #[derive(Clone, Debug, PartialEq)]
@@ -70,9 +71,9 @@ impl Way {
             None => return Err(invalid("the URL has no scheme")),
         };
         let rest = rest.split('#').next().unwrap_or_default();
-        let (authority, path) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
-        let authority = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
-        let (host, port) = proxy::split(authority, if https { 443 } else { 80 })
+        let (authority, path) = split_authority(rest);
+        let (_, authority) = split_userinfo(authority);
+        let (host, port) = split_host_port(authority, if https { 443 } else { 80 })
             .ok_or_else(|| invalid("the URL has no valid host and port"))?;
         let slash = if path.starts_with('/') { "" } else { "/" };
         Ok(Self {

@@ -5,11 +5,11 @@ use alloc::{
     format,
     string::{String, ToString as _},
 };
-use core::fmt::Write as _;
 
 use super::{Context, Field};
+pub use crate::wire::url::redact;
 use crate::{
-    template::escape_query,
+    wire::url::{self, escape_query},
     yaml::{Abort, At, Out},
 };
 
@@ -81,17 +81,6 @@ impl Field for Url {
 
     fn is_zero(&self) -> bool {
         self.0.is_empty()
-    }
-}
-
-/// Returns a URL with its password, if any, masked.
-pub fn redact(url: &str) -> String {
-    let Some((scheme, rest)) = url.split_once("://") else { return url.to_owned() };
-    let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
-    let Some(at) = rest[..end].rfind('@') else { return url.to_owned() };
-    match rest[..at].split_once(':') {
-        Some((user, _)) => format!("{scheme}://{user}:xxxxx{}", &rest[at..]),
-        None => url.to_owned(),
     }
 }
 
@@ -175,82 +164,7 @@ impl core::fmt::Display for Smarthost {
 /// # Errors
 /// Describes the error without repeating the URL, which may contain a secret.
 pub fn parse(text: &str) -> Result<String, String> {
-    if text.bytes().any(|b| b < b' ' || b == 0x7f) {
-        return Err("net/url: invalid control character in URL".into());
-    }
-    let (scheme, rest) = match text.split_once(':') {
-        Some((scheme, rest)) if is_scheme(scheme) => (scheme, rest),
-        Some(("", _)) => return Err("missing protocol scheme".into()),
-        Some((first, _)) if !first.contains(['/', '?', '#']) => {
-            return Err("first path segment in URL cannot contain colon".into());
-        }
-        _ => return Err(bad_scheme("")),
-    };
-    if !matches!(&*scheme.to_ascii_lowercase(), "http" | "https") {
-        return Err(bad_scheme(scheme));
-    }
-    let Some(rest) = rest.strip_prefix("//") else { return Err(missing_host()) };
-    let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
-    let (authority, tail) = rest.split_at(end);
-    let (user, host) = match authority.rfind('@') {
-        Some(at) => (&authority[..=at], &authority[at + 1..]),
-        None => ("", authority),
-    };
-    check_user(user)?;
-    check_host(host)?;
-    let path = tail.split(['?', '#']).next().unwrap_or_default();
-    check_escapes(path)?;
-    let mut out = format!("{}://{user}{host}", scheme.to_ascii_lowercase());
-    encode_path(&mut out, path);
-    encode(&mut out, &tail[path.len()..]);
-    // Drop an empty fragment.
-    if out.ends_with('#') {
-        out.pop();
-    }
-    Ok(out)
-}
-
-/// Validates the userinfo before a host, including its trailing `@`.
-fn check_user(user: &str) -> Result<(), String> {
-    let is_valid = |c: char| c.is_ascii_alphanumeric() || "-._:~!$&'()*+,;=%@".contains(c);
-    if !user.chars().all(is_valid) {
-        return Err("net/url: invalid userinfo".into());
-    }
-    check_escapes(user)
-}
-
-/// Appends a path, unchanged if it is valid; otherwise fully percent-encoded, as in Go.
-fn encode_path(out: &mut String, path: &str) {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.~$&+,/:;=@%".contains(c);
-    if path.chars().all(|c| is_plain(c) || "!'()*[]".contains(c)) {
-        out.push_str(path);
-        return;
-    }
-    for c in path.chars() {
-        if is_plain(c) {
-            out.push(c);
-        } else {
-            let mut buffer = [0; 4];
-            c.encode_utf8(&mut buffer).bytes().for_each(|b| {
-                write!(out, "%{b:02X}").expect("a String takes every write");
-            });
-        }
-    }
-}
-
-/// Appends a path and query, percent-encoding characters that are invalid in a URL.
-fn encode(out: &mut String, tail: &str) {
-    for c in tail.chars() {
-        let mut buffer = [0; 4];
-        match c {
-            '!'..='~' if !matches!(c, '"' | '<' | '>' | '\\' | '^' | '`' | '{' | '|' | '}') => {
-                out.push(c);
-            }
-            c => c.encode_utf8(&mut buffer).bytes().for_each(|b| {
-                write!(out, "%{b:02X}").expect("a String takes every write");
-            }),
-        }
-    }
+    url::parse_http(text).map_err(|error| error.to_string())
 }
 
 /// Validates a URL of any scheme, such as a proxy's, and percent-encodes it as necessary.
@@ -258,96 +172,7 @@ fn encode(out: &mut String, tail: &str) {
 /// # Errors
 /// Describes the error without repeating the URL, which may contain a password.
 pub fn parse_any(text: &str) -> Result<String, String> {
-    if text.bytes().any(|b| b < b' ' || b == 0x7f) {
-        return Err("net/url: invalid control character in URL".into());
-    }
-    let (scheme, rest) = match text.split_once(':') {
-        Some(("", _)) => return Err("missing protocol scheme".into()),
-        Some((scheme, rest)) if is_scheme(scheme) => (scheme, rest),
-        Some((first, _)) if !first.contains(['/', '?', '#']) => {
-            return Err("first path segment in URL cannot contain colon".into());
-        }
-        _ => ("", text),
-    };
-    let mut out = match scheme {
-        "" => String::new(),
-        scheme => format!("{}:", scheme.to_ascii_lowercase()),
-    };
-    let rest = match rest.strip_prefix("//") {
-        None => rest,
-        Some(rest) => {
-            let (authority, tail) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
-            let host = authority.rfind('@').map_or(authority, |at| &authority[at + 1..]);
-            check_escapes(&authority[..authority.len() - host.len()])?;
-            if !host.is_empty() {
-                check_host(host)?;
-            }
-            if !(authority.is_empty() && tail.is_empty()) {
-                out += "//";
-            }
-            out += authority;
-            tail
-        }
-    };
-    check_escapes(rest.split('?').next().unwrap_or_default())?;
-    encode(&mut out, rest);
-    Ok(out)
-}
-
-fn is_scheme(text: &str) -> bool {
-    text.starts_with(|c: char| c.is_ascii_alphabetic())
-        && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"+-.".contains(&b))
-}
-
-fn bad_scheme(scheme: &str) -> String {
-    format!("unsupported scheme {scheme:?} for URL; write http://… or https://…")
-}
-
-fn missing_host() -> String {
-    "missing host for URL; write for example http://host:port/path".into()
-}
-
-fn check_host(host: &str) -> Result<(), String> {
-    let (name, port) = match (host.strip_prefix('['), host.rfind(':')) {
-        (Some(rest), _) => {
-            let Some((name, port)) = rest.split_once(']') else {
-                return Err("missing ']' in host".into());
-            };
-            (name, port)
-        }
-        (None, Some(at)) => host.split_at(at),
-        (None, None) => (host, ""),
-    };
-    let digits = port.strip_prefix(':').unwrap_or(port);
-    if (!port.is_empty() && !port.starts_with(':')) || !digits.bytes().all(|b| b.is_ascii_digit()) {
-        return Err(format!("invalid port {port:?} after host"));
-    }
-    if host.is_empty() {
-        return Err(missing_host());
-    }
-    if let Some(c) = name.chars().find(|c| matches!(c, ' ' | '\\' | '^' | '`' | '{' | '|' | '}')) {
-        return Err(format!("invalid character {c:?} in host name"));
-    }
-    if name.contains('[') {
-        return Err("invalid IP-literal".into());
-    }
-    check_escapes(name)?;
-    // Only non-ASCII bytes and the `%` of an IPv6 zone may be escaped in a host.
-    let escaped = name.match_indices('%').filter_map(|(at, _)| name.get(at + 1..at + 3));
-    match escaped.into_iter().find(|hex| *hex != "25" && hex.starts_with(|c| c < '8')) {
-        Some(hex) => Err(format!("invalid URL escape \"%{hex}\"")),
-        None => Ok(()),
-    }
-}
-
-fn check_escapes(text: &str) -> Result<(), String> {
-    for (at, _) in text.match_indices('%') {
-        let hex = text.as_bytes().get(at + 1..at + 3);
-        if !hex.is_some_and(|hex| hex.iter().all(u8::is_ascii_hexdigit)) {
-            return Err("invalid URL escape: % must be followed by two hex digits".into());
-        }
-    }
-    Ok(())
+    url::parse_any(text).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]

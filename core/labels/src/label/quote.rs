@@ -3,7 +3,8 @@
 mod printable;
 
 use alloc::{string::String, vec::Vec};
-use core::fmt::Write as _;
+
+use campana_base::wire::literal::{push_quoted, unquote_char};
 
 use crate::word;
 
@@ -16,34 +17,10 @@ pub fn quote_into(out: &mut String, text: &str) {
         out.push_str(plain);
         let mut chars = special.chars();
         let Some(c) = chars.next() else { break };
-        push_quoted(out, c);
+        push_quoted(out, c, '"', is_printable);
         rest = chars.as_str();
     }
     out.push('"');
-}
-
-fn push_quoted(out: &mut String, c: char) {
-    match c {
-        '"' => out.push_str("\\\""),
-        '\\' => out.push_str("\\\\"),
-        c if is_printable(c) => out.push(c),
-        '\x07' => out.push_str("\\a"),
-        '\x08' => out.push_str("\\b"),
-        '\x0c' => out.push_str("\\f"),
-        '\n' => out.push_str("\\n"),
-        '\r' => out.push_str("\\r"),
-        '\t' => out.push_str("\\t"),
-        '\x0b' => out.push_str("\\v"),
-        c => {
-            let code = u32::from(c);
-            match code {
-                0..0x20 | 0x7f => write!(out, "\\x{code:02x}"),
-                0x20..0x1_0000 => write!(out, "\\u{code:04x}"),
-                _ => write!(out, "\\U{code:08x}"),
-            }
-            .expect("a String takes every write");
-        }
-    }
 }
 
 /// Returns the number of leading bytes that are printable ASCII and need no escape. For most
@@ -73,53 +50,13 @@ pub fn unquote(literal: &str) -> Option<String> {
     let mut out = Vec::with_capacity(rest.len());
     while let Some(at) = memchr::memchr3(b'\\', b'"', b'\n', rest.as_bytes()) {
         out.extend_from_slice(&rest.as_bytes()[..at]);
-        rest = rest[at..].strip_prefix('\\')?;
-        rest = unescape(&mut out, rest)?;
+        let escape = Some(&rest[at..]).filter(|text| text.starts_with('\\'))?;
+        let (unit, after) = unquote_char(escape, '"')?;
+        unit.push_to(&mut out);
+        rest = after;
     }
     out.extend_from_slice(rest.as_bytes());
     String::from_utf8(out).ok()
-}
-
-/// Appends the value of the escape that follows a backslash, and returns the remaining input.
-fn unescape<'a>(out: &mut Vec<u8>, text: &'a str) -> Option<&'a str> {
-    let kind = text.chars().next()?;
-    let rest = &text[kind.len_utf8()..];
-    out.push(match kind {
-        'a' => 0x07,
-        'b' => 0x08,
-        'f' => 0x0c,
-        'n' => b'\n',
-        'r' => b'\r',
-        't' => b'\t',
-        'v' => 0x0b,
-        '\\' => b'\\',
-        '"' => b'"',
-        'x' => {
-            let (byte, rest) = digits(rest, 2, 16)?;
-            out.push(u8::try_from(byte).ok()?);
-            return Some(rest);
-        }
-        '0'..='7' => {
-            let (byte, rest) = digits(text, 3, 8)?;
-            out.push(u8::try_from(byte).ok()?);
-            return Some(rest);
-        }
-        'u' | 'U' => {
-            let (code, rest) = digits(rest, if kind == 'u' { 4 } else { 8 }, 16)?;
-            let c = char::from_u32(code)?;
-            out.extend_from_slice(c.encode_utf8(&mut [0; 4]).as_bytes());
-            return Some(rest);
-        }
-        _ => return None,
-    });
-    Some(rest)
-}
-
-/// Reads exactly `count` digits, at most eight.
-fn digits(text: &str, count: usize, radix: u32) -> Option<(u32, &str)> {
-    let (digits, rest) = text.split_at_checked(count)?;
-    let number = digits.chars().try_fold(0_u32, |n, c| Some(n * radix + c.to_digit(radix)?))?;
-    Some((number, rest))
 }
 
 /// Returns whether Go's `strconv.IsPrint` holds: letters, marks, numbers, punctuation, symbols and

@@ -16,7 +16,12 @@ use super::{
     quote::{lossy, quote},
     value::{IntType, Safe, StringsType, Text, Val, Value},
 };
-use crate::{label::Regex, limits::TEMPLATE_OUTPUT_MAX, time::duration::parse_go};
+use crate::{
+    label::Regex,
+    limits::TEMPLATE_OUTPUT_MAX,
+    time::duration::parse_go,
+    wire::url::{self, InvalidEscape},
+};
 
 type Result = core::result::Result<Val, String>;
 
@@ -292,29 +297,11 @@ pub(super) fn slack_escape(_: &mut Exec<'_>, args: &[Val]) -> Result {
 
 pub(super) fn url_unescape(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let text = text(args, 0);
-    let bytes = text.as_bytes();
-    let mut out = Vec::with_capacity(bytes.len());
-    let mut at = 0;
-    while let Some(&byte) = bytes.get(at) {
-        at += 1;
-        match byte {
-            b'+' => out.push(b' '),
-            b'%' => {
-                let digits = bytes.get(at..at + 2).filter(|d| d.iter().all(u8::is_ascii_hexdigit));
-                let value = digits
-                    .and_then(|digits| core::str::from_utf8(digits).ok())
-                    .and_then(|digits| u8::from_str_radix(digits, 16).ok());
-                let Some(value) = value else {
-                    let bad = lossy(&bytes[at - 1..bytes.len().min(at + 2)]);
-                    return Err(format!("invalid URL escape {}", quote(&bad)));
-                };
-                out.push(value);
-                at += 2;
-            }
-            byte => out.push(byte),
-        }
-    }
-    done(lossy(&out))
+    let bytes = url::unescape(&text, true).map_err(|InvalidEscape { at, .. }| {
+        let bad = lossy(&text.as_bytes()[at..text.len().min(at + 3)]);
+        format!("invalid URL escape {}", quote(&bad))
+    })?;
+    done(lossy(&bytes))
 }
 
 pub(super) fn string_slice(exec: &mut Exec<'_>, args: &[Val]) -> Result {

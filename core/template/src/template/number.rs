@@ -7,6 +7,7 @@ use alloc::{
 };
 
 use super::{ast::Number, lex::Kind, quote};
+use crate::wire::literal::unquote_char;
 
 /// Reads a constant.
 ///
@@ -17,7 +18,7 @@ pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, String> {
         Number { text: Box::from(text), int: None, uint: None, float: None, complex: None };
     match kind {
         Kind::CharConstant => {
-            let Some((unit, tail)) = quote::unquote_char(&text[1..], '\'') else {
+            let Some((unit, tail)) = unquote_char(&text[1..], '\'') else {
                 return Err("invalid syntax".into());
             };
             if tail != "'" {

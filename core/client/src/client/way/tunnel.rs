@@ -6,9 +6,10 @@ use core::net::IpAddr;
 use crate::{
     client::{
         SendError, SendErrorKind,
-        proxy::{self, Proxy, ProxyKind},
+        proxy::{Proxy, ProxyKind},
     },
     limits::PROXY_HEAD_BYTES_MAX,
+    wire::url::join_host_port,
 };
 
 /// A sans-IO state machine for a proxy handshake.
@@ -75,7 +76,7 @@ impl Tunnel {
     }
 
     fn connect_request(&self) -> Vec<u8> {
-        let target = proxy::join(&self.host, self.port);
+        let target = join_host_port(&self.host, self.port);
         let mut head = format!(
             "CONNECT {target} HTTP/1.1\r\nHost: {target}\r\nUser-Agent: Go-http-client/1.1\r\n"
         );
