@@ -19,6 +19,7 @@ use alloc::{
 };
 use core::{cell::RefCell, fmt};
 
+pub(crate) use self::any::NotFinite;
 pub use self::{
     any::{Any, retype},
     describe::{Declarations, DeclaredKey},

@@ -33,6 +33,7 @@ mod address;
 mod advertise;
 mod bulk;
 mod digest;
+mod error;
 mod exchange;
 mod formula;
 mod gossip;
@@ -65,6 +66,7 @@ use core::net::SocketAddr;
 use self::{
     address::AddressCheck,
     bulk::{Bulk, EncodedBatch, RecordName},
+    error::ExchangeError,
     exchange::Exchange,
     formula::Health,
     member::{MemberId, Name, Table, random_duration},
@@ -352,7 +354,7 @@ impl Cluster {
             Timer::ProbeEnd => self.end_probe(now),
             Timer::AddressCheck(id) => self.end_address_check(now, id),
             Timer::Suspicion(id) => self.end_suspicion(now, id),
-            Timer::Stream(id) => self.end_exchange(now, id, Err("timeout".into())),
+            Timer::Stream(id) => self.end_exchange(now, id, Err(ExchangeError::Timeout)),
             Timer::Probe => {
                 self.arm_every(Timer::Probe, at, self.settings.probe_interval);
                 self.start_probe(now);

@@ -7,6 +7,7 @@
 
 mod ast;
 mod builtin;
+mod call_error;
 mod clock;
 mod compare;
 mod data;

@@ -2,7 +2,13 @@
 //! configured files, obtains an access token for each request that needs one, and interprets each
 //! response or transport error.
 
-use alloc::{boxed::Box, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    boxed::Box,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 use core::fmt;
 
 use super::{
@@ -242,7 +248,8 @@ impl Conversation {
                 }
                 TokenResult::Retry(token_request) => self.request_token(sender, token_request),
                 TokenResult::Failed(why) => {
-                    let message = shorten(self.hidden.hide(&why), ERROR_DETAIL_BYTES_MAX);
+                    let message =
+                        shorten(self.hidden.hide(&why.to_string()), ERROR_DETAIL_BYTES_MAX);
                     let kind = SendErrorKind::Connection;
                     Next::Done(self.on_transport_error(sender, &SendError { kind, message }))
                 }

@@ -103,7 +103,8 @@ impl Egress {
     /// # Errors
     /// An entry is not a valid range, or there are exceptions without a deny list.
     pub fn parse(denied: &[String], allowed: &[String]) -> Result<Self, String> {
-        let mut egress = Self { denied: ranges(denied)?, allowed: ranges(allowed)? };
+        let parse = |lists| ranges(lists).map_err(|error| error.to_string());
+        let mut egress = Self { denied: parse(denied)?, allowed: parse(allowed)? };
         if egress.denied.is_empty() && !egress.allowed.is_empty() {
             return Err("exceptions need a deny list; set --notify.deny-egress".to_string());
         }
@@ -163,18 +164,21 @@ impl Egress {
     }
 }
 
-fn ranges(lists: &[String]) -> Result<Vec<Range>, String> {
+/// A list entry that is not a range.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "{:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {}",
+    .0, NAMED_RANGES.map(|(name, _)| name).join(", ")
+)]
+struct InvalidRange<'a>(&'a str);
+
+fn ranges(lists: &[String]) -> Result<Vec<Range>, InvalidRange<'_>> {
     let parts = lists.iter().flat_map(|list| list.split(',')).map(str::trim);
     let mut ranges = Vec::new();
     for part in parts.filter(|part| !part.is_empty()) {
         match named_ranges(part) {
             Some(known) => ranges.extend(known),
-            None => ranges.push(Range::parse(part).ok_or_else(|| {
-                let names = NAMED_RANGES.map(|(name, _)| name).join(", ");
-                format!(
-                    "{part:?} is not a CIDR range (10.0.0.0/8), an IP address or one of {names}"
-                )
-            })?),
+            None => ranges.push(Range::parse(part).ok_or(InvalidRange(part))?),
         }
     }
     Ok(ranges)

@@ -1,5 +1,7 @@
 //! OAuth 2 token requests and responses, compatible with Go's client.
 
+mod error;
+
 use alloc::{
     format,
     string::{String, ToString as _},
@@ -15,6 +17,7 @@ use base64::{
 use serde_json::{Value as Json, json};
 use sha2::{Digest as _, Sha256};
 
+use self::error::{RequestError, ResponseError};
 use super::{
     Answer, Environment, Exchange, HttpConfig, Secret,
     exchange::Signing,
@@ -68,7 +71,7 @@ pub(super) enum TokenResult {
     /// Repeat the request with this style.
     Retry(AuthStyle),
     /// The request failed with this error.
-    Failed(String),
+    Failed(ResponseError),
 }
 
 /// Returns whether an entry of a memory is a rotated refresh token.
@@ -162,15 +165,14 @@ impl<'a> Client<'a> {
         auth_style: AuthStyle,
         context: &RequestContext<'_>,
         hidden: &mut Hidden,
-    ) -> Result<Exchange, String> {
+    ) -> Result<Exchange, RequestError> {
         let config = self.config;
         hidden.add(self.secret);
         hidden.add(&escape_query(self.secret));
         hidden.add(self.key);
         hidden.add(self.refresh);
-        let url =
-            url::usable(&config.token_url).map_err(|why| format!("oauth2 token_url: {why}"))?;
-        let proxies = Proxies::new(&config.proxy, context.environment)?;
+        let url = url::usable(&config.token_url).map_err(RequestError::Url)?;
+        let proxies = Proxies::build(&config.proxy, context.environment)?;
         proxies.secrets().for_each(|secret| hidden.add(secret));
         let mut headers: Vec<(Arc<str>, Secret)> = Vec::new();
         let mut add = |name: &str, value: &str| headers.push((name.into(), Secret::new(value)));
@@ -216,7 +218,7 @@ impl<'a> Client<'a> {
         })
     }
 
-    fn form(&self) -> Result<Vec<(&'a str, String)>, String> {
+    fn form(&self) -> Result<Vec<(&'a str, String)>, RequestError> {
         let kind = if self.is_jwt() {
             JWT_BEARER
         } else if self.refresh.is_empty() {
@@ -233,7 +235,7 @@ impl<'a> Client<'a> {
                 None => form.push((name, value.to_string())),
                 // Some servers require a different grant type.
                 Some((known, own)) if *known == "grant_type" => *own = value.to_string(),
-                Some(_) => return Err(format!("oauth2: cannot overwrite parameter {name:?}")),
+                Some(_) => return Err(RequestError::ReservedParameter(name.clone())),
             }
         }
         Ok(form)
@@ -243,7 +245,7 @@ impl<'a> Client<'a> {
         &self,
         form: &[(&str, String)],
         context: &RequestContext<'_>,
-    ) -> Result<Signing, String> {
+    ) -> Result<Signing, RequestError> {
         let config = self.config;
         let or = |text: &'a Arc<str>, other: &'a Arc<str>| -> &'a str {
             if text.is_empty() { other } else { text }
@@ -269,7 +271,7 @@ impl<'a> Client<'a> {
         if !config.scopes.is_empty() {
             claims["scope"] = Json::from(config.scopes.join(" "));
         }
-        if let Json::Object(own) = config.claims.to_json()? {
+        if let Json::Object(own) = config.claims.json()? {
             own.into_iter().for_each(|(name, value)| claims[name.as_str()] = value);
         }
         let part = |json: &Json| URL_SAFE_NO_PAD.encode(json.to_string());
@@ -364,7 +366,7 @@ struct Token {
     refresh: Option<String>,
 }
 
-fn parse(response: &Answer) -> Result<Token, String> {
+fn parse(response: &Answer) -> Result<Token, ResponseError> {
     let kind = response.header("content-type").unwrap_or_default();
     let kind = kind.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
     let text = String::from_utf8_lossy(&response.body);
@@ -373,24 +375,19 @@ fn parse(response: &Answer) -> Result<Token, String> {
     let body = body.unwrap_or(Json::Null);
     let field = |name: &str| body.get(name).and_then(Json::as_str).filter(|it| !it.is_empty());
     if let Some(code) = field("error") {
-        let mut error = format!("oauth2: {code:?}");
-        for name in ["error_description", "error_uri"] {
-            if let Some(text) = field(name) {
-                write!(error, " {text:?}").expect("writing to a String cannot fail");
-            }
-        }
-        return Err(error);
+        let details = ["error_description", "error_uri"].into_iter().filter_map(field);
+        let details = details.map(String::from).collect();
+        return Err(ResponseError::Refused { code: code.into(), details });
     }
     if !(200..300).contains(&response.status) {
-        return Err(format!("oauth2: cannot fetch token: {}\nResponse: {text}", response.status));
+        return Err(ResponseError::Status { status: response.status, body: text.into_owned() });
     }
     if !is_form && !body.is_object() {
-        return Err("oauth2: cannot parse json: the response is not a JSON object".into());
+        return Err(ResponseError::NotAnObject);
     }
-    let token = field("access_token")
-        .ok_or_else(|| String::from("oauth2: server response missing access_token"))?;
+    let token = field("access_token").ok_or(ResponseError::MissingToken)?;
     if token.bytes().any(|b| b < b' ' || b == 0x7f) {
-        return Err("oauth2: the access_token contains control characters".into());
+        return Err(ResponseError::InvalidToken);
     }
     let scheme = match field("token_type") {
         None => "Bearer",
@@ -398,7 +395,7 @@ fn parse(response: &Answer) -> Result<Token, String> {
         Some(kind) if kind.eq_ignore_ascii_case("mac") => "MAC",
         Some(kind) if kind.eq_ignore_ascii_case("basic") => "Basic",
         Some(kind) if kind.bytes().all(|b| b.is_ascii_graphic()) => kind,
-        Some(_) => return Err("oauth2: the token_type is not valid in an HTTP header".into()),
+        Some(_) => return Err(ResponseError::InvalidTokenType),
     };
     let seconds = match body.get("expires_in") {
         Some(Json::String(text)) => text.parse().unwrap_or(0),

@@ -4,7 +4,13 @@ mod exceptions;
 #[cfg(test)]
 mod tests;
 
-use alloc::{borrow::ToOwned as _, format, string::String, sync::Arc, vec::Vec};
+use alloc::{
+    borrow::ToOwned as _,
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+    vec::Vec,
+};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
@@ -47,12 +53,33 @@ pub enum ProxyKind {
     Socks5,
 }
 
+/// Why proxy settings cannot be used. It carries no data, since they contain secrets.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ProxyError {
+    #[error("the proxy URL has no scheme; use http://host:port")]
+    MissingScheme,
+    #[error("the proxy URL's scheme must be http, https or socks5")]
+    Scheme,
+    #[error("the proxy URL has no valid host and port")]
+    Authority,
+    #[error("proxy_connect_header contains an invalid header name or value")]
+    ConnectHeader,
+}
+
 impl Proxies {
     /// Builds the rules from the settings, and from the environment if the settings refer to it.
     ///
     /// # Errors
     /// A proxy's URL cannot be used. The error never quotes it.
     pub fn new(config: &ProxyConfig, environment: &Environment) -> Result<Self, String> {
+        Self::build(config, environment).map_err(|error| error.to_string())
+    }
+
+    /// As [`new`](Self::new), with a typed error.
+    pub(super) fn build(
+        config: &ProxyConfig,
+        environment: &Environment,
+    ) -> Result<Self, ProxyError> {
         let header = &config.connect_header;
         if config.from_environment {
             let first = |names: [&str; 2]| {
@@ -98,25 +125,27 @@ impl Proxies {
 
 impl Proxy {
     /// Parses a URL whose scheme defaults to `http`.
-    fn parse_lenient(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Arc<Self>, String> {
+    fn parse_lenient(
+        url: &str,
+        header: &[(Arc<str>, Vec<Secret>)],
+    ) -> Result<Arc<Self>, ProxyError> {
         let has_host = url.split_once("://").is_some_and(|(_, rest)| !rest.is_empty());
         let url = if has_host { url.to_owned() } else { format!("http://{url}") };
         Self::parse(&url, header).map(Arc::new)
     }
 
-    fn parse(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Self, String> {
+    fn parse(url: &str, header: &[(Arc<str>, Vec<Secret>)]) -> Result<Self, ProxyError> {
         let Some((scheme, rest)) = url.split_once("://") else {
-            return Err("the proxy URL has no scheme; use http://host:port".into());
+            return Err(ProxyError::MissingScheme);
         };
         let (kind, default) = match scheme.to_ascii_lowercase().as_str() {
             "http" => (ProxyKind::Http, 80),
             "https" => (ProxyKind::Https, 443),
             "socks5" | "socks5h" => (ProxyKind::Socks5, 1080),
-            _ => return Err("the proxy URL's scheme must be http, https or socks5".into()),
+            _ => return Err(ProxyError::Scheme),
         };
         let (user, authority) = split_userinfo(split_authority(rest).0);
-        let (host, port) = split_host_port(authority, default)
-            .ok_or("the proxy URL has no valid host and port")?;
+        let (host, port) = split_host_port(authority, default).ok_or(ProxyError::Authority)?;
         let user = user.map(|user| {
             let (user, password) = user.split_once(':').unwrap_or((user, ""));
             (Secret::new(decode(user)), Secret::new(decode(password)))
@@ -128,7 +157,7 @@ impl Proxy {
         connect_header.sort_by(|(a, _), (b, _)| a.cmp(b));
         for (name, value) in &connect_header {
             if !super::header::is_valid(name, value.expose()) {
-                return Err("proxy_connect_header contains an invalid header name or value".into());
+                return Err(ProxyError::ConnectHeader);
             }
         }
         Ok(Self { kind, host: host.to_owned(), port, user, connect_header })

@@ -302,7 +302,7 @@ impl Session {
                         return Want::Read(timeout);
                     }
                     Ok(Some(reply)) => self.on_reply(stage, &reply),
-                    Err(fault) => self.end(&stage, &fault),
+                    Err(error) => self.end(&stage, &error.to_string()),
                 },
                 State::Finished => return Want::Done(self.result()),
             }

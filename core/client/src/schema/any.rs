@@ -36,6 +36,11 @@ pub enum Any {
     Map(Vec<(Self, Self)>),
 }
 
+/// A number that JSON cannot represent.
+#[derive(Debug, thiserror::Error)]
+#[error("json: unsupported value: {}", format_float(*.0, 'g', None))]
+pub(crate) struct NotFinite(f64);
+
 impl Any {
     /// Creates a string.
     pub fn text(text: &str) -> Self {
@@ -75,26 +80,25 @@ impl Any {
     /// # Errors
     /// Go's error message for a number that JSON cannot represent.
     pub fn to_json(&self) -> Result<Json, String> {
+        self.json().map_err(|error| error.to_string())
+    }
+
+    /// As [`to_json`](Self::to_json), with a typed error.
+    pub(crate) fn json(&self) -> Result<Json, NotFinite> {
         Ok(match self {
             Self::Null => Json::Null,
             Self::Bool(value) => Json::Bool(*value),
             Self::Int(value) => number(*value),
-            Self::Float(value) => match Number::from_f64(*value) {
-                Some(number) => Json::Number(number),
-                None => {
-                    let text = format_float(*value, 'g', None);
-                    return Err(format!("json: unsupported value: {text}"));
-                }
-            },
+            Self::Float(value) => Json::Number(Number::from_f64(*value).ok_or(NotFinite(*value))?),
             Self::Text(text) => Json::String(text.to_string()),
             Self::List(items) => {
-                Json::Array(items.iter().map(Self::to_json).collect::<Result<_, _>>()?)
+                Json::Array(items.iter().map(Self::json).collect::<Result<_, _>>()?)
             }
             Self::Map(entries) => {
                 let mut map = Map::new();
                 for (key, value) in entries {
                     if let Self::Text(key) = key {
-                        map.insert(key.to_string(), value.to_json()?);
+                        map.insert(key.to_string(), value.json()?);
                     }
                 }
                 Json::Object(map)

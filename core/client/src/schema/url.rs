@@ -93,35 +93,48 @@ pub struct Smarthost {
     pub port: String,
 }
 
+/// Why an address is not `host:port`.
+#[derive(Debug, thiserror::Error)]
+enum AddressError<'a> {
+    #[error("address {0}: missing ']' in address")]
+    MissingBracket(&'a str),
+    #[error("address {0}: missing port in address")]
+    MissingPort(&'a str),
+    #[error("address {0}: too many colons in address; write [address]:port")]
+    TooManyColons(&'a str),
+    #[error("address {0:?}: port cannot be empty")]
+    EmptyPort(&'a str),
+    #[error("address {0}: unexpected bracket or colon in address")]
+    Unexpected(&'a str),
+}
+
 impl Smarthost {
-    fn parse(text: &str) -> Result<Self, String> {
+    fn parse(text: &str) -> Result<Self, AddressError<'_>> {
         let (host, port) = match text.strip_prefix('[') {
             Some(rest) => {
                 let Some((host, port)) = rest.split_once(']') else {
-                    return Err(format!("address {text}: missing ']' in address"));
+                    return Err(AddressError::MissingBracket(text));
                 };
                 let Some(port) = port.strip_prefix(':') else {
-                    return Err(format!("address {text}: missing port in address"));
+                    return Err(AddressError::MissingPort(text));
                 };
                 (host, port)
             }
             None => {
                 let Some((host, port)) = text.rsplit_once(':') else {
-                    return Err(format!("address {text}: missing port in address"));
+                    return Err(AddressError::MissingPort(text));
                 };
                 if host.contains(':') {
-                    return Err(format!(
-                        "address {text}: too many colons in address; write [address]:port"
-                    ));
+                    return Err(AddressError::TooManyColons(text));
                 }
                 (host, port)
             }
         };
         if port.is_empty() {
-            return Err(format!("address {text:?}: port cannot be empty"));
+            return Err(AddressError::EmptyPort(text));
         }
         if host.contains(['[', ']']) || port.contains(['[', ']', ':']) {
-            return Err(format!("address {text}: unexpected bracket or colon in address"));
+            return Err(AddressError::Unexpected(text));
         }
         Ok(Self { host: host.to_owned(), port: port.to_owned() })
     }

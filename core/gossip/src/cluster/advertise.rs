@@ -1,7 +1,10 @@
 //! The address that is advertised to peers.
 
-use alloc::string::{String, ToString as _};
-use core::net::{IpAddr, SocketAddr};
+use alloc::string::String;
+use core::{
+    fmt::Display,
+    net::{IpAddr, SocketAddr},
+};
 
 use super::types::{is_unroutable, split_host_port};
 
@@ -37,12 +40,13 @@ pub fn advertised(
     };
     let address = match given {
         Some(text) => {
-            let bad =
-                |err: String| alloc::format!("failed to parse advertise address {text:?}: {err}");
-            let (host, port) = split_host_port(text).map_err(bad)?;
+            let bad = |err: &dyn Display| {
+                alloc::format!("failed to parse advertise address {text:?}: {err}")
+            };
+            let (host, port) = split_host_port(text).map_err(|error| bad(&error))?;
             let ip = match host {
                 "" => found,
-                host => host.parse().map_err(|_| bad("not an IP address".to_string()))?,
+                host => host.parse().map_err(|_| bad(&"not an IP address"))?,
             };
             SocketAddr::new(ip.to_canonical(), port)
         }
@@ -109,6 +113,8 @@ fn is_public(ip: IpAddr) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use alloc::string::ToString as _;
+
     use super::*;
 
     const TRIE: &str = r"

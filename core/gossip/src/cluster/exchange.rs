@@ -1,13 +1,17 @@
 //! Streams: full exchanges, TCP pings, and records too large or too many for packets. A stream
 //! carries at most one message each way and then ends.
 
-use alloc::{string::String, vec::Vec};
+use alloc::{
+    string::{String, ToString as _},
+    vec::Vec,
+};
 use core::net::SocketAddr;
 
 use super::{
     Cluster, Effect, Leaving, StreamCommand, StreamEvent, Timer,
     bulk::{Batch, EncodedBatch},
     digest::Digest,
+    error::ExchangeError,
     formula::push_pull_interval,
     inbound::{Inbound, Message, Outcome, Parts, PeerState, Read, Unread},
     member::{Name, random_duration},
@@ -111,14 +115,10 @@ impl Cluster {
             // The receiver of records acknowledges them by closing the stream. A sender of packets
             // may close at any time.
             StreamEvent::Closed if exchange.may_close() => self.end_exchange(now, id, Ok(())),
-            StreamEvent::Closed => self.end_exchange(
-                now,
-                id,
-                Err("connection closed before the exchange completed".into()),
-            ),
+            StreamEvent::Closed => self.end_exchange(now, id, Err(ExchangeError::Closed)),
             StreamEvent::Failed(error) => {
                 self.count_failure(id);
-                self.end_exchange(now, id, Err(error));
+                self.end_exchange(now, id, Err(ExchangeError::Transport(error)));
             }
         }
     }
@@ -169,7 +169,7 @@ impl Cluster {
         match outcome {
             None => self.hold(now, id),
             Some(Ok(message)) => self.on_stream_message(now, id, message),
-            Some(Err(error)) => self.on_stream_error(now, id, &error),
+            Some(Err(error)) => self.on_stream_error(now, id, error),
         }
     }
 
@@ -183,7 +183,7 @@ impl Cluster {
         }
         if held > GOSSIP_HELD_BYTES_MAX {
             self.stats.limited.increase();
-            self.end_exchange(now, id, Err("buffer limit for incomplete streams exceeded".into()));
+            self.end_exchange(now, id, Err(ExchangeError::BufferLimit));
         }
     }
 
@@ -262,7 +262,7 @@ impl Cluster {
                     self.command(id, StreamCommand::Write(bytes));
                     Ok(())
                 } else {
-                    Err("ping addressed to another member name".into())
+                    Err(ExchangeError::MisdirectedPing)
                 }
             }
             (Kind::Served, Message::Other(StreamMessage::User(bytes))) => {
@@ -276,7 +276,7 @@ impl Cluster {
                     return self.want_state(id);
                 }
                 self.stats.limited.increase();
-                Err("too many concurrent state exchanges".into())
+                Err(ExchangeError::ConcurrencyLimit)
             }
             (Kind::Sync(reason), Message::State(theirs)) => {
                 let reason = *reason;
@@ -287,15 +287,17 @@ impl Cluster {
                 self.on_tcp_ack(ack.seq_no);
                 Ok(())
             }
-            (Kind::Sync(_), Message::Other(StreamMessage::Err(error))) => Err(error),
-            _ => Err("unexpected message".into()),
+            (Kind::Sync(_), Message::Other(StreamMessage::Err(error))) => {
+                Err(ExchangeError::Remote(error))
+            }
+            _ => Err(ExchangeError::UnexpectedMessage),
         };
         self.end_exchange(now, id, result);
     }
 
     /// Reports a decoding error to the peer, as Alertmanager does, unless the peer belongs to
     /// another cluster.
-    fn on_stream_error(&mut self, now: Instant, id: StreamId, error: &StreamError) {
+    fn on_stream_error(&mut self, now: Instant, id: StreamId, error: StreamError) {
         let Some(exchange) = self.exchanges.get_mut(&id) else { return };
         exchange.has_begun |= error.is_too_large();
         if !matches!(error, StreamError::Label(_)) && matches!(exchange.kind, Kind::Served) {
@@ -303,7 +305,7 @@ impl Cluster {
             let bytes = encode_stream(&[], &StreamMessage::Err(text));
             self.command(id, StreamCommand::Write(bytes));
         }
-        self.end_exchange(now, id, Err(alloc::format!("{error}")));
+        self.end_exchange(now, id, Err(error.into()));
     }
 
     /// Returns the selection of the state that a stream must carry; `None` if the stream has ended.
@@ -443,13 +445,10 @@ impl Cluster {
         nodes: Vec<PushNode>,
         state_bytes: usize,
         parts: Parts,
-    ) -> Result<(), String> {
+    ) -> Result<(), ExchangeError> {
         self.merge_nodes(now, nodes)?;
         self.stats.full_states_received.add(state_bytes);
-        let parts = parts.map_err(|error| {
-            self.refuse(from, &error);
-            alloc::format!("{error}")
-        })?;
+        let parts = parts.inspect_err(|error| self.refuse(from, error))?;
         for (key, data) in parts.into_iter().filter(|(_, data)| !data.is_empty()) {
             self.effects.push_back(Effect::Merge { key, data, source: Source::FullState });
         }
@@ -457,7 +456,12 @@ impl Cluster {
     }
 
     /// Ends a stream and handles its result according to its kind.
-    pub(super) fn end_exchange(&mut self, now: Instant, id: StreamId, result: Result<(), String>) {
+    pub(super) fn end_exchange(
+        &mut self,
+        now: Instant,
+        id: StreamId,
+        result: Result<(), ExchangeError>,
+    ) {
         let Some(exchange) = self.drop_exchange(id) else { return };
         let peer = exchange.peer;
         let has_begun = exchange.has_begun;
@@ -487,7 +491,8 @@ impl Cluster {
                 self.bulk.end(now, batch.outcome(result.is_ok()));
                 match result {
                     Ok(()) => self.effects.push_back(Effect::Delivered { key, took }),
-                    Err(err) => {
+                    Err(error) => {
+                        let err = error.to_string();
                         self.stats.oversized.entry(key).or_default().failed.increase();
                         let member = self.members.get(batch.member);
                         let peer = member.map_or_else(|| "".into(), |m| m.name.clone());

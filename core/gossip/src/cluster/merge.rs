@@ -8,6 +8,7 @@ use core::time::Duration;
 
 use super::{
     Cluster, Effect, Leaving, Peer, Timer,
+    error::ExchangeError,
     formula::confirmations_wanted,
     gossip::encoded,
     member::{MemberId, Name},
@@ -234,7 +235,7 @@ impl Cluster {
         &mut self,
         now: Instant,
         nodes: Vec<PushNode>,
-    ) -> Result<(), &'static str> {
+    ) -> Result<(), ExchangeError> {
         self.verify_versions(&nodes)?;
         for node in nodes {
             let PushNode { name, addr, meta, incarnation, state, vsn } = node;
@@ -256,7 +257,7 @@ impl Cluster {
 
     /// Checks that every member, remote or local and including dead ones, uses versions that all
     /// alive members support.
-    fn verify_versions(&self, nodes: &[PushNode]) -> Result<(), &'static str> {
+    fn verify_versions(&self, nodes: &[PushNode]) -> Result<(), ExchangeError> {
         let theirs = nodes.iter().map(|node| (node.state, &node.vsn));
         let ours = self.members.iter().map(|(_, member)| (member.state, &member.vsn));
         let all = || theirs.clone().chain(ours.clone());
@@ -275,7 +276,7 @@ impl Cluster {
         if all().all(|(_, vsn)| fits(vsn)) {
             Ok(())
         } else {
-            Err("a member uses an incompatible gossip protocol version")
+            Err(ExchangeError::IncompatibleVersion)
         }
     }
 

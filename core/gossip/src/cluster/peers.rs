@@ -13,6 +13,7 @@ use core::{
 use super::{
     Cluster, Effect, Leaving, Timer,
     advertise::is_elsewhere,
+    error::ExchangeError,
     purpose::{Dial, SyncReason},
     types::{is_unroutable, split_host_port},
 };
@@ -226,7 +227,7 @@ impl Cluster {
     }
 
     /// Handles the result of a full exchange.
-    pub(super) fn end_sync(&mut self, now: Instant, dial: Dial, result: Result<(), String>) {
+    pub(super) fn end_sync(&mut self, now: Instant, dial: Dial, result: Result<(), ExchangeError>) {
         let is_ok = result.is_ok();
         match dial.reason {
             SyncReason::Join => self.peers.reached += usize::from(is_ok),
@@ -236,7 +237,8 @@ impl Cluster {
             SyncReason::Reconnect => self.stats.reconnections_failed.increase(),
             SyncReason::Return | SyncReason::Periodic | SyncReason::Chunk => {}
         }
-        if let Err(err) = result {
+        if let Err(error) = result {
+            let err = error.to_string();
             self.on_rejoin_failure(dial.to);
             self.peers.last_error = alloc::format!("{}: {err}", dial.to);
             self.log(Event::PeerUnreachable { address: dial.to.to_string(), err });

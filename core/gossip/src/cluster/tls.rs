@@ -173,7 +173,7 @@ impl Cluster {
                 }
                 Err(error) => {
                     self.count_failure(id);
-                    return self.end_exchange(now, id, Err(error.to_string()));
+                    return self.end_exchange(now, id, Err(error.into()));
                 }
             }
         }

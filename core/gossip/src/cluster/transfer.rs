@@ -17,6 +17,7 @@ use core::{net::SocketAddr, time::Duration};
 
 use super::{
     Cluster, Effect, Leaving, Timer,
+    error::ExchangeError,
     inbound::PeerState,
     member::{Member, MemberId},
     purpose::{Kind, SyncReason},
@@ -162,12 +163,12 @@ impl Cluster {
         now: Instant,
         sync: OutboundSync,
         PeerState { push_pull: theirs, parts }: PeerState,
-    ) -> Result<(), String> {
+    ) -> Result<(), ExchangeError> {
         let OutboundSync { peer, reason, next } = sync;
         let listing = self.listing(&theirs.nodes);
         self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
         self.note_listing(peer, listing);
-        let outline = Outline::find(&theirs.user_state).map_err(|error| error.to_string())?;
+        let outline = Outline::find(&theirs.user_state)?;
         let member = self.set_requests_chunks(peer, outline.is_some());
         // Ignore a cursor that does not advance, or the peer would be asked forever.
         let requested =
@@ -190,12 +191,12 @@ impl Cluster {
         now: Instant,
         sync: InboundSync,
         PeerState { push_pull: theirs, parts }: PeerState,
-    ) -> Result<(), String> {
+    ) -> Result<(), ExchangeError> {
         let InboundSync { peer, next, differs } = sync;
         let names: Vec<String> = theirs.nodes.iter().map(|node| node.name.clone()).collect();
         let listing = self.listing(&theirs.nodes);
         self.merge_full(now, peer, theirs.nodes, theirs.user_state.len(), parts)?;
-        let outline = Outline::find(&theirs.user_state).map_err(|error| error.to_string())?;
+        let outline = Outline::find(&theirs.user_state)?;
         if let Some(outline) = outline {
             let member = self.members.id(outline.from).and_then(|id| self.members.get(id));
             if let Some(addr) = member.map(|member| member.addr) {
@@ -281,7 +282,7 @@ impl Cluster {
         now: Instant,
         peer: SocketAddr,
         reason: SyncReason,
-        error: &str,
+        error: &ExchangeError,
     ) {
         let is_member = self.member_at(peer).is_some();
         let known = self.transfers.owed.get(&peer).copied();
@@ -300,7 +301,7 @@ impl Cluster {
         }
         self.timers.set(Timer::Chunk, now);
         let peer = peer.to_string();
-        let err = error.into();
+        let err = error.to_string();
         self.log_once(alloc::format!("state {peer}"), Event::StateNotTaken { peer, err });
     }
 
@@ -317,7 +318,7 @@ impl Cluster {
         now: Instant,
         member: MemberId,
         next: Option<Place>,
-        result: Result<(), String>,
+        result: Result<(), ExchangeError>,
     ) {
         self.timers.set(Timer::Chunk, now);
         let Some(push) = self.transfers.pushes.get_mut(&member) else { return };
@@ -325,7 +326,8 @@ impl Cluster {
         match (result, next) {
             (Ok(()), Some(cursor)) => push.after = cursor,
             (Ok(()), None) => drop(self.transfers.pushes.remove(&member)),
-            (Err(err), _) => {
+            (Err(error), _) => {
+                let err = error.to_string();
                 push.retry_at = Some(now + RETRY);
                 let member = self.members.get(member);
                 let peer = member.map_or_else(|| "".into(), |member| member.name.clone());

@@ -100,23 +100,30 @@ impl Settings {
     }
 }
 
+/// Why an address is not `host:port`.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum AddressError<'a> {
+    #[error("address {0}: missing port in address")]
+    MissingPort(&'a str),
+    #[error("address {0}: missing ']'")]
+    MissingBracket(&'a str),
+    #[error("address {0}: too many colons in address")]
+    TooManyColons(&'a str),
+    #[error("address {text}: invalid port {port:?}")]
+    InvalidPort { text: &'a str, port: &'a str },
+}
+
 /// Splits `host:port`; an IPv6 host is in brackets.
-///
-/// # Errors
-/// A message that describes the syntax error.
-pub(super) fn split_host_port(text: &str) -> Result<(&str, u16), String> {
-    let (host, port) =
-        text.rsplit_once(':').ok_or_else(|| format!("address {text}: missing port in address"))?;
+pub(super) fn split_host_port(text: &str) -> Result<(&str, u16), AddressError<'_>> {
+    let (host, port) = text.rsplit_once(':').ok_or(AddressError::MissingPort(text))?;
     let host = match host.strip_prefix('[') {
-        Some(rest) => {
-            rest.strip_suffix(']').ok_or_else(|| format!("address {text}: missing ']'"))?
-        }
+        Some(rest) => rest.strip_suffix(']').ok_or(AddressError::MissingBracket(text))?,
         None if host.contains(':') => {
-            return Err(format!("address {text}: too many colons in address"));
+            return Err(AddressError::TooManyColons(text));
         }
         None => host,
     };
-    let port = port.parse().map_err(|_| format!("address {text}: invalid port {port:?}"))?;
+    let port = port.parse().map_err(|_| AddressError::InvalidPort { text, port })?;
     Ok((host, port))
 }
 

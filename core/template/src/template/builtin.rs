@@ -7,15 +7,16 @@ use alloc::{
 };
 
 use super::{
+    call_error::CallError,
     exec::Exec,
     html::escape_html,
-    print::{self, sprint, sprint_results, sprintf, sprintln},
+    print::{sprint, sprint_results, sprintf, sprintln},
     quote::{is_print, lossy},
     value::{IntType, Val, Value},
 };
 use crate::wire::url::escape_query;
 
-type Result = core::result::Result<Val, String>;
+type Result = core::result::Result<Val, CallError>;
 
 fn values(args: &[Val]) -> Vec<Value> {
     args.iter().map(|arg| arg.value.clone()).collect()
@@ -29,10 +30,8 @@ pub(super) fn short_circuit_stub(_: &mut Exec<'_>, _: &[Val]) -> Result {
 /// There are no function values, so a call never succeeds.
 pub(super) fn call(_: &mut Exec<'_>, args: &[Val]) -> Result {
     match args.first().map(|arg| &arg.value) {
-        None | Some(Value::Nil) => Err("call of nil".into()),
-        Some(value) => {
-            Err(format!("non-function {} of type {}", print::shown(value), value.type_name()))
-        }
+        None | Some(Value::Nil) => Err(CallError::CallOfNil),
+        Some(value) => Err(CallError::NotAFunction(value.clone().into())),
     }
 }
 
@@ -42,60 +41,60 @@ pub(super) fn not(_: &mut Exec<'_>, args: &[Val]) -> Result {
 
 pub(super) fn len(_: &mut Exec<'_>, args: &[Val]) -> Result {
     match (&args[0].value, args[0].value.len()) {
-        (Value::Nil, _) if args[0].dynamic => Err("len of nil pointer".into()),
-        (Value::Nil, _) => Err("reflect: call of reflect.Value.Type on zero Value".into()),
+        (Value::Nil, _) if args[0].dynamic => Err(CallError::LenOfNilPointer),
+        (Value::Nil, _) => Err(CallError::LenOfZeroValue),
         (_, Some(len)) => Ok(Value::int(len as i64).into()),
-        (value, None) => Err(format!("len of type {}", value.type_name())),
+        (value, None) => Err(CallError::LenOfType(value.type_name())),
     }
 }
 
 /// Reads an index; it may be as large as the length.
-fn index_arg(index: &Value, len: usize) -> core::result::Result<usize, String> {
+fn index_arg(index: &Value, len: usize) -> core::result::Result<usize, CallError> {
     match index {
         Value::Int(int, _) => usize::try_from(*int)
             .ok()
             .filter(|at| *at <= len)
-            .ok_or_else(|| format!("index out of range: {int}")),
-        Value::Nil => Err("cannot index slice/array with nil".into()),
-        other => Err(format!("cannot index slice/array with type {}", other.type_name())),
+            .ok_or(CallError::IndexOutOfRange(*int)),
+        Value::Nil => Err(CallError::NilIndex),
+        other => Err(CallError::IndexType(other.type_name())),
     }
 }
 
 pub(super) fn index(_: &mut Exec<'_>, args: &[Val]) -> Result {
     if matches!(args[0].value, Value::Nil) {
-        return Err("index of untyped nil".into());
+        return Err(CallError::IndexOfUntypedNil);
     }
     let mut item = args[0].clone();
     for index in &args[1..] {
         let index = &index.value;
         item = match &item.value {
-            Value::Nil => return Err("index of nil pointer".into()),
+            Value::Nil => return Err(CallError::IndexOfNilPointer),
             Value::Str(text) | Value::Safe(_, text) => {
                 let at = index_arg(index, text.len())?;
                 let Some(byte) = text.as_bytes().get(at) else {
-                    return Err("reflect: string index out of range".into());
+                    return Err(CallError::IndexAtStringEnd);
                 };
                 Value::Int(i64::from(*byte), IntType::Uint8).into()
             }
             list if list.is_list() => {
                 let at = index_arg(index, list.len().unwrap_or(0))?;
-                list.item(at).ok_or("reflect: slice index out of range")?
+                list.item(at).ok_or(CallError::IndexAtSliceEnd)?
             }
             Value::Map(map, _) => Val::dynamic(map.get(key(index)?).cloned().unwrap_or_default()),
             Value::Kv(kv) => {
                 Value::Str(kv.value_of(key(index)?).cloned().unwrap_or_default()).into()
             }
-            other => return Err(format!("can't index item of type {}", other.type_name())),
+            other => return Err(CallError::IndexOfType(other.type_name())),
         };
     }
     Ok(item)
 }
 
-fn key(index: &Value) -> core::result::Result<&str, String> {
+fn key(index: &Value) -> core::result::Result<&str, CallError> {
     match index {
         Value::Str(text) => Ok(text),
-        Value::Nil => Err("value is nil; should be of type string".into()),
-        other => Err(format!("value has type {}; should be string", other.type_name())),
+        Value::Nil => Err(CallError::NilKey),
+        other => Err(CallError::KeyType(other.type_name())),
     }
 }
 
@@ -103,17 +102,17 @@ pub(super) fn slice(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let item = &args[0].value;
     let indexes = &args[1..];
     if matches!(item, Value::Nil) {
-        return Err("slice of untyped nil".into());
+        return Err(CallError::SliceOfUntypedNil);
     }
     if indexes.len() > 3 {
-        return Err(format!("too many slice indexes: {}", indexes.len()));
+        return Err(CallError::TooManySliceIndexes(indexes.len()));
     }
     let len = match item.len().filter(|_| item.is_list() || item.as_text().is_some()) {
         Some(_) if item.as_text().is_some() && indexes.len() == 3 => {
-            return Err("cannot 3-index slice a string".into());
+            return Err(CallError::ThreeIndexString);
         }
         Some(len) => len,
-        None => return Err(format!("can't slice item of type {}", item.type_name())),
+        None => return Err(CallError::SliceOfType(item.type_name())),
     };
     let mut bounds = [0, len, len];
     for (bound, index) in bounds.iter_mut().zip(indexes) {
@@ -121,10 +120,10 @@ pub(super) fn slice(_: &mut Exec<'_>, args: &[Val]) -> Result {
     }
     let [from, to, max] = bounds;
     if from > to {
-        return Err(format!("invalid slice index: {from} > {to}"));
+        return Err(CallError::SliceIndexOrder(from, to));
     }
     if indexes.len() == 3 && to > max {
-        return Err(format!("invalid slice index: {to} > {max}"));
+        return Err(CallError::SliceIndexOrder(to, max));
     }
     let range = from..to;
     Ok(match item {

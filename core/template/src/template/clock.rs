@@ -1,6 +1,9 @@
 //! Go's `time.Time` as far as templates can see it.
 
-use alloc::{string::String, sync::Arc};
+use alloc::{
+    string::{String, ToString as _},
+    sync::Arc,
+};
 
 use jiff::tz::TimeZone;
 
@@ -25,6 +28,15 @@ pub enum Zone {
     Named(Arc<str>, TimeZone),
 }
 
+/// Why a zone was not found.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ZoneError {
+    #[error("time: invalid location name")]
+    InvalidName,
+    #[error("unknown time zone {0}")]
+    Unknown(String),
+}
+
 impl Zone {
     /// Finds a zone by its IANA name. `Local` is UTC here; a [`Set`](super::Set) has the host's
     /// zone.
@@ -32,11 +44,16 @@ impl Zone {
     /// # Errors
     /// Go's error message if the name is invalid or unknown.
     pub fn load(name: &str) -> Result<Self, String> {
+        Self::find(name).map_err(|error| error.to_string())
+    }
+
+    /// As [`load`](Self::load), with a typed error.
+    pub(super) fn find(name: &str) -> Result<Self, ZoneError> {
         match name {
             "" | "UTC" => return Ok(Self::Utc),
             "Local" => return Ok(Self::local(&LocalZone::default())),
             _ if name.contains("..") || name.starts_with(['/', '\\']) => {
-                return Err("time: invalid location name".into());
+                return Err(ZoneError::InvalidName);
             }
             _ => {}
         }
@@ -50,7 +67,7 @@ impl Zone {
         }
         zone::bundled(if name == "localtime" { "Etc/UTC" } else { name })
             .map(|zone| Self::Named(name.into(), zone))
-            .ok_or_else(|| alloc::format!("unknown time zone {name}"))
+            .ok_or_else(|| ZoneError::Unknown(name.into()))
     }
 
     /// Returns the zone called `Local`.

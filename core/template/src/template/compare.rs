@@ -1,15 +1,14 @@
 //! The comparison functions (`eq`, `lt` and so on), with Go's type rules.
 
-use alloc::{format, string::String};
 use core::cmp::Ordering;
 
 use super::{
+    call_error::CallError,
     exec::Exec,
-    print::shown,
     value::{IntType, Val, Value},
 };
 
-type Result = core::result::Result<Val, String>;
+type Result = core::result::Result<Val, CallError>;
 
 /// The basic kinds, each of which is comparable with itself.
 #[derive(Clone, Copy, PartialEq)]
@@ -34,10 +33,8 @@ const fn kind(value: &Value) -> Option<Kind> {
     })
 }
 
-fn incompatible(a: &Value, b: &Value) -> String {
-    let a = a.type_name();
-    let b = b.type_name();
-    format!("incompatible types for comparison: {a} and {b}")
+const fn incompatible(a: &Value, b: &Value) -> CallError {
+    CallError::IncompatibleTypes(a.type_name(), b.type_name())
 }
 
 fn same_kind(a: Option<Kind>, b: Option<Kind>) -> bool {
@@ -45,7 +42,7 @@ fn same_kind(a: Option<Kind>, b: Option<Kind>) -> bool {
     signed(a) == signed(b)
 }
 
-fn equal(a: &Value, b: &Value) -> core::result::Result<bool, String> {
+fn equal(a: &Value, b: &Value) -> core::result::Result<bool, CallError> {
     let kind_a = kind(a);
     let kind_b = kind(b);
     let nothing = matches!(a, Value::Nil) || matches!(b, Value::Nil);
@@ -64,16 +61,14 @@ fn equal(a: &Value, b: &Value) -> core::result::Result<bool, String> {
     })
 }
 
-fn equal_composite(a: &Value, b: &Value) -> core::result::Result<bool, String> {
+fn equal_composite(a: &Value, b: &Value) -> core::result::Result<bool, CallError> {
     let nil = |value: &Value| match value {
         Value::Nil | Value::Alerts(None, _) => true,
         Value::Kv(kv) => kv.is_nil(),
         _ => false,
     };
     if group(a) != group(b) && group(a) != 0 && group(b) != 0 {
-        let ta = a.type_name();
-        let tb = b.type_name();
-        return Err(format!("non-comparable types {}: {ta}, {tb}: {}", shown(a), shown(b)));
+        return Err(CallError::NonComparablePair(a.clone().into(), b.clone().into()));
     }
     if nil(a) || nil(b) {
         return Ok(nil(a) == nil(b));
@@ -85,7 +80,7 @@ fn equal_composite(a: &Value, b: &Value) -> core::result::Result<bool, String> {
         (Value::Pair(a), Value::Pair(b)) => Ok(a == b),
         (Value::Zone(a), Value::Zone(b)) => Ok(a.name() == b.name()),
         (_, Value::Time(_) | Value::Pair(_) | Value::Zone(_)) => Ok(false),
-        _ => Err(format!("non-comparable type {}: {}", shown(b), b.type_name())),
+        _ => Err(CallError::NonComparable(b.clone().into())),
     }
 }
 
@@ -100,9 +95,8 @@ const fn group(value: &Value) -> u8 {
     }
 }
 
-fn less(a: &Value, b: &Value) -> core::result::Result<bool, String> {
-    let invalid = || String::from("invalid type for comparison");
-    let (Some(kind_a), Some(kind_b)) = (kind(a), kind(b)) else { return Err(invalid()) };
+fn less(a: &Value, b: &Value) -> core::result::Result<bool, CallError> {
+    let (Some(kind_a), Some(kind_b)) = (kind(a), kind(b)) else { return Err(CallError::Unordered) };
     if !same_kind(Some(kind_a), Some(kind_b)) {
         return Err(incompatible(a, b));
     }
@@ -111,7 +105,7 @@ fn less(a: &Value, b: &Value) -> core::result::Result<bool, String> {
         (Value::Float(a), Value::Float(b)) => Ok(a.partial_cmp(b) == Some(Ordering::Less)),
         _ => match (a.as_text(), b.as_text()) {
             (Some(a), Some(b)) => Ok(a < b),
-            _ => Err(invalid()),
+            _ => Err(CallError::Unordered),
         },
     }
 }
@@ -119,7 +113,7 @@ fn less(a: &Value, b: &Value) -> core::result::Result<bool, String> {
 /// Whether the first operand equals any of the others.
 pub(super) fn eq(_: &mut Exec<'_>, args: &[Val]) -> Result {
     if args.len() < 2 {
-        return Err("missing argument for comparison".into());
+        return Err(CallError::MissingOperand);
     }
     for other in &args[1..] {
         if equal(&args[0].value, &other.value)? {
@@ -137,7 +131,7 @@ pub(super) fn lt(_: &mut Exec<'_>, args: &[Val]) -> Result {
     Ok(Value::Bool(less(&args[0].value, &args[1].value)?).into())
 }
 
-fn less_or_equal(args: &[Val]) -> core::result::Result<bool, String> {
+fn less_or_equal(args: &[Val]) -> core::result::Result<bool, CallError> {
     Ok(less(&args[0].value, &args[1].value)? || equal(&args[0].value, &args[1].value)?)
 }
 

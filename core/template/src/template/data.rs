@@ -66,13 +66,13 @@ fn time(raw: Option<String>) -> Result<Time, String> {
     raw.map_or_else(|| Ok(Time::default()), |text| Time::parse_rfc3339(&text))
 }
 
-fn decode(text: &str) -> Result<RawData, String> {
-    let value = serde_json::from_str(text).map_err(|error| error.to_string())?;
+fn decode(text: &str) -> serde_json::Result<RawData> {
+    let value = serde_json::from_str(text)?;
     FIELDS.decode(value).map_err(|error| {
         // Only the decoder that reads the text itself knows line and column.
-        let located = serde_json::from_str::<RawData>(text).err().map(|error| error.to_string());
-        let error = error.to_string();
-        located.filter(|located| located.starts_with(&error)).unwrap_or(error)
+        let located = serde_json::from_str::<RawData>(text).err();
+        let message = error.to_string();
+        located.filter(|located| located.to_string().starts_with(&message)).unwrap_or(error)
     })
 }
 
@@ -82,7 +82,7 @@ impl Data {
     /// # Errors
     /// The input is not a JSON object of the expected shape, or has an invalid time.
     pub fn from_json(text: &str) -> Result<Self, String> {
-        let raw = decode(text)?;
+        let raw = decode(text).map_err(|error| error.to_string())?;
         let alerts = match raw.alerts {
             None => None,
             Some(alerts) => {

@@ -1,6 +1,10 @@
 //! Runs a template, following Go's `text/template/exec` in its rules, errors and positions.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
 
 use super::{
     ast::{Action, At, Branch, Call, List, Node, Pipe, Templates, Tree},
@@ -145,7 +149,7 @@ impl<'a> Exec<'a> {
         if !action.escapers.is_empty() {
             match super::html::escape::apply(&action.escapers, &value.value, self.env) {
                 Ok(text) => self.out.push_str(&text),
-                Err(message) => return self.error(message),
+                Err(error) => return self.error(error.to_string()),
             }
         } else if matches!(value.value, Value::Nil) {
             self.out.push_str("<no value>");

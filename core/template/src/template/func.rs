@@ -1,16 +1,16 @@
 //! The functions templates may call: their parameters and where they are implemented.
 
-use alloc::string::String;
-
 use super::{
-    builtin, compare,
+    builtin,
+    call_error::CallError,
+    compare,
     exec::Exec,
     funcs,
     value::{IntType, StringsType, Val, Value},
 };
 
 /// A function's implementation. Its error is appended to `error calling name:`.
-pub(super) type Call = fn(&mut Exec<'_>, &[Val]) -> Result<Val, String>;
+pub(super) type Call = fn(&mut Exec<'_>, &[Val]) -> Result<Val, CallError>;
 
 /// A function's signature and body.
 pub(super) struct Function {

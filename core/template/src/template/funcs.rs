@@ -1,19 +1,15 @@
 //! Alertmanager's own template functions.
 
-use alloc::{
-    collections::BTreeMap,
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE};
 
 use super::{
+    call_error::CallError,
     clock::{Time, Zone},
     exec::Exec,
     json, layout, number, print,
-    quote::{lossy, quote},
+    quote::lossy,
     value::{IntType, Safe, StringsType, Text, Val, Value},
 };
 use crate::{
@@ -23,7 +19,7 @@ use crate::{
     wire::url::{self, InvalidEscape},
 };
 
-type Result = core::result::Result<Val, String>;
+type Result = core::result::Result<Val, CallError>;
 
 fn text(args: &[Val], at: usize) -> Text {
     args.get(at).and_then(|arg| arg.value.as_text()).cloned().unwrap_or_default()
@@ -174,10 +170,13 @@ fn push_title(out: &mut String, c: char) {
 }
 
 /// Joins strings, unless the result would be too large.
-pub(super) fn join_texts(items: &[Text], separator: &str) -> core::result::Result<String, String> {
+pub(super) fn join_texts(
+    items: &[Text],
+    separator: &str,
+) -> core::result::Result<String, CallError> {
     let size: usize = items.iter().map(|item| item.len() + separator.len()).sum();
     if size > TEMPLATE_OUTPUT_MAX + separator.len() {
-        return Err("result too large".into());
+        return Err(CallError::TooLarge);
     }
     let mut out = String::with_capacity(size);
     for (i, item) in items.iter().enumerate() {
@@ -196,11 +195,11 @@ pub(super) fn join(exec: &mut Exec<'_>, args: &[Val]) -> Result {
         Value::Strings(items, _) => return done(join_texts(items, &separator)?),
         list @ (Value::List(..) | Value::Bytes(_) | Value::Pairs(_) | Value::Alerts(..)) => {
             let count = list.len().unwrap_or_default();
-            exec.charge(count).map_err(|error| error.to_string())?;
+            exec.charge(count)?;
             (0..count).filter_map(|at| list.item(at))
         }
         other => {
-            return Err(format!("join expects a slice or array, got {}", other.type_name()));
+            return Err(CallError::JoinType(other.type_name()));
         }
     };
     let shown = items.map(|item| print::sprint(&[item.value], exec.env.limits.output).into());
@@ -209,16 +208,16 @@ pub(super) fn join(exec: &mut Exec<'_>, args: &[Val]) -> Result {
 
 pub(super) fn is_match(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let subject = text(args, 1);
-    exec.charge(10 + subject.len() / 64).map_err(|error| error.to_string())?;
-    let regex = Regex::unanchored(&text(args, 0)).map_err(|error| error.to_string())?;
+    exec.charge(10 + subject.len() / 64)?;
+    let regex = Regex::unanchored(&text(args, 0))?;
     Ok(Value::Bool(regex.is_match(subject.as_bytes())).into())
 }
 
 pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let replacement = text(args, 1);
     let subject = text(args, 2);
-    exec.charge(10 + subject.len() / 64).map_err(|error| error.to_string())?;
-    let regex = Regex::unanchored(&text(args, 0)).map_err(|error| error.to_string())?;
+    exec.charge(10 + subject.len() / 64)?;
+    let regex = Regex::unanchored(&text(args, 0))?;
     let names: Vec<Option<&str>> = regex.group_names().collect();
     let mut out = String::new();
     let mut end = 0;
@@ -237,7 +236,7 @@ pub(super) fn replace_all(exec: &mut Exec<'_>, args: &[Val]) -> Result {
             subject.get(groups.get(at)?.clone()?)
         });
         if out.len() > TEMPLATE_OUTPUT_MAX {
-            return Err("result too large".into());
+            return Err(CallError::TooLarge);
         }
     }
     out.push_str(&subject[end..]);
@@ -298,14 +297,13 @@ pub(super) fn slack_escape(_: &mut Exec<'_>, args: &[Val]) -> Result {
 pub(super) fn url_unescape(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let text = text(args, 0);
     let bytes = url::unescape(&text, true).map_err(|InvalidEscape { at, .. }| {
-        let bad = lossy(&text.as_bytes()[at..text.len().min(at + 3)]);
-        format!("invalid URL escape {}", quote(&bad))
+        CallError::UrlEscape(lossy(&text.as_bytes()[at..text.len().min(at + 3)]))
     })?;
     done(lossy(&bytes))
 }
 
 pub(super) fn string_slice(exec: &mut Exec<'_>, args: &[Val]) -> Result {
-    exec.charge(args.len()).map_err(|error| error.to_string())?;
+    exec.charge(args.len())?;
     let items = (0..args.len()).map(|i| text(args, i)).collect();
     Ok(Value::Strings(items, StringsType::Plain).into())
 }
@@ -313,7 +311,7 @@ pub(super) fn string_slice(exec: &mut Exec<'_>, args: &[Val]) -> Result {
 pub(super) fn route_labels(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let name = text(args, 0);
     match exec.env.route_label {
-        Some(resolve) => done(resolve(&name)?),
+        Some(resolve) => done(resolve(&name).map_err(CallError::RouteLabel)?),
         None => done(exec.route_labels.value_of(&name).cloned().unwrap_or_default()),
     }
 }
@@ -333,7 +331,7 @@ pub(super) fn tz(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let zone = match &*text(args, 0) {
         "Local" => Zone::local(exec.local),
         "localtime" if exec.local.rules().is_some() => Zone::local(exec.local),
-        name => Zone::load(name)?,
+        name => Zone::find(name)?,
     };
     Ok(Value::Time(time(args, 1).in_zone(zone)).into())
 }
@@ -353,16 +351,13 @@ pub(super) fn since(exec: &mut Exec<'_>, args: &[Val]) -> Result {
 pub(super) fn add_duration(_: &mut Exec<'_>, args: &[Val]) -> Result {
     let ((Value::Time(time), span) | (span, Value::Time(time))) = (&args[0].value, &args[1].value)
     else {
-        return Err("addDuration expects a time and a duration such as -30m".into());
+        return Err(CallError::AddDurationWithoutTime);
     };
     let nanos = match span {
         Value::Int(nanos, IntType::Duration) => *nanos,
-        Value::Str(text) => parse_go(text).map_err(|error| error.to_string())?,
+        Value::Str(text) => parse_go(text)?,
         other => {
-            return Err(format!(
-                "addDuration expects a duration such as -30m, got {}",
-                other.type_name()
-            ));
+            return Err(CallError::AddDurationType(other.type_name()));
         }
     };
     Ok(Value::Int(time.plus(nanos).unix_millis(), IntType::Int64).into())
@@ -393,36 +388,32 @@ pub(super) fn base64_decode(_: &mut Exec<'_>, args: &[Val]) -> Result {
         Err(_) => {
             let valid = |b: &u8| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_');
             let at = text.bytes().position(|b| !valid(&b)).unwrap_or(text.len() / 4 * 4);
-            Err(format!("illegal base64 data at input byte {at}"))
+            Err(CallError::Base64(at))
         }
     }
 }
 
-fn charged(exec: &mut Exec<'_>, items: usize) -> core::result::Result<(), String> {
-    exec.charge(items).map_err(|error| error.to_string())
-}
-
 pub(super) fn list(exec: &mut Exec<'_>, args: &[Val]) -> Result {
-    charged(exec, args.len())?;
+    exec.charge(args.len())?;
     Ok(Value::list(args.iter().map(|arg| arg.value.clone()).collect()).into())
 }
 
 pub(super) fn append(exec: &mut Exec<'_>, args: &[Val]) -> Result {
     let Value::List(items, _) = &args[0].value else { return Ok(Val::default()) };
-    charged(exec, items.len() / 16 + args.len())?;
+    exec.charge(items.len() / 16 + args.len())?;
     let more = args[1..].iter().map(|arg| arg.value.clone());
     Ok(Value::list(items.iter().cloned().chain(more).collect()).into())
 }
 
 pub(super) fn dict(exec: &mut Exec<'_>, args: &[Val]) -> Result {
-    charged(exec, args.len())?;
+    exec.charge(args.len())?;
     if !args.len().is_multiple_of(2) {
-        return Err("dict requires an even number of arguments".into());
+        return Err(CallError::DictArgumentCount);
     }
     let mut map = BTreeMap::new();
     for pair in args.chunks(2) {
         let Value::Str(key) = &pair[0].value else {
-            return Err("dict keys must be strings".into());
+            return Err(CallError::DictKeyType);
         };
         map.insert(key.clone(), pair[1].value.clone());
     }
@@ -437,7 +428,7 @@ pub(super) fn humanize_duration(_: &mut Exec<'_>, args: &[Val]) -> Result {
             (ns / 1_000_000_000) as f64 + (ns % 1_000_000_000) as f64 / 1e9
         }
         Value::Int(value, IntType::Int | IntType::Int64) => *value as f64,
-        other => return Err(format!("can't convert {} to float", other.type_name())),
+        other => return Err(CallError::NotAFloat(other.type_name())),
     };
     done(humanize(seconds))
 }

@@ -1,40 +1,55 @@
 //! Values as Go's `encoding/json` writes them.
 
-use alloc::{format, string::String};
+use alloc::{
+    format,
+    string::{String, ToString as _},
+};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 
 use super::{
     float::format_float,
+    layout::YearError,
     value::{Value, entries},
 };
+
+/// Why a value cannot be written as JSON.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum JsonError {
+    #[error("result too large")]
+    TooLarge,
+    #[error("json: unsupported type: complex128")]
+    Complex,
+    #[error("json: unsupported value: {}", format_float(*.0, 'g', None))]
+    NotFinite(f64),
+    #[error("json: error calling MarshalJSON for type time.Time: {0}")]
+    Time(YearError),
+}
 
 /// Writes compact JSON.
 ///
 /// # Errors
 /// Go's error message for a value that JSON cannot represent.
-pub(super) fn to_json(value: &Value, max: usize) -> Result<String, String> {
+pub(super) fn to_json(value: &Value, max: usize) -> Result<String, JsonError> {
     let mut out = String::new();
     write(&mut out, value, max)?;
     Ok(out)
 }
 
-fn write(out: &mut String, value: &Value, max: usize) -> Result<(), String> {
+fn write(out: &mut String, value: &Value, max: usize) -> Result<(), JsonError> {
     if out.len() > max {
-        return Err("result too large".into());
+        return Err(JsonError::TooLarge);
     }
     match value {
         Value::Nil | Value::Alerts(None, _) => out.push_str("null"),
         Value::Kv(kv) if kv.is_nil() => out.push_str("null"),
         Value::Bool(value) => out.push_str(if *value { "true" } else { "false" }),
         Value::Int(value, _) => out.push_str(&format!("{value}")),
-        Value::Float(value) => out.push_str(&number(*value)?),
-        Value::Complex(..) => return Err("json: unsupported type: complex128".into()),
+        Value::Float(value) => out.push_str(&finite_number(*value)?),
+        Value::Complex(..) => return Err(JsonError::Complex),
         Value::Str(text) | Value::Safe(_, text) => write_text(out, text),
         Value::Time(time) => {
-            let text = time.to_json().map_err(|why| {
-                format!("json: error calling MarshalJSON for type time.Time: {why}")
-            })?;
+            let text = time.marshal("Time.MarshalJSON").map_err(JsonError::Time)?;
             write_text(out, &text);
         }
         Value::Bytes(bytes) => write_text(out, &STANDARD.encode(bytes)),
@@ -93,9 +108,12 @@ fn json_name(value: &Value, field: &str) -> String {
 
 /// Formats a float as Go's `encoding/json` does; fails if it is not finite.
 pub fn number(value: f64) -> Result<String, String> {
+    finite_number(value).map_err(|error| error.to_string())
+}
+
+fn finite_number(value: f64) -> Result<String, JsonError> {
     if !value.is_finite() {
-        let text = format_float(value, 'g', None);
-        return Err(format!("json: unsupported value: {text}"));
+        return Err(JsonError::NotFinite(value));
     }
     let abs = value.abs();
     if abs == 0.0 || (1e-6..1e21).contains(&abs) {

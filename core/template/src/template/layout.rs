@@ -1,6 +1,10 @@
 //! Go's time layouts: formatting and parsing by the reference time `Mon Jan 2 15:04:05 2006`.
 
-use alloc::{format, string::String};
+use alloc::{
+    boxed::Box,
+    format,
+    string::{String, ToString as _},
+};
 use core::fmt::Write as _;
 
 use super::{
@@ -27,6 +31,27 @@ const MONTHS: [&str; 12] = [
 const WEEKDAYS: [&str; 7] =
     ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"];
 
+/// A year that RFC 3339 cannot represent, with the name of the Go method that encodes it.
+#[derive(Debug, thiserror::Error)]
+#[error("{method}: year outside of range [0,9999]")]
+pub(super) struct YearError {
+    method: &'static str,
+}
+
+/// Why a string is not a time in a layout.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TimeParseError {
+    #[error(
+        "parsing time {} as {}: cannot parse {} as {}",
+        quote(.text), quote(.layout), quote(.rest), quote(.element)
+    )]
+    Mismatch { text: String, layout: String, rest: String, element: String },
+    #[error("parsing time {}: {field} out of range", quote(.text))]
+    Range { text: String, field: &'static str },
+    #[error("parsing time {}: extra text: {}", quote(.text), quote(.rest))]
+    ExtraText { text: String, rest: String },
+}
+
 impl Time {
     /// Formats the time as Go's `Time.String`.
     pub(super) fn to_text(&self) -> String {
@@ -38,11 +63,11 @@ impl Time {
         format(self, layout)
     }
 
-    /// Formats the time for JSON; fails if the year is out of range.
-    pub(super) fn to_json(&self) -> Result<String, String> {
+    /// Formats the time in RFC 3339 for the Go method `method`; fails if the year is out of range.
+    pub(super) fn marshal(&self, method: &'static str) -> Result<String, YearError> {
         let year = self.fields().civil.year;
         if !(0..=9999).contains(&year) {
-            return Err("Time.MarshalJSON: year outside of range [0,9999]".into());
+            return Err(YearError { method });
         }
         Ok(self.format("2006-01-02T15:04:05.999999999Z07:00"))
     }
@@ -66,7 +91,7 @@ impl Time {
     /// # Errors
     /// The string is not a valid RFC 3339 time.
     pub fn parse_rfc3339(text: &str) -> Result<Self, String> {
-        parse("2006-01-02T15:04:05Z07:00", text)
+        parse("2006-01-02T15:04:05Z07:00", text).map_err(|error| error.to_string())
     }
 }
 
@@ -311,17 +336,18 @@ enum ElementError {
 ///
 /// # Errors
 /// Go's error message if the string does not match the layout.
-pub(super) fn parse(layout: &str, text: &str) -> Result<Time, String> {
+pub(super) fn parse(layout: &str, text: &str) -> Result<Time, Box<TimeParseError>> {
     let whole_layout = layout;
     let whole = text;
     let cannot = |rest: &str, element: &str| {
-        let value = quote(whole);
-        let layout = quote(whole_layout);
-        let rest = quote(rest);
-        let element = quote(element);
-        format!("parsing time {value} as {layout}: cannot parse {rest} as {element}")
+        Box::new(TimeParseError::Mismatch {
+            text: whole.into(),
+            layout: whole_layout.into(),
+            rest: rest.into(),
+            element: element.into(),
+        })
     };
-    let range = |what: &str| format!("parsing time {}: {what} out of range", quote(whole));
+    let range = |field| Box::new(TimeParseError::Range { text: whole.into(), field });
     let mut parsed = Parsed::default();
     let mut layout = layout;
     let mut text = text;
@@ -331,9 +357,9 @@ pub(super) fn parse(layout: &str, text: &str) -> Result<Time, String> {
         let rest = skip(text, prefix).map_err(|at| cannot(at, prefix))?;
         let Some((_, name, part, after)) = element else {
             if !rest.is_empty() {
-                let value = quote(whole);
-                let rest = quote(rest);
-                return Err(format!("parsing time {value}: extra text: {rest}"));
+                return Err(
+                    TimeParseError::ExtraText { text: whole.into(), rest: rest.into() }.into()
+                );
             }
             break;
         };

@@ -1,15 +1,16 @@
 //! The methods of values that templates may call.
 
-use alloc::{format, string::String, sync::Arc, vec::Vec};
+use alloc::{format, sync::Arc, vec::Vec};
 
 use super::{
+    call_error::CallError,
     clock::Zone,
     func::Param,
     value::{Alert, IntType, StringsType, Text, Val, Value},
 };
 
 /// A method's implementation. Its error is appended to `error calling name:`.
-pub(super) type Call = fn(&Value, &[Val]) -> Result<Value, String>;
+pub(super) type Call = fn(&Value, &[Val]) -> Result<Value, CallError>;
 
 /// A method's parameters and body, or why templates cannot call it (`{}` is replaced by its name).
 pub(super) struct Method {
@@ -54,7 +55,7 @@ pub(super) fn lookup(value: &Value, name: &str) -> Option<Method> {
     }
 }
 
-fn to_string(value: &Value, _: &[Val]) -> Result<Value, String> {
+fn to_string(value: &Value, _: &[Val]) -> Result<Value, CallError> {
     Ok(Value::text(value.stringer().unwrap_or_default()))
 }
 
@@ -95,7 +96,7 @@ fn texts(value: &Value) -> Value {
     strings(pairs.iter().map(|pair| pair.value.clone()))
 }
 
-fn join(value: &Value, args: &[Val]) -> Result<Value, String> {
+fn join(value: &Value, args: &[Val]) -> Result<Value, CallError> {
     let (Value::Strings(items, _), Value::Str(separator)) = (value, &args[0].value) else {
         return Ok(Value::Nil);
     };
@@ -248,7 +249,7 @@ fn time_with(name: &str) -> Option<Method> {
         "Round" => on!(&[D], t, args => Value::Time(t.round(int(args, 0), true))),
         "In" => with(&[Param::Zone], |value, args| match (value, &args[0].value) {
             (Value::Time(t), Value::Zone(zone)) => Ok(Value::Time(t.in_zone(zone.clone()))),
-            _ => Err("time: missing Location in call to Time.In".into()),
+            _ => Err(CallError::MissingLocation),
         }),
         _ => time_as_bytes(name),
     }
@@ -260,7 +261,9 @@ fn time_as_bytes(name: &str) -> Option<Method> {
     const B: Param = Param::Bytes;
     match name {
         "MarshalJSON" => plain(|value, _| match value {
-            Value::Time(t) => Ok(bytes(&[], format!("\"{}\"", t.to_json()?).as_bytes())),
+            Value::Time(t) => {
+                Ok(bytes(&[], format!("\"{}\"", t.marshal("Time.MarshalJSON")?).as_bytes()))
+            }
             _ => Ok(Value::Nil),
         }),
         "MarshalText" => plain(|value, _| text(value, &[], "Time.MarshalText")),
@@ -283,15 +286,15 @@ fn bytes(head: &[u8], tail: &[u8]) -> Value {
     Value::Bytes([head, tail].concat().into())
 }
 
-fn text(value: &Value, head: &[u8], name: &str) -> Result<Value, String> {
+fn text(value: &Value, head: &[u8], name: &'static str) -> Result<Value, CallError> {
     let Value::Time(time) = value else { return Ok(Value::Nil) };
-    let text = time.to_json().map_err(|why| why.replace("Time.MarshalJSON", name))?;
+    let text = time.marshal(name)?;
     Ok(bytes(head, text.as_bytes()))
 }
 
 /// Encodes a time as Go's `MarshalBinary`: version, seconds since the zero time, nanoseconds, and
 /// the offset in minutes (-1 for UTC). An offset with seconds uses version 2.
-fn binary(value: &Value, head: &[u8]) -> Result<Value, String> {
+fn binary(value: &Value, head: &[u8]) -> Result<Value, CallError> {
     let Value::Time(time) = value else { return Ok(Value::Nil) };
     let offset = time.fields().offset;
     let minutes = match time.zone {

@@ -2,27 +2,48 @@
 
 use alloc::{
     boxed::Box,
-    format,
     string::{String, ToString as _},
 };
 
-use super::{ast::Number, lex::Kind, quote};
+use super::{ast::Number, lex::Kind, quote::quote};
 use crate::wire::literal::unquote_char;
+
+/// Why a constant is invalid.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ConstantError<'a> {
+    #[error("invalid syntax")]
+    Escape,
+    #[error("malformed character constant: {0}")]
+    Character(&'a str),
+    #[error("integer overflow: {}", quote(.0))]
+    Overflow(&'a str),
+    #[error("illegal number syntax: {}", quote(.0))]
+    Syntax(&'a str),
+}
+
+/// Why a string is not a float.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum FloatError {
+    #[error("strconv.ParseFloat: parsing {}: value out of range", quote(.0))]
+    Range(String),
+    #[error("strconv.ParseFloat: parsing {}: invalid syntax", quote(.0))]
+    Syntax(String),
+}
 
 /// Reads a constant.
 ///
 /// # Errors
 /// Go's error message for an invalid constant.
-pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, String> {
+pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, ConstantError<'_>> {
     let mut number =
         Number { text: Box::from(text), int: None, uint: None, float: None, complex: None };
     match kind {
         Kind::CharConstant => {
             let Some((unit, tail)) = unquote_char(&text[1..], '\'') else {
-                return Err("invalid syntax".into());
+                return Err(ConstantError::Escape);
             };
             if tail != "'" {
-                return Err(format!("malformed character constant: {text}"));
+                return Err(ConstantError::Character(text));
             }
             set_float(&mut number, f64::from(unit.code()));
             return Ok(number);
@@ -36,7 +57,7 @@ pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, String> {
             };
             let parts = parse_float(&text[..cut])
                 .zip(text.strip_suffix('i').and_then(|t| parse_float(&t[cut..])));
-            let (real, imaginary) = parts.ok_or_else(|| illegal(text))?;
+            let (real, imaginary) = parts.ok_or(ConstantError::Syntax(text))?;
             set_complex(&mut number, real, imaginary);
             return Ok(number);
         }
@@ -57,17 +78,13 @@ pub(super) fn parse(text: &str, kind: Kind) -> Result<Number, String> {
         number.float = Some(uint as f64);
     } else if let Some(float) = parse_float(text) {
         if !text.contains(['.', 'e', 'E', 'p', 'P']) {
-            return Err(format!("integer overflow: {}", quote::quote(text)));
+            return Err(ConstantError::Overflow(text));
         }
         set_float(&mut number, float);
     } else {
-        return Err(illegal(text));
+        return Err(ConstantError::Syntax(text));
     }
     Ok(number)
-}
-
-fn illegal(text: &str) -> String {
-    format!("illegal number syntax: {}", quote::quote(text))
 }
 
 fn set_float(number: &mut Number, float: f64) {
@@ -146,8 +163,7 @@ pub(super) fn parse_float(text: &str) -> Option<f64> {
 ///
 /// # Errors
 /// Go's error message for an invalid or out-of-range number.
-pub(super) fn parse_float_strict(text: &str) -> Result<f64, String> {
-    let error = |why: &str| format!("strconv.ParseFloat: parsing {}: {why}", quote::quote(text));
+pub(super) fn parse_float_strict(text: &str) -> Result<f64, FloatError> {
     let bare = text.trim_start_matches(['+', '-']).to_ascii_lowercase();
     let sign = if text.starts_with('-') { -1.0 } else { 1.0 };
     if text.len() - bare.len() <= 1 {
@@ -162,9 +178,9 @@ pub(super) fn parse_float_strict(text: &str) -> Result<f64, String> {
         None if bare.parse::<f64>().is_ok_and(f64::is_infinite)
             && bare.starts_with(|c: char| c.is_ascii_digit()) =>
         {
-            Err(error("value out of range"))
+            Err(FloatError::Range(text.into()))
         }
-        None => Err(error("invalid syntax")),
+        None => Err(FloatError::Syntax(text.into())),
     }
 }
 

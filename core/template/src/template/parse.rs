@@ -557,7 +557,7 @@ impl Parser<'_> {
             Kind::CharConstant | Kind::Complex | Kind::Number => {
                 match number::parse(&token.text, token.kind) {
                     Ok(number) => OperandKind::Number(number),
-                    Err(message) => return self.error(message),
+                    Err(error) => return self.error(error.to_string()),
                 }
             }
             Kind::LeftParen => {

@@ -77,22 +77,23 @@ impl Login {
     }
 
     /// Chooses a mechanism of those that the server offers, in its order.
-    pub(super) fn choose(&self, offered: &[String]) -> Result<Mechanism, String> {
+    pub(super) fn choose<'a>(
+        &self,
+        offered: &'a [String],
+    ) -> Result<Mechanism, MechanismError<'a>> {
         if let Some(only) = self.only {
             return if offered.iter().any(|word| word == only.as_str()) {
                 self.check(only).map(|()| only)
             } else {
-                let only = only.as_str();
-                let offered = offered.join(" ");
-                Err(format!("auth_mechanism is {only}, but the server offers only: {offered}"))
+                Err(MechanismError::NotOffered { only, offered })
             };
         }
-        let mut reasons: Vec<String> = Vec::new();
+        let mut reasons = Vec::new();
         for word in offered {
             match Mechanism::parse(word) {
                 // An access token looks like a password; only the operator knows which one it is.
                 None | Some(Mechanism::Xoauth2) => {
-                    reasons.push(format!("unknown auth mechanism: {word}"));
+                    reasons.push(MechanismError::Unknown(word));
                 }
                 Some(mechanism) => match self.check(mechanism) {
                     Ok(()) => return Ok(mechanism),
@@ -101,24 +102,42 @@ impl Login {
             }
         }
         if reasons.is_empty() {
-            Err("the server offers no auth mechanism".to_string())
+            Err(MechanismError::NoneOffered)
         } else {
-            Err(reasons.join("; "))
+            Err(MechanismError::NoneUsable(reasons))
         }
     }
 
-    fn check(&self, mechanism: Mechanism) -> Result<(), String> {
-        let (what, secret) = match mechanism {
+    fn check(&self, mechanism: Mechanism) -> Result<(), MechanismError<'static>> {
+        let (credential, secret) = match mechanism {
             Mechanism::CramMd5 => ("secret", &self.secret),
             Mechanism::Login | Mechanism::Plain => ("password", &self.password),
             Mechanism::Xoauth2 => ("password (the access token)", &self.password),
         };
         if secret.is_empty() {
-            Err(format!("missing {what} for {} auth mechanism", mechanism.as_str()))
+            Err(MechanismError::MissingCredential { credential, mechanism })
         } else {
             Ok(())
         }
     }
+}
+
+/// Why no mechanism, or a particular one, can be used.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum MechanismError<'a> {
+    #[error("the server offers no auth mechanism")]
+    NoneOffered,
+    #[error(
+        "auth_mechanism is {}, but the server offers only: {}", .only.as_str(), .offered.join(" ")
+    )]
+    NotOffered { only: Mechanism, offered: &'a [String] },
+    #[error("unknown auth mechanism: {0}")]
+    Unknown(&'a str),
+    #[error("missing {credential} for {} auth mechanism", .mechanism.as_str())]
+    MissingCredential { credential: &'static str, mechanism: Mechanism },
+    /// The reason for each offered mechanism.
+    #[error("{}", .0.iter().map(Self::to_string).collect::<Vec<_>>().join("; "))]
+    NoneUsable(Vec<Self>),
 }
 
 /// An authentication exchange in progress.

@@ -23,6 +23,17 @@ impl Reply {
     }
 }
 
+/// Why received bytes are not a reply.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum ReplyError {
+    #[error("malformed reply: a line does not begin with a code")]
+    MissingCode,
+    #[error("malformed reply: the code changes from line to line")]
+    CodeChanges,
+    #[error("malformed reply: it is too long")]
+    TooLong,
+}
+
 /// Received bytes that have not been parsed yet.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Buffer(Vec<u8>);
@@ -41,7 +52,7 @@ impl Buffer {
     }
 
     /// Removes and returns the next reply, once it is complete.
-    pub(super) fn take(&mut self) -> Result<Option<Reply>, String> {
+    pub(super) fn take(&mut self) -> Result<Option<Reply>, ReplyError> {
         let mut reply: Option<Reply> = None;
         let mut used = 0;
         while let Some(end) = self.0[used..].iter().position(|byte| *byte == b'\n') {
@@ -50,7 +61,7 @@ impl Buffer {
             let (code, is_last, text) = parse(line.strip_suffix(b"\r").unwrap_or(line))?;
             let reply = reply.get_or_insert(Reply { code, lines: Vec::new() });
             if reply.code != code {
-                return Err("malformed reply: the code changes from line to line".to_string());
+                return Err(ReplyError::CodeChanges);
             }
             reply.lines.push(text);
             if is_last {
@@ -60,25 +71,24 @@ impl Buffer {
             }
         }
         if self.0.len() > SMTP_REPLY_BYTES_MAX {
-            return Err("malformed reply: it is too long".to_string());
+            return Err(ReplyError::TooLong);
         }
         Ok(None)
     }
 }
 
 /// Reads one line: its code, whether it is the last one, and its text.
-fn parse(line: &[u8]) -> Result<(u16, bool, String), String> {
-    let bad = || "malformed reply: a line does not begin with a code".to_string();
-    let (digits, rest) = line.split_at_checked(3).ok_or_else(bad)?;
+fn parse(line: &[u8]) -> Result<(u16, bool, String), ReplyError> {
+    let (digits, rest) = line.split_at_checked(3).ok_or(ReplyError::MissingCode)?;
     if !digits.iter().all(u8::is_ascii_digit) || digits[0] == b'0' {
-        return Err(bad());
+        return Err(ReplyError::MissingCode);
     }
     let code = digits.iter().fold(0, |code, digit| code * 10 + u16::from(digit - b'0'));
     let (is_last, text) = match rest {
         [] => (true, rest),
         [b' ', text @ ..] => (true, text),
         [b'-', text @ ..] => (false, text),
-        _ => return Err(bad()),
+        _ => return Err(ReplyError::MissingCode),
     };
     let text = String::from_utf8_lossy(text);
     let text = text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect::<String>();

@@ -2,7 +2,7 @@
 //!
 //! Errors carry columns, counted in characters: where the offending token starts and ends.
 
-use alloc::{borrow::Cow, format, string::String, vec::Vec};
+use alloc::{borrow::Cow, vec::Vec};
 use core::fmt;
 
 use super::error::{ParseError, syntax};
@@ -10,9 +10,6 @@ use crate::label::{
     Matcher, Op,
     quote::{is_reserved, unquote},
 };
-
-/// The error message for a lone `!`.
-const NO_BANG: &str = "expected one of '=~'";
 
 /// Reads exactly one matcher.
 pub(super) fn matcher(input: &str) -> Result<Matcher, ParseError> {
@@ -28,12 +25,12 @@ pub(super) fn matcher(input: &str) -> Result<Matcher, ParseError> {
 pub(super) fn matchers(input: &str) -> Result<Vec<Matcher>, ParseError> {
     let mut lexer = Lexer { rest: input, column: 0 };
     let mut matchers = Vec::new();
-    let Some(first) = lexer.peek().map_err(ParseError::Syntax)? else { return Ok(matchers) };
+    let Some(first) = lexer.peek().map_err(LexError::into_syntax)? else { return Ok(matchers) };
     let braced = first.kind == Kind::OpenBrace;
     if braced {
         lexer.skip(first);
     }
-    let mut next = lexer.peek().map_err(ParseError::Syntax)?;
+    let mut next = lexer.peek().map_err(LexError::into_syntax)?;
     while next.is_some_and(|token| token.kind != Kind::CloseBrace) {
         matchers.push(lexer.matcher()?);
         next = lexer.peek_or_end(
@@ -52,7 +49,7 @@ pub(super) fn matchers(input: &str) -> Result<Vec<Matcher>, ParseError> {
     Ok(matchers)
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     OpenBrace,
     CloseBrace,
@@ -62,7 +59,7 @@ enum Kind {
     Unquoted,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Debug)]
 struct Token<'a> {
     kind: Kind,
     text: &'a str,
@@ -70,6 +67,25 @@ struct Token<'a> {
     end: usize,
     /// The input after the token.
     rest: &'a str,
+}
+
+/// Why the input does not continue with a token.
+#[derive(Debug, thiserror::Error)]
+enum LexError<'a> {
+    #[error("{start}:{}: !: expected one of '=~'", .start + 1)]
+    LoneBang { start: usize },
+    #[error("{start}:{}: unexpected end of input, expected one of '=~'", .start + 1)]
+    BangAtEnd { start: usize },
+    #[error("{0}: missing end \"")]
+    Unterminated(Token<'a>),
+    #[error("{0}: invalid input")]
+    Reserved(Token<'a>),
+}
+
+impl LexError<'_> {
+    fn into_syntax(self) -> ParseError {
+        syntax(format_args!("{self}"))
+    }
 }
 
 impl<'a> Token<'a> {
@@ -162,7 +178,7 @@ impl<'a> Lexer<'a> {
     }
 
     /// Peeks at the next token; returns `None` at the end of the input.
-    fn peek(&self) -> Result<Option<Token<'a>>, String> {
+    fn peek(&self) -> Result<Option<Token<'a>>, LexError<'a>> {
         let text = self.rest.trim_start();
         let blanks = &self.rest[..self.rest.len() - text.len()];
         let start = self.column + blanks.chars().count();
@@ -180,21 +196,18 @@ impl<'a> Lexer<'a> {
             '!' => match text[1..].chars().next() {
                 Some('=') => token(Kind::Op(Op::NotEqual), 2),
                 Some('~') => token(Kind::Op(Op::NotRegex), 2),
-                Some(_) => return Err(format!("{start}:{}: !: {NO_BANG}", start + 1)),
-                None => {
-                    let end = start + 1;
-                    return Err(format!("{start}:{end}: unexpected end of input, {NO_BANG}"));
-                }
+                Some(_) => return Err(LexError::LoneBang { start }),
+                None => return Err(LexError::BangAtEnd { start }),
             },
             '"' => {
                 let len = quoted_len(text);
                 let token = token(Kind::Quoted, len.unwrap_or(text.len()));
-                len.ok_or_else(|| format!("{token}: missing end \""))?;
+                len.ok_or(LexError::Unterminated(token))?;
                 token
             }
             c if is_reserved(c) => {
                 let token = token(Kind::Unquoted, 1);
-                return Err(format!("{token}: invalid input"));
+                return Err(LexError::Reserved(token));
             }
             _ => token(Kind::Unquoted, text.find(is_reserved).unwrap_or(text.len())),
         }))

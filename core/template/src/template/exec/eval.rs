@@ -5,6 +5,7 @@ use alloc::{format, string::ToString as _, sync::Arc, vec::Vec};
 use super::{
     super::{
         ast::{At, Command, Number, Operand, OperandKind},
+        call_error::CallError,
         clock::Zone,
         func::{Call, Function, Param, lookup},
         method,
@@ -173,9 +174,9 @@ impl<'a> Exec<'a> {
                 Ok(Value::Time(time.in_zone(Zone::local(self.local))).into())
             }
             Ok(value) => Ok(value.into()),
-            Err(message) => {
+            Err(error) => {
                 self.at = at;
-                self.error(format!("error calling {name}: {message}"))
+                self.error(format!("error calling {name}: {error}"))
             }
         }
     }
@@ -242,7 +243,7 @@ impl<'a> Exec<'a> {
         let args = self.args(dot, function.params, function.rest, args, last)?;
         let call: Call = function.call;
         let result = call(self, &args);
-        let message = match result {
+        let error = match result {
             Ok(value) => {
                 let size = value.value.as_text().map_or(0, |text| text.len());
                 if size <= self.env.limits.output && value.value.depth() <= TEMPLATE_VALUE_DEPTH_MAX
@@ -250,12 +251,12 @@ impl<'a> Exec<'a> {
                     self.charge(size / 256)?;
                     return Ok(value);
                 }
-                "result too large".to_string()
+                CallError::TooLarge
             }
-            Err(message) => message,
+            Err(error) => error,
         };
         self.at = at;
-        self.error(format!("error calling {name}: {message}"))
+        self.error(format!("error calling {name}: {error}"))
     }
 
     fn short_circuit(

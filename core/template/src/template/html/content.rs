@@ -322,7 +322,7 @@ fn js_value(value: &Value, max: usize) -> String {
     let json = match to_json(shown.as_ref().unwrap_or(value), max) {
         Ok(json) => json,
         Err(error) => {
-            let error = error.replace("*/", "* /").replace("</script", "\\x3C/script");
+            let error = error.to_string().replace("*/", "* /").replace("</script", "\\x3C/script");
             return format!(" /* {error} */null ", error = error.replace("<!--", "\\x3C!--"));
         }
     };

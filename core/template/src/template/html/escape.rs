@@ -14,6 +14,7 @@ use alloc::{
 use super::{
     super::{
         ast::{Action, Branch, Call, List, Node, Source, Templates, Tree},
+        call_error::CallError,
         env::Env,
         error::ExecError,
         escaper::Escaper,
@@ -41,12 +42,12 @@ pub(in super::super) fn apply(
     escapers: &[Escaper],
     value: &Value,
     env: &Env<'_>,
-) -> core::result::Result<String, String> {
+) -> core::result::Result<String, CallError> {
     let mut value = value.clone();
     for escaper in escapers {
         let text = escaper.apply(&value, env.limits.output);
         if text.len() > env.limits.output {
-            return Err("result too large".into());
+            return Err(CallError::TooLarge);
         }
         value = Value::text(text);
     }
@@ -175,8 +176,10 @@ impl Walk<'_> {
     fn node(&mut self, context: Context, node: &Node) -> Result<(Context, Node)> {
         Ok(match node {
             Node::Text(pos, text) => {
-                let (context, text) = escape_text(context, text)
-                    .map_err(|why| EscapeError { location: String::new(), why })?;
+                let (context, text) = escape_text(context, text).map_err(|error| EscapeError {
+                    location: String::new(),
+                    why: error.to_string(),
+                })?;
                 (context, Node::Text(*pos, text.into()))
             }
             Node::Action(action) => {

@@ -4,13 +4,13 @@ use alloc::string::String;
 
 use super::{
     context::{Context, Delim, State},
-    transition::after_text,
+    transition::{TextError, after_text},
 };
 
 const LINE_ENDS: [char; 4] = ['\n', '\r', '\u{2028}', '\u{2029}'];
 
 /// Follows the context through text; returns the end context and the text to output.
-pub(super) fn escape_text(start: Context, text: &str) -> Result<(Context, String), String> {
+pub(super) fn escape_text(start: Context, text: &str) -> Result<(Context, String), TextError> {
     let mut out = String::with_capacity(text.len());
     let mut context = start;
     let mut at = 0;
@@ -52,7 +52,7 @@ pub(super) fn escape_text(start: Context, text: &str) -> Result<(Context, String
             }
         }
         if used == 0 && next == context {
-            return Err("no progress in text".into());
+            return Err(TextError::NoProgress);
         }
         context = next;
         at = end;

@@ -1,9 +1,6 @@
 //! Context transitions caused by literal text.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-};
+use alloc::string::{String, ToString as _};
 
 use super::{
     super::quote::quote,
@@ -11,8 +8,27 @@ use super::{
     context::{Attr, Context, Delim, Element, JsCtx, State, UrlPart},
 };
 
-/// The next context and the number of bytes consumed, or an error message.
-pub(super) type Step = Result<(Context, usize), String>;
+/// Why the context after literal text cannot be determined.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum TextError {
+    #[error("{} in unquoted attr: {}", quote(.found), quote(.value))]
+    UnquotedAttribute { found: String, value: String },
+    #[error("{} in attribute name: {}", quote(.found), quote(.head))]
+    AttributeName { found: String, head: String },
+    #[error("expected space, attr name, or end of tag, but got {}", quote(.0))]
+    Tag(String),
+    #[error("'/' could start a division or regexp: {}", quote(.0))]
+    AmbiguousSlash(String),
+    #[error("unfinished escape sequence in {language} string: {}", quote(.text))]
+    UnfinishedEscape { language: &'static str, text: String },
+    #[error("unfinished JS regexp charset: {}", quote(.0))]
+    UnfinishedCharset(String),
+    #[error("no progress in text")]
+    NoProgress,
+}
+
+/// The next context and the number of bytes consumed.
+pub(super) type Step = Result<(Context, usize), TextError>;
 
 const SPACES: [char; 5] = ['\t', '\n', '\u{c}', '\r', ' '];
 
@@ -29,9 +45,8 @@ pub(super) fn after_text(context: &Context, text: &str) -> Step {
     if context.delim == Delim::SpaceOrTagEnd
         && let Some(bad) = text[..end].find(['"', '\'', '<', '=', '`'])
     {
-        let c = quote(&text[bad..=bad]);
-        let all = quote(&text[..end]);
-        return Err(format!("{c} in unquoted attr: {all}"));
+        let found = text[bad..=bad].into();
+        return Err(TextError::UnquotedAttribute { found, value: text[..end].into() });
     }
     if end == text.len() {
         let decoded = attribute::unescape(text);
@@ -166,14 +181,13 @@ fn skip_space(text: &str) -> usize {
 }
 
 /// Finds the end of an attribute's name.
-fn name_end(text: &str, from: usize) -> Result<usize, String> {
+fn name_end(text: &str, from: usize) -> Result<usize, TextError> {
     for (at, byte) in text.bytes().enumerate().skip(from) {
         match byte {
             b' ' | b'\t' | b'\n' | 0xc | b'\r' | b'=' | b'>' => return Ok(at),
             b'\'' | b'"' | b'<' => {
                 let head: String = text.chars().take(32).collect();
-                let c = quote(&text[at..=at]);
-                return Err(format!("{c} in attribute name: {}", quote(&head)));
+                return Err(TextError::AttributeName { found: text[at..=at].into(), head });
             }
             _ => {}
         }
@@ -196,8 +210,7 @@ fn in_tag(context: Context, text: &str) -> Step {
     }
     let end = name_end(text, start)?;
     if start == end {
-        let rest = quote(&text[start..]);
-        return Err(format!("expected space, attr name, or end of tag, but got {rest}"));
+        return Err(TextError::Tag(text[start..].into()));
     }
     let name = text[start..end].to_lowercase();
     let attr = match (context.element, &*name) {
@@ -298,7 +311,7 @@ fn in_js(mut context: Context, text: &str) -> Step {
             JsCtx::DivOp => context.js_ctx = JsCtx::Regexp,
             JsCtx::Unknown => {
                 let head: String = rest.chars().take(32).collect();
-                return Err(format!("'/' could start a division or regexp: {}", quote(&head)));
+                return Err(TextError::AmbiguousSlash(head));
             }
         },
         b'<' if rest.starts_with("<!--") => {
@@ -396,13 +409,10 @@ fn js_template(mut context: Context, text: &str) -> Step {
 }
 
 /// Steps over the character after a backslash.
-fn after_escape(text: &str, at: usize, language: &str) -> Result<usize, String> {
+fn after_escape(text: &str, at: usize, language: &'static str) -> Result<usize, TextError> {
     match text[at..].chars().next() {
         Some(c) => Ok(at + c.len_utf8()),
-        None => {
-            let text = quote(text);
-            Err(format!("unfinished escape sequence in {language} string: {text}"))
-        }
+        None => Err(TextError::UnfinishedEscape { language, text: text.into() }),
     }
 }
 
@@ -436,7 +446,7 @@ fn js_delimited(mut context: Context, text: &str) -> Step {
         }
     }
     if in_charset {
-        return Err(format!("unfinished JS regexp charset: {}", quote(text)));
+        return Err(TextError::UnfinishedCharset(text.into()));
     }
     Ok((context, text.len()))
 }
