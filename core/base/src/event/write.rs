@@ -3,12 +3,42 @@
 use alloc::string::String;
 use core::fmt::Write as _;
 
-use super::{Record, Value};
+use serde::{Deserialize, Serialize};
+
+use super::{
+    record::{Record, Value},
+    table::Event,
+};
 use crate::{
     limits::LOG_VALUE_BYTES_MAX,
-    time::{Stamp, duration::format_go_span, rfc3339},
-    wire::json::{Escape, Json},
+    time::{Stamp, Timestamp, duration::format_go_span, rfc3339},
+    wire::{
+        json::{Escape, Json},
+        literal::push_quoted,
+    },
 };
+
+/// The format of log lines.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Format {
+    /// `key=value` pairs.
+    #[default]
+    Logfmt,
+    /// One JSON object per line.
+    Json,
+}
+
+impl Event {
+    /// Appends the event as one line, with its newline.
+    pub fn write_line(&self, wall: Timestamp, format: Format, out: &mut String) {
+        let record = self.record(wall);
+        match format {
+            Format::Logfmt => write_logfmt(&record, out),
+            Format::Json => write_json(&record, out),
+        }
+        out.push('\n');
+    }
+}
 
 /// Appends a record as `key=value` pairs, without a newline. Times are UTC with milliseconds.
 pub fn write_logfmt(record: &Record<'_>, out: &mut String) {
@@ -127,32 +157,7 @@ fn is_mark(c: char) -> bool {
 fn quote(out: &mut String, text: &str) {
     out.push('"');
     for c in text.chars() {
-        let escape = match c {
-            '"' => "\\\"",
-            '\\' => "\\\\",
-            '\x07' => "\\a",
-            '\x08' => "\\b",
-            '\x0c' => "\\f",
-            '\n' => "\\n",
-            '\r' => "\\r",
-            '\t' => "\\t",
-            '\x0b' => "\\v",
-            c if is_printable(c) || c == '\u{fffd}' => {
-                out.push(c);
-                continue;
-            }
-            c => {
-                let n = u32::from(c);
-                match n {
-                    0..0x80 => write!(out, "\\x{n:02x}"),
-                    0x80..0x1_0000 => write!(out, "\\u{n:04x}"),
-                    _ => write!(out, "\\U{n:08x}"),
-                }
-                .expect("writing to a String cannot fail");
-                continue;
-            }
-        };
-        out.push_str(escape);
+        push_quoted(out, c, '"', |c| is_printable(c) || c == '\u{fffd}');
     }
     out.push('"');
 }

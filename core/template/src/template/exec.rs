@@ -1,13 +1,18 @@
 //! Runs a template, following Go's `text/template/exec` in its rules, errors and positions.
 
-use alloc::{format, string::String, vec::Vec};
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
 
 use super::{
-    Env, ExecError, Templates,
-    ast::{Action, At, Branch, Call, List, Node, Pipe, Tree},
+    ast::{Action, At, Branch, Call, List, Node, Pipe, Templates, Tree},
+    env::Env,
+    error::ExecError,
     print,
     quote::quote,
-    value::{Kv, Text, Val, Value},
+    value::{Kv, Text, Val, Value, entries},
 };
 use crate::time::zone::LocalZone;
 
@@ -80,20 +85,6 @@ pub(super) fn failure(tree: &Tree, at: At<'_>, message: &str) -> String {
     format!("template: {location}: executing {name} at <{at}>: {message}")
 }
 
-/// Returns the entries of a map or set by key.
-pub(super) fn entries(value: &Value) -> Vec<(Text, Val)> {
-    match value {
-        Value::Map(map, _) => {
-            map.iter().map(|(key, item)| (key.clone(), Val::dynamic(item.clone()))).collect()
-        }
-        Value::Kv(kv) => {
-            let pairs = kv.pairs().iter();
-            pairs.map(|pair| (pair.name.clone(), Value::Str(pair.value.clone()).into())).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
 impl<'a> Exec<'a> {
     pub(super) fn error<T>(&self, message: impl AsRef<str>) -> Result<T> {
         Err(ExecError(failure(self.tree, self.at, message.as_ref())))
@@ -158,7 +149,7 @@ impl<'a> Exec<'a> {
         if !action.escapers.is_empty() {
             match super::html::escape::apply(&action.escapers, &value.value, self.env) {
                 Ok(text) => self.out.push_str(&text),
-                Err(message) => return self.error(message),
+                Err(error) => return self.error(error.to_string()),
             }
         } else if matches!(value.value, Value::Nil) {
             self.out.push_str("<no value>");

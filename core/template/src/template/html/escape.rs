@@ -13,13 +13,15 @@ use alloc::{
 
 use super::{
     super::{
-        Env, ExecError, Templates, Value,
-        ast::{Action, Branch, Call, List, Node, Source, Tree},
+        ast::{Action, Branch, Call, List, Node, Source, Templates, Tree},
+        call_error::CallError,
+        env::Env,
+        error::ExecError,
+        escaper::Escaper,
         quote::quote,
-        value::Text,
+        value::{Text, Value},
     },
     action::{choose, disallowed, with_escapers},
-    content::Escaper,
     context::{Context, Element, State},
     text::escape_text,
 };
@@ -40,12 +42,12 @@ pub(in super::super) fn apply(
     escapers: &[Escaper],
     value: &Value,
     env: &Env<'_>,
-) -> core::result::Result<String, String> {
+) -> core::result::Result<String, CallError> {
     let mut value = value.clone();
     for escaper in escapers {
         let text = escaper.apply(&value, env.limits.output);
         if text.len() > env.limits.output {
-            return Err("result too large".into());
+            return Err(CallError::TooLarge);
         }
         value = Value::text(text);
     }
@@ -174,8 +176,10 @@ impl Walk<'_> {
     fn node(&mut self, context: Context, node: &Node) -> Result<(Context, Node)> {
         Ok(match node {
             Node::Text(pos, text) => {
-                let (context, text) = escape_text(context, text)
-                    .map_err(|why| EscapeError { location: String::new(), why })?;
+                let (context, text) = escape_text(context, text).map_err(|error| EscapeError {
+                    location: String::new(),
+                    why: error.to_string(),
+                })?;
                 (context, Node::Text(*pos, text.into()))
             }
             Node::Action(action) => {

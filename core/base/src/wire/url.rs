@@ -1,0 +1,20 @@
+//! URLs by the rules of Go's `net/url`: validation, splitting, percent-encoding and resolution.
+//!
+//! Alertmanager keeps a URL almost as it is written, which a WHATWG URL parser does not. No error
+//! repeats the URL, since it may contain a secret.
+
+mod escape;
+mod parse;
+mod resolve;
+mod split;
+
+pub use self::{
+    escape::{
+        InvalidEscape, decode, escape, escape_invalid, escape_query, is_unreserved, unescape,
+    },
+    parse::{UrlError, parse_any, parse_http},
+    resolve::resolve,
+    split::{
+        authority, host, join_host_port, redact, split_authority, split_host_port, split_userinfo,
+    },
+};
