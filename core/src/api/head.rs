@@ -103,22 +103,7 @@ pub(super) fn parse_query(query: &str) -> Vec<(String, String)> {
 }
 
 fn unescape(text: &str, plus_is_space: bool) -> Option<String> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((&byte, tail)) = rest.split_first() {
-        rest = tail;
-        bytes.push(match byte {
-            b'%' => {
-                let (digits, tail) = rest.split_at_checked(2)?;
-                rest = tail;
-                let digit = |b: u8| char::from(b).to_digit(16);
-                let value = digit(digits[0])? * 16 + digit(digits[1])?;
-                u8::try_from(value).ok()?
-            }
-            b'+' if plus_is_space => b' ',
-            byte => byte,
-        });
-    }
+    let bytes = campana_base::wire::url::unescape(text, plus_is_space).ok()?;
     Some(match String::from_utf8(bytes) {
         Ok(text) => text,
         Err(bad) => super::json::lossy(bad.as_bytes()).into_owned(),

@@ -104,10 +104,7 @@ fn origin<'a>(head: &Head<'a>) -> Option<&'a str> {
 /// Returns the host and port of a URL or an origin. The result is empty for `null`, which a browser
 /// sends for a hidden origin.
 fn authority(url: &str) -> &str {
-    let (_, rest) = url.split_once("://").unwrap_or_default();
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    // The external URL may contain credentials.
-    authority.rsplit('@').next().unwrap_or_default()
+    if url.contains("://") { campana_base::wire::url::authority(url) } else { "" }
 }
 
 #[cfg(test)]

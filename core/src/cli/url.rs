@@ -4,11 +4,12 @@ use alloc::{
     borrow::ToOwned as _,
     format,
     string::{String, ToString as _},
-    vec::Vec,
 };
 
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
+
+use campana_base::wire::url::{split_userinfo, unescape};
 
 use super::options::Options;
 
@@ -138,7 +139,7 @@ fn split(text: &str) -> Result<Parts<'_>, UrlError> {
     }
     let (location, rest) = tail.split_at(tail.find(['?', '#']).unwrap_or(tail.len()));
     let (authority, path) = location.split_at(location.find('/').unwrap_or(location.len()));
-    let host_port = authority.rsplit_once('@').map_or(authority, |(_, host)| host);
+    let host_port = split_userinfo(authority).1;
     // A colon inside brackets belongs to an IPv6 address.
     let port = host_port.rsplit_once(':').map(|(_, port)| port).filter(|port| !port.contains(']'));
     if authority.contains(' ') {
@@ -161,19 +162,5 @@ fn refuse(text: &str, defect: Defect) -> UrlError {
 
 /// Decodes `%XX` escapes; `None` if one is invalid.
 fn decode(path: &str) -> Option<String> {
-    if !path.contains('%') {
-        return Some(path.to_string());
-    }
-    let mut bytes = path.bytes();
-    let mut out = Vec::with_capacity(path.len());
-    while let Some(byte) = bytes.next() {
-        if byte == b'%' {
-            let high = char::from(bytes.next()?).to_digit(16)?;
-            let low = char::from(bytes.next()?).to_digit(16)?;
-            out.push((high * 16 + low) as u8);
-        } else {
-            out.push(byte);
-        }
-    }
-    Some(String::from_utf8_lossy(&out).into_owned())
+    Some(String::from_utf8_lossy(&unescape(path, false).ok()?).into_owned())
 }

@@ -16,13 +16,11 @@ use crate::{
     nflog,
     silence::{self, Silences},
     time::Timestamp,
-    wire::mesh,
+    wire::{
+        gossip::{NFLOG_KEY, SILENCES_KEY},
+        mesh,
+    },
 };
-
-/// The key of the notification log among the states of a cluster.
-pub(super) const NFLOG: &str = "nfl";
-/// The key of the silences.
-pub(super) const SILENCES: &str = "sil";
 
 /// The approximate minimum size of an encoded record.
 const RECORD_BYTES: usize = 80;
@@ -96,7 +94,7 @@ impl FullState {
                 records.push(list_silence(silence, expires_at, self.now));
             }
         }
-        EncodedState(self.wanted.give(&[NFLOG, SILENCES], records))
+        EncodedState(self.wanted.give(&[NFLOG_KEY, SILENCES_KEY], records))
     }
 }
 
@@ -110,7 +108,7 @@ fn list_entry<'a>(key: &'a nflog::Key, entry: &'a nflog::Entry) -> Listed<StateR
     let version =
         times.iter().chain(alerts).fold(0, |seed, n| xxh64_seeded(&n.to_le_bytes(), seed));
     Listed {
-        key: NFLOG,
+        key: NFLOG_KEY,
         rank: RANK_NFLOG,
         name,
         version,
@@ -126,7 +124,7 @@ fn list_silence(
 ) -> Listed<StateRecord<'_>> {
     let times = [silence.updated_at, silence.ends_at].map(|time| time.as_nanos().cast_unsigned());
     Listed {
-        key: SILENCES,
+        key: SILENCES_KEY,
         rank: if silence.ends_at > now { RANK_ACTIVE_SILENCE } else { RANK_EXPIRED_SILENCE },
         name: xxh64(silence.id.0.as_bytes()),
         version: times.iter().fold(0, |seed, n| xxh64_seeded(&n.to_le_bytes(), seed)),
@@ -141,7 +139,7 @@ impl Records {
     pub fn decode(key: &str, data: &[u8]) -> Self {
         let mut records = Self::default();
         match key {
-            NFLOG => {
+            NFLOG_KEY => {
                 // Growing a large vector may copy it while other threads wait for the allocator.
                 records.nflog.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::nflog_records(data) {
@@ -153,7 +151,7 @@ impl Records {
                     }
                 }
             }
-            SILENCES => {
+            SILENCES_KEY => {
                 records.silences.reserve(data.len() / RECORD_BYTES);
                 for record in mesh::silence_records(data) {
                     match record.map_err(|e| e.to_string()).and_then(|record| {

@@ -5,7 +5,7 @@ use alloc::{boxed::Box, string::ToString as _, vec::Vec};
 use super::{
     Output, Records, Work,
     effects::Effects,
-    exchange::{NFLOG, SILENCES, encode_entry, encode_silence},
+    exchange::{encode_entry, encode_silence},
     notifier::{LEASES, LeaseMessage},
 };
 use crate::{
@@ -17,6 +17,7 @@ use crate::{
     rng::{Rng, Seed, Stream},
     silence::{self, Silences},
     time::{Deadline, Instant, Now},
+    wire::gossip::{NFLOG_KEY, SILENCES_KEY},
 };
 
 /// The node's membership in a cluster. After each change, call [`poll`](Self::poll) until it
@@ -76,7 +77,7 @@ impl Replication {
     pub(super) fn join(&mut self, now: Instant, metrics: &mut Metrics) {
         let Some(cluster) = &mut self.cluster else { return };
         metrics.set_cluster_enabled(true);
-        for key in [NFLOG, SILENCES] {
+        for key in [NFLOG_KEY, SILENCES_KEY] {
             metrics.gossip.add_state(key);
             cluster.add_state(key);
         }
@@ -97,7 +98,7 @@ impl Replication {
         if cluster.member_count() > 1 {
             metrics.nflog.record_propagated();
         }
-        cluster.broadcast(now, NFLOG, key.to_string().as_bytes(), bytes);
+        cluster.broadcast(now, NFLOG_KEY, key.to_string().as_bytes(), bytes);
     }
 
     /// Gossips the current version of a silence.
@@ -113,7 +114,7 @@ impl Replication {
         if cluster.member_count() > 1 {
             metrics.silences.store.record_propagated();
         }
-        cluster.broadcast(now, SILENCES, id.0.as_bytes(), bytes);
+        cluster.broadcast(now, SILENCES_KEY, id.0.as_bytes(), bytes);
     }
 
     pub(super) fn broadcast_lease(&mut self, now: Instant, lease: &LeaseMessage) {
@@ -130,7 +131,7 @@ impl Replication {
         key: &nflog::Key,
         source: Source,
     ) {
-        self.relay(now, NFLOG, key.to_string().as_bytes(), source, || encode_entry(log, key));
+        self.relay(now, NFLOG_KEY, key.to_string().as_bytes(), source, || encode_entry(log, key));
     }
 
     /// Relays a silence that was new to this node.
@@ -141,7 +142,7 @@ impl Replication {
         id: &silence::Id,
         source: Source,
     ) {
-        self.relay(now, SILENCES, id.0.as_bytes(), source, || encode_silence(silences, id));
+        self.relay(now, SILENCES_KEY, id.0.as_bytes(), source, || encode_silence(silences, id));
     }
 
     fn relay(

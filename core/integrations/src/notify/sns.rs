@@ -25,6 +25,8 @@ use self::{
     progress::Progress,
     sign::{Canonical, Scope, authorize},
 };
+use campana_base::wire::url::{escape_query, split_userinfo};
+
 use super::{
     constraint::{
         Constraint::{Ascii, OneLine, Required, Valid},
@@ -448,7 +450,7 @@ fn request(
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let rest = rest.split(['?', '#']).next().unwrap_or_default();
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    let host = authority.rsplit('@').next().unwrap_or_default().to_ascii_lowercase();
+    let host = split_userinfo(authority).1.to_ascii_lowercase();
     // Clients omit the default port from the `Host` header, which is signed.
     let usual = if scheme == "https" { ":443" } else { ":80" };
     let host = host.strip_suffix(usual).unwrap_or(&host);
@@ -493,23 +495,11 @@ fn encode(form: &BTreeMap<String, String>) -> String {
         if !out.is_empty() {
             out.push('&');
         }
-        escape(&mut out, key);
+        out += &escape_query(key);
         out.push('=');
-        escape(&mut out, value);
+        out += &escape_query(value);
     }
     out
-}
-
-fn escape(out: &mut String, text: &str) {
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => {
-                out.push(char::from(byte));
-            }
-            b' ' => out.push('+'),
-            byte => write!(out, "%{byte:02X}").expect("writing to a String cannot fail"),
-        }
-    }
 }
 
 #[cfg(test)]

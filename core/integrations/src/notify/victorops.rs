@@ -8,6 +8,8 @@ use alloc::{
 };
 use core::fmt::Write as _;
 
+use campana_base::wire::url::{escape, is_unreserved};
+
 use super::{
     constraint::{
         Constraint::{Chars, Exactly},
@@ -169,12 +171,6 @@ impl Service for VictoropsConfig {
 /// Percent-encodes a URL path. Slashes are kept, as in Go's `URL.EscapedPath`.
 fn escape_path(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-_.~$&+,/:;=@".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            write!(out, "%{byte:02X}").expect("writing to a String cannot fail");
-        }
-    }
+    escape(&mut out, text, |byte| is_unreserved(byte) || b"$&+,/:;=@".contains(&byte));
     out
 }

@@ -4,6 +4,8 @@
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
+use campana_base::wire::url::{split_authority, split_userinfo};
+
 use super::Line;
 use crate::{
     client::{
@@ -314,7 +316,7 @@ fn duration_or(set: Duration, default: Duration) -> Duration {
 fn label(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let rest = rest.split(['?', '#']).next().unwrap_or_default();
-    let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    let host = authority.rsplit('@').next().unwrap_or_default();
+    let (authority, path) = split_authority(rest);
+    let (_, host) = split_userinfo(authority);
     format!("webhook:{scheme}://{host}{path}")
 }

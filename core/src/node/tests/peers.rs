@@ -28,7 +28,7 @@ fn an_expired_entry_outlives_an_older_entry_of_a_peer() {
     let mut bytes = Vec::new();
     nflog::wire::to_wire(&key, &theirs).encode(&mut bytes);
     let now = rig.now;
-    let records = || Records::decode(exchange::NFLOG, &bytes);
+    let records = || Records::decode(crate::wire::gossip::NFLOG_KEY, &bytes);
     rig.node.merge_some(now, records(), Source::FullState, usize::MAX);
 
     let known = rig.node.nflog().get(&key).expect("kept").clone();

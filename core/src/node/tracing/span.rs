@@ -113,9 +113,7 @@ impl Span {
 
 /// Returns the host and port of a URL, the only parts that cannot contain a secret.
 pub(super) fn host(url: &str) -> &str {
-    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
-    let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    authority.rsplit('@').next().unwrap_or_default()
+    campana_base::wire::url::authority(url)
 }
 
 /// Writes an `ExportTraceServiceRequest`.

@@ -11,9 +11,10 @@ use super::{
     exec::Exec,
     html::escape_html,
     print::{sprint, sprint_results, sprintf, sprintln},
-    quote::{is_print, lossy},
+    quote::lossy,
     value::{IntType, Val, Value},
 };
+use crate::label::quote::is_printable;
 use crate::wire::url::escape_query;
 
 type Result = core::result::Result<Val, CallError>;
@@ -183,7 +184,7 @@ pub(super) fn js(exec: &mut Exec<'_>, args: &[Val]) -> Result {
             '<' | '>' | '&' | '=' | '\0'..' ' => {
                 out.push_str(&format!("\\u{:04X}", u32::from(c)));
             }
-            c if c.is_ascii() || is_print(c) => out.push(c),
+            c if c.is_ascii() || is_printable(c) => out.push(c),
             c => out.push_str(&format!("\\u{:04X}", u32::from(c))),
         }
     }

@@ -506,7 +506,7 @@ fn is_alphanumeric(c: char) -> bool {
 
 /// Go's `%#U`.
 fn unicode(c: char) -> String {
-    if super::quote::is_print(c) {
+    if crate::label::quote::is_printable(c) {
         format!("U+{:04X} '{c}'", u32::from(c))
     } else {
         format!("U+{:04X}", u32::from(c))

@@ -8,9 +8,10 @@ use alloc::{
 
 use super::{
     float::format_float,
-    quote::{is_print, quote_with},
+    quote::quote_with,
     value::{IntType, Value, entries},
 };
+use crate::label::quote::is_printable;
 
 mod opaque;
 mod scan;
@@ -420,7 +421,7 @@ impl Printer {
                 let raw = cut.chars().all(|c| match c {
                     '\t' => true,
                     '`' | '\u{feff}' => false,
-                    c => is_print(c) || c > '\u{7f}',
+                    c => is_printable(c) || c > '\u{7f}',
                 });
                 if self.flags.sharp && raw {
                     self.pad(&format!("`{cut}`"));
@@ -474,7 +475,9 @@ impl Printer {
             'U' => {
                 let width = self.flags.precision.unwrap_or(4).clamp(4, WIDTH_MAX);
                 let mut text = format!("U+{int:0width$X}");
-                if self.flags.sharp && is_print(character()) && char::from_u32(int as u32).is_some()
+                if self.flags.sharp
+                    && is_printable(character())
+                    && char::from_u32(int as u32).is_some()
                 {
                     text.push_str(&format!(" '{}'", character()));
                 }

@@ -2,27 +2,10 @@
 
 use alloc::{string::String, vec::Vec};
 
-use crate::wire::literal::{push_quoted, unquote_char};
-
-/// Returns whether Go counts the character as printable (`strconv.IsPrint`): letters, marks,
-/// numbers, punctuation, symbols and the space.
-pub(super) fn is_print(c: char) -> bool {
-    // Rust's `escape_debug` uses the same property, but also escapes quotes and grapheme extenders.
-    match c {
-        ' '..='~' => true,
-        '\u{0}'..='\u{a0}' | '\u{ad}' => false,
-        _ if is_extender(c) => true,
-        _ => c.escape_debug().len() == 1,
-    }
-}
-
-/// Combining marks, which Rust escapes in debug output and Go prints.
-const fn is_extender(c: char) -> bool {
-    matches!(c, '\u{300}'..='\u{36f}' | '\u{483}'..='\u{489}' | '\u{591}'..='\u{5bd}'
-        | '\u{610}'..='\u{61a}' | '\u{64b}'..='\u{65f}' | '\u{900}'..='\u{902}'
-        | '\u{1ab0}'..='\u{1ace}' | '\u{1dc0}'..='\u{1dff}' | '\u{20d0}'..='\u{20f0}'
-        | '\u{fe00}'..='\u{fe0f}' | '\u{fe20}'..='\u{fe2f}')
-}
+use crate::{
+    label::quote::is_printable,
+    wire::literal::{push_quoted, unquote_char},
+};
 
 /// Quotes a string with double quotes.
 pub(super) fn quote(text: &str) -> String {
@@ -34,7 +17,7 @@ pub(super) fn quote_with(text: &str, quote: char, ascii: bool) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     out.push(quote);
     for c in text.chars() {
-        push_quoted(&mut out, c, quote, |c| is_print(c) && (!ascii || c.is_ascii()));
+        push_quoted(&mut out, c, quote, |c| is_printable(c) && (!ascii || c.is_ascii()));
     }
     out.push(quote);
     out
@@ -64,4 +47,15 @@ pub(super) fn lossy(bytes: &[u8]) -> String {
         out.extend(chunk.invalid().iter().map(|_| '\u{fffd}'));
     }
     out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn combining_marks_are_printable() {
+        assert_eq!(quote("\u{e01}\u{e31} \u{915}\u{94d}"), "\"\u{e01}\u{e31} \u{915}\u{94d}\"");
+        assert_eq!(quote("\u{ad}\u{200b}"), r#""\u00ad\u200b""#);
+    }
 }

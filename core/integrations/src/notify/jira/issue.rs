@@ -9,6 +9,8 @@ use core::fmt::Write as _;
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 
+use campana_base::wire::url::{escape, is_unreserved};
+
 use crate::notify::json::{self, Object};
 
 /// An existing issue.
@@ -43,13 +45,7 @@ impl Issue {
     /// Returns the issue's path relative to the API URL.
     pub(super) fn path(&self) -> String {
         let mut path = String::from("issue/");
-        for byte in self.key.bytes() {
-            if byte.is_ascii_alphanumeric() || b"-_.~".contains(&byte) {
-                path.push(char::from(byte));
-            } else {
-                write!(path, "%{byte:02X}").expect("writing to a String cannot fail");
-            }
-        }
+        escape(&mut path, &self.key, is_unreserved);
         path
     }
 }

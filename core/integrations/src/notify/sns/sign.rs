@@ -9,6 +9,8 @@ use core::fmt::Write as _;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::{Digest as _, Sha256};
 
+use campana_base::wire::url::{escape, is_unreserved};
+
 use super::credentials::Keys;
 use crate::{
     hash::hex,
@@ -72,14 +74,7 @@ fn canonical(request: &Canonical<'_>) -> (String, String) {
     }
     // The path is encoded once more than it is sent.
     let mut path = String::new();
-    for byte in request.path.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' | b'/' => {
-                path.push(char::from(byte));
-            }
-            byte => write!(path, "%{byte:02X}").expect("writing to a String cannot fail"),
-        }
-    }
+    escape(&mut path, request.path, |byte| is_unreserved(byte) || byte == b'/');
     let Canonical { method, query, body, .. } = request;
     let body = hex(&Sha256::digest(body));
     (format!("{method}\n{path}\n{query}\n{headers}\n{names}\n{body}"), names.to_string())
