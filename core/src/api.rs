@@ -28,6 +28,7 @@ mod json;
 mod mount;
 mod origin;
 mod page;
+mod params;
 mod query;
 mod receiver_test;
 mod refusals;
@@ -35,6 +36,8 @@ mod respond;
 mod response;
 mod route;
 mod served;
+mod side;
+mod site;
 mod stream;
 #[cfg(test)]
 mod tests;
@@ -46,18 +49,15 @@ use alloc::{
     boxed::Box,
     format,
     string::{String, ToString as _},
-    sync::Arc,
     vec,
     vec::Vec,
 };
-use core::time::Duration;
 
 use self::{
-    decode::Refusal,
+    decode::refuse,
     history::HistoryQuery,
-    mount::Mount,
-    origin::Origins,
-    query::{Params, QueryKind},
+    params::Params,
+    query::QueryKind,
     route::{Endpoint, Operation, Target, route},
 };
 pub use self::{
@@ -67,36 +67,19 @@ pub use self::{
     query::Query,
     refusals::RefusalLog,
     response::{PLAIN_ON_TLS, Response},
+    side::{Ahead, Foresee, Side},
+    site::Site,
     stream::Rest,
 };
 pub use crate::call::{Call, Drill, Drilled, NoDrill, Reply, Tried, WhatIfAsk};
 use crate::{
-    cli::{ExternalUrl, Options},
     event::Event,
-    id::AlertId,
-    label::{Mode, quote::quote},
+    label::quote::quote,
     limits::{ALERTS_BODY_MAX, OTHER_BODY_MAX, SILENCE_BODY_MAX, SILENCES_BODY_MAX},
-    metrics::{Build, Process, Traffic},
-    silence::{Draft, Id, SetError},
-    time::{Timestamp, duration::format_go_span},
-    view::{View, ahead::Forecast},
+    silence::{Id, SetError},
+    time::duration::format_go_span,
     wire::json::{Escape, Json},
 };
-
-/// The HTTP request handler of a process, with the settings that are fixed at startup.
-#[derive(Clone, Debug)]
-pub struct Site {
-    mount: Mount,
-    mode: Mode,
-    get_max: usize,
-    timeout: Option<Duration>,
-    build: Build,
-    /// The revision that the status endpoint reports.
-    revision: String,
-    origins: Origins,
-    /// The directory of the history files; empty if history is disabled.
-    storage: String,
-}
 
 /// The decision about a request, based on its head alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -131,70 +114,7 @@ pub enum Action {
     Query(Query),
 }
 
-/// The inputs of a query other than the node's state: process metrics and runtime callbacks.
-#[derive(Clone, Copy, Debug)]
-pub struct Side<'a> {
-    /// The HTTP request metrics.
-    pub traffic: &'a Traffic,
-    /// The process metrics.
-    pub process: Process,
-    /// The number of gossip packets that the runtime dropped because the node was overloaded.
-    pub packets_dropped: u64,
-    /// Yields the CPU to other work on the same core. Called every few tenths of a millisecond
-    /// while a long list is built, with no lock held.
-    pub give_way: fn(),
-    /// Computes forecasts. It is a callback because the simulation is in a higher layer.
-    pub foresee: Foresee,
-}
-
-/// A function that forecasts notifications by simulating the node.
-pub type Foresee = fn(&Arc<View>, Timestamp, Ahead<'_>) -> Forecast;
-
-/// The subject of a forecast.
-#[derive(Clone, Copy, Debug)]
-pub enum Ahead<'a> {
-    /// The future notifications about an alert.
-    Alert(AlertId),
-    /// The notifications that a silence would suppress.
-    Silence(&'a Draft),
-}
-
 impl Site {
-    /// Creates the request handler for a host with `cores` cores.
-    pub fn new(options: &Options, external: &ExternalUrl, cores: usize) -> Self {
-        let features = &options.features;
-        let mode = match (features.classic_mode, features.utf8_strict_mode) {
-            (true, _) => Mode::Classic,
-            (false, true) => Mode::Utf8,
-            (false, false) => Mode::Fallback,
-        };
-        let build = Build::this();
-        Self {
-            mount: Mount::new(external),
-            mode,
-            get_max: usize::try_from(options.get_concurrency(cores)).unwrap_or(usize::MAX),
-            timeout: options.web_timeout.filter(|timeout| !timeout.is_zero()),
-            revision: format!("campana-{}-{}", build.version, build.revision),
-            origins: Origins::new(options.web_cors_origin.as_deref(), &external.text),
-            storage: if options.history_retention.is_zero() || options.history_size_max == 0 {
-                String::new()
-            } else {
-                options.storage_path.clone()
-            },
-            build,
-        }
-    }
-
-    /// Returns the maximum number of concurrent GET requests.
-    pub const fn get_max(&self) -> usize {
-        self.get_max
-    }
-
-    /// Returns the request timeout, if there is one.
-    pub const fn timeout(&self) -> Option<Duration> {
-        self.timeout
-    }
-
     /// Admits or rejects a request based on its head alone.
     pub fn admit(&self, head: &Head<'_>) -> Admit {
         let target = match self.target(head) {
@@ -480,15 +400,6 @@ fn too_large(text: &str) -> Response {
 fn no_history() -> Response {
     let text = "history is disabled: --history.retention or --history.size-max is 0";
     Response::message(404, text)
-}
-
-fn refuse(refusal: Refusal) -> Response {
-    match refusal {
-        Refusal::TooMany(text) => Response::error(413, 413, &text),
-        Refusal::Malformed(text) => Response::error(400, 400, &text),
-        Refusal::Invalid(code, text) => Response::error(422, code, &text),
-        Refusal::Refused(text) => Response::message(400, &text),
-    }
 }
 
 /// Checks that `id` looks like a UUID: 8-4-4-4-12 hex digits, or 32 without dashes.

@@ -12,6 +12,7 @@ mod dump;
 mod error;
 pub mod glob;
 mod invisible;
+mod load;
 mod location;
 pub mod parts;
 pub mod raw;
@@ -19,12 +20,13 @@ mod resolve;
 #[cfg(test)]
 mod scope_tests;
 mod share;
+mod source;
 mod templates;
 mod tls;
 mod web;
 
 use alloc::{
-    borrow::{Cow, ToOwned as _},
+    borrow::ToOwned as _,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
@@ -36,6 +38,7 @@ pub use self::{
     client::http_client,
     declarations::declarations,
     error::ConfigError,
+    load::{load, refuse},
     share::shareable,
     templates::{Needs, TemplateFile, is_undefined_template},
     tls::{ClientAuth, GossipTls, ServerTls, gossip_tls},
@@ -43,18 +46,13 @@ pub use self::{
 };
 pub use crate::schema::Warning;
 use crate::{
-    hash::config_hash,
     inhibit,
     interval::Intervals,
     label::{Labels, Mode},
-    limits::CONFIG_BYTES_MAX,
     notify::Integration,
-    route,
-    schema::Context,
-    template,
+    route, template,
     time::{Timestamp, zone::LocalZone},
-    wire::text,
-    yaml::{self, Abort, At, Log, Problem},
+    yaml,
 };
 
 /// A configuration that the node can run on.
@@ -173,25 +171,6 @@ pub struct Rules {
     pub retention: Duration,
 }
 
-/// Loads a configuration. One that [needs](Config::needs) files from disk is ready only after
-/// [`Config::complete`] has been called.
-///
-/// # Errors
-/// The input is too long, not UTF-8, not YAML, or fails validation; see [`ConfigError`].
-pub fn load(text: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, ConfigError> {
-    let config = read(text, origin, rules)
-        .map_err(|problems| ConfigError { file: origin.file.to_owned(), problems })?;
-    if config.needs().is_empty() { config.complete(&[]) } else { Ok(config) }
-}
-
-/// Creates the error for a configuration that is valid but cannot be used.
-pub fn refuse(origin: &Origin<'_>, text: &str) -> ConfigError {
-    ConfigError {
-        file: origin.file.to_owned(),
-        problems: Vec::from([file_problem(text.to_owned())]),
-    }
-}
-
 /// The name of the configuration in messages when the server was given no file.
 pub const EMBEDDED: &str = "(embedded default configuration)";
 
@@ -209,58 +188,6 @@ receivers:
     log_configs:
       - send_resolved: true
 "
-}
-
-fn read(bytes: &[u8], origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
-    let mut config = invisible::read(bytes, |text| parse(text, origin, rules))?;
-    config.hash = config_hash(bytes);
-    Ok(config)
-}
-
-fn parse(text: &str, origin: &Origin<'_>, rules: &Rules) -> Result<Config, Vec<Problem>> {
-    let root = yaml::load(text).map_err(|problem| Vec::from([problem]))?;
-    let root = root.filter(|root| !root.is_null()).ok_or_else(|| {
-        let advice = "add at least `route: {receiver: NAME}` and that receiver";
-        Vec::from([file_problem(alloc::format!("no route provided in config; {advice}"))])
-    })?;
-    let log = Log::default();
-    let context = Context::new(rules.mode, origin.directory);
-    let at = At::root(&root, &log);
-    let mut file = raw::read(&at, &context).map_err(|Abort(problem)| Vec::from([*problem]))?;
-    let problems = log.into_inner();
-    if !problems.is_empty() {
-        return Err(problems);
-    }
-    let mut config = resolve::resolve(&mut file, rules, context.warnings.into_inner())?;
-    config.untold = context.untold.into_inner();
-    config.untold.extend(advice::undelivered(&config, &root));
-    config.document = Some(Arc::new(root));
-    Ok(config)
-}
-
-fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
-    if bytes.len() > CONFIG_BYTES_MAX {
-        return Err(file_problem(alloc::format!(
-            "the configuration is too large: {} bytes; the limit is {CONFIG_BYTES_MAX}",
-            bytes.len()
-        )));
-    }
-    text::decode(bytes).map_err(|valid| {
-        let before = &bytes[..valid];
-        let line = 1 + memchr::memchr_iter(b'\n', before).count();
-        let column = 1 + before.iter().rev().take_while(|b| **b != b'\n').count();
-        Problem {
-            line: u32::try_from(line).unwrap_or(u32::MAX),
-            column: u32::try_from(column).unwrap_or(u32::MAX),
-            path: String::new(),
-            text: "yaml: invalid UTF-8; save the file in UTF-8".to_owned(),
-        }
-    })
-}
-
-/// Creates a problem that concerns the file as a whole.
-fn file_problem(text: String) -> Problem {
-    Problem { line: 1, column: 1, path: String::new(), text }
 }
 
 #[cfg(test)]

@@ -18,6 +18,7 @@ pub(crate) mod detail;
 mod filter;
 mod format;
 mod print;
+mod query;
 mod read;
 mod recent;
 pub(crate) mod script;
@@ -31,16 +32,19 @@ use crate::persist::HistoryFile;
 pub(crate) use self::{
     course::local_zone,
     coverage::{FileSpan, gaps},
+    format::TICK,
     print::{gaps_json, time_json},
     read::Record,
 };
 pub use self::{
-    course::{Course, Delivery, Outage, Step, Timed, course},
+    course::{Course, Delivery, Outage, Step, Timed},
     coverage::{Gap, GapCause},
     format::{Change, End, HEADER, Life, VERSION, header},
     print::{event_json, problem_json},
+    query::Asked,
     read::{Event, Past, Text, Told, What},
-    search::{Asked, KINDS, Problem},
+    script::course,
+    search::{KINDS, Problem},
     write::{Words, Writer},
 };
 

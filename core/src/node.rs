@@ -7,6 +7,7 @@
 //! reloads, forks and replays.
 
 mod boot;
+mod digest;
 mod dispatcher;
 mod downtime;
 mod effects;
@@ -19,6 +20,7 @@ mod notification_log;
 mod notifier;
 mod observation;
 mod observers;
+mod parts;
 mod pipeline;
 mod receiver_tests;
 mod recorder;
@@ -29,6 +31,7 @@ mod resume;
 mod shutdown;
 mod state;
 mod storage;
+mod submission;
 mod tasks;
 #[cfg(test)]
 mod tests;
@@ -42,12 +45,12 @@ use self::{
     dispatcher::Dispatcher,
     downtime::Downtime,
     effects::Effects,
-    flow::Parts,
     history::History,
     notification_log::NotificationLog,
     notifier::Notifier,
     observation::{Observation, ObserverContext},
     observers::Observers,
+    parts::Parts,
     receiver_tests::ReceiverTests,
     regroup::Regrouper,
     reload::Reloads,

@@ -16,6 +16,7 @@
 
 mod block;
 mod changes;
+mod directory;
 mod import;
 mod journal;
 mod record;
@@ -30,10 +31,11 @@ use alloc::{borrow::Cow, format, string::String, sync::Arc, vec::Vec};
 use serde::{Deserialize, Serialize};
 
 pub use self::{
+    directory::{Found, Recovery, Step},
     import::{Exported, export},
     journal::{Append, Journal, Promise, Sync, Urgency},
     record::{GroupMark, GroupState, Record, Refreshed},
-    recover::{Found, Recovery, Step, is_state, recover},
+    recover::{is_state, recover},
     schedule::{Round, Schedule},
 };
 use crate::{

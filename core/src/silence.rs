@@ -25,7 +25,6 @@ pub use self::{
 use crate::{
     label::{Labels, Matchers, read_shared},
     time::Timestamp,
-    wire::mesh,
 };
 
 /// A silence's ID: a UUID if it was created here, or any string if it came from a peer or a file.
@@ -123,12 +122,6 @@ impl Silence {
     pub fn matches(&self, labels: &Labels) -> bool {
         self.matcher_sets.iter().any(|set| !set.is_empty() && set.matches(labels))
             && !self.is_for_some_receivers()
-    }
-
-    /// Returns whether a field from a later version restricts the silence to some receivers.
-    pub fn is_for_some_receivers(&self) -> bool {
-        let others = self.annotations.get(wire::OTHERS);
-        others.is_some_and(|text| mesh::is_for_some_receivers(&mesh::from_digits(text)))
     }
 
     /// Orders two versions of one silence: the later update is greater. Versions with the same

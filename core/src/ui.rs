@@ -8,6 +8,7 @@ mod alert;
 mod alerts;
 mod complete;
 mod conditions;
+mod context;
 mod filter;
 mod form;
 mod formatting;
@@ -16,6 +17,7 @@ mod layout;
 mod notified;
 mod paging;
 mod problems;
+mod rendered;
 mod settings;
 mod silences;
 mod status;
@@ -24,24 +26,18 @@ mod tests;
 mod warnings;
 mod what_if;
 
-use alloc::{
-    borrow::ToOwned as _,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 
 use core::{fmt, time::Duration};
 
-use self::filter::Filters;
+use self::context::Context;
 pub use self::{
-    alerts::Choice as AlertsChoice, form::Prefill, history::Choice as PastChoice,
-    silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
+    alerts::Choice as AlertsChoice, context::About, form::Prefill, history::Choice as PastChoice,
+    rendered::Rendered, silences::Choice as SilencesChoice, what_if::Choice as WhatIfChoice,
 };
 use crate::{
     history::{Asked, Past},
     id::AlertId,
-    label::Mode,
-    metrics::Build,
     time::Timestamp,
     view::{View, ahead::Forecast},
 };
@@ -98,17 +94,6 @@ pub struct Asset {
     pub body: &'static str,
 }
 
-/// The server's settings and build information that pages need.
-#[derive(Clone, Copy, Debug)]
-pub struct About<'a> {
-    /// The prefix of all links: empty, or a path without a trailing slash.
-    pub prefix: &'a str,
-    /// The matcher syntax.
-    pub mode: Mode,
-    /// The build information.
-    pub build: &'a Build,
-}
-
 /// The inputs for rendering a page, other than the view.
 #[derive(Default)]
 pub struct Beside<'a> {
@@ -125,41 +110,6 @@ pub struct Beside<'a> {
 impl fmt::Debug for Beside<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Beside").field("offset", &self.offset).finish_non_exhaustive()
-    }
-}
-
-/// The rendering context that all parts of a page share.
-#[derive(Clone, Copy)]
-struct Context<'a> {
-    about: About<'a>,
-    view: &'a View,
-    now: Timestamp,
-    offset: i16,
-    has_history: bool,
-    forecast: Option<&'a dyn Fn(AlertId) -> Forecast>,
-}
-
-impl Context<'_> {
-    /// Returns a link to `path` with `pairs` as its encoded query.
-    fn link(self, path: &str, pairs: &[(&str, &str)]) -> String {
-        link(self.about, path, pairs)
-    }
-}
-
-/// A rendered page.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Rendered {
-    /// The HTTP status.
-    pub status: u16,
-    /// The media type of the body.
-    pub content_type: &'static str,
-    /// The body.
-    pub body: String,
-}
-
-impl Rendered {
-    fn html(status: u16, body: maud::Markup) -> Self {
-        Self { status, content_type: "text/html; charset=utf-8", body: body.into_string() }
     }
 }
 
@@ -303,35 +253,4 @@ fn history_of(fingerprint: &str, files: Vec<(String, Vec<u8>)>) -> Option<Past> 
     let fingerprint = u64::from_str_radix(fingerprint, 16).ok();
     let asked = Asked { fingerprint, ..Asked::default() };
     (!files.is_empty() && fingerprint.is_some()).then(|| Past::read_about(files, &asked))
-}
-
-/// Returns a link to `path` with `pairs` as its encoded query.
-fn link(about: About<'_>, path: &str, pairs: &[(&str, &str)]) -> String {
-    let mut out = about.prefix.to_string();
-    out.push_str(path);
-    for (i, (name, value)) in pairs.iter().enumerate() {
-        out.push(if i == 0 { '?' } else { '&' });
-        encode(&mut out, name);
-        out.push('=');
-        encode(&mut out, value);
-    }
-    out
-}
-
-fn encode(out: &mut String, text: &str) {
-    const HEX: &[u8; 16] = b"0123456789ABCDEF";
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            out.push('%');
-            out.push(char::from(HEX[usize::from(byte >> 4)]));
-            out.push(char::from(HEX[usize::from(byte & 15)]));
-        }
-    }
-}
-
-/// Parses filter strings into [`Filters`].
-fn filters(about: About<'_>, texts: &[String]) -> Filters {
-    Filters::parse(about.mode, texts)
 }

@@ -15,7 +15,10 @@ pub(super) use self::{
     alerts::alerts,
     silence::{silence, silences},
 };
-use super::json::{ParseError, Parser};
+use super::{
+    json::{ParseError, Parser},
+    response::Response,
+};
 use crate::time::{Stamp, rfc3339::parse_api};
 
 /// The reason why a request body is rejected.
@@ -80,4 +83,14 @@ fn text_or_keep<'a>(
         *field = text;
     }
     Ok(())
+}
+
+/// Returns the response for a body that was refused.
+pub(super) fn refuse(refusal: Refusal) -> Response {
+    match refusal {
+        Refusal::TooMany(text) => Response::error(413, 413, &text),
+        Refusal::Malformed(text) => Response::error(400, 400, &text),
+        Refusal::Invalid(code, text) => Response::error(422, code, &text),
+        Refusal::Refused(text) => Response::message(400, &text),
+    }
 }

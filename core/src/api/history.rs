@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{query::Params, response::Response};
+use super::{params::Params, response::Response};
 use crate::{
     history::{
         self, Asked, Event, FileSpan, KINDS, Past, Problem, bundle, event_json, gaps_json,

@@ -3,7 +3,11 @@
 use alloc::{format, string::String, sync::Arc};
 
 use super::{
-    Ahead, Foresee, Head, Query, Response, Site, WhatIfAsk, head::parse_query, route::prefix_of,
+    Head, Query, Response, WhatIfAsk,
+    head::parse_query,
+    route::prefix_of,
+    side::{Ahead, Foresee},
+    site::Site,
 };
 use crate::{
     hash::fnv1a,

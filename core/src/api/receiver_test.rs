@@ -6,7 +6,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{query::Params, response::Response};
+use super::{params::Params, response::Response};
 use crate::{
     call::{Drill, Drilled, NoDrill, Tried},
     label::{Labels, quote::quote},

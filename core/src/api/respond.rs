@@ -11,8 +11,10 @@ use alloc::{
 };
 
 use super::{
-    Ahead, Query, Response, Side, Site, forecast, health,
+    Query, Response, forecast, health,
     query::QueryKind,
+    side::{Ahead, Side},
+    site::Site,
     stream::{self, ITEM_BYTES, Rest},
 };
 use crate::{

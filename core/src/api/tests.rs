@@ -4,12 +4,14 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
+use core::time::Duration;
 
 use proptest::prelude::*;
 
-use super::{history::Resource, *};
+use super::{history::Resource, mount::Mount, *};
 use crate::{
-    cli::{Features, resolve_external_url},
+    cli::{Features, Options, resolve_external_url},
+    label::Mode,
     silence::NotFound,
 };
 

@@ -7,9 +7,9 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    decode::Refusal,
+    decode::{Refusal, refuse},
     json::{Parser, key_matches, lossy},
-    query::Params,
+    params::Params,
     response::Response,
 };
 use crate::{
@@ -30,7 +30,7 @@ pub(super) fn read(params: &Params, body: &[u8]) -> Result<WhatIfAsk, Response> 
             Response::error(422, 601, &text)
         })?,
     };
-    let config = config(body).map_err(super::refuse)?;
+    let config = config(body).map_err(refuse)?;
     Ok(WhatIfAsk::Begin { config, since })
 }
 

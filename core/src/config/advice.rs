@@ -9,7 +9,7 @@ mod tests;
 use alloc::{borrow::ToOwned as _, format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{Config, decode, location::find};
+use super::{Config, location::find, source::decode};
 use crate::{
     client::url,
     id::RouteId,
@@ -242,11 +242,6 @@ pub fn real_repeat_interval(group_interval: Duration, repeat_interval: Duration)
     let Some(whole) = repeat.checked_div(interval) else { return repeat_interval };
     let real = (whole + 1).saturating_mul(interval);
     Duration::from_nanos(u64::try_from(real).unwrap_or(u64::MAX))
-}
-
-/// Formats the message for two matchers that exclude each other.
-fn both(a: &Matcher, b: &Matcher) -> String {
-    format!("{a} and {b} exclude each other")
 }
 
 /// Returns whether the host of a URL is `domain` or one of its subdomains.

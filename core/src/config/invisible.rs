@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, vec::Vec};
 
-use super::decode;
+use super::source::decode;
 use crate::{
     wire::text::invisible::{as_seen, describe},
     yaml::Problem,

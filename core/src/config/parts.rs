@@ -2,7 +2,7 @@
 
 use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 
-use super::{ConfigError, decode, dump, raw, resolve};
+use super::{ConfigError, dump, raw, resolve, source::decode};
 use crate::{
     inhibit,
     interval::Spec,

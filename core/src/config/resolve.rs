@@ -12,13 +12,14 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    Config, OnFailure, Receiver, Rules, Warning, dump, file_problem,
+    Config, OnFailure, Receiver, Rules, Warning, dump,
     raw::{
         File,
         inhibit::{InhibitRule, Side},
         receiver,
         route::Route,
     },
+    source::file_problem,
 };
 use crate::{
     inhibit,

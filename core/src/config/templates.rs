@@ -8,8 +8,9 @@ use alloc::{
 };
 
 use super::{
-    Config, ConfigError, Warning, file_problem, glob,
+    Config, ConfigError, Warning, glob,
     location::{find, find_texts},
+    source::file_problem,
 };
 use crate::{
     client::http::{Auth, TlsConfig},

@@ -1,7 +1,7 @@
 use alloc::string::ToString as _;
 
 use super::*;
-use crate::notify::Kind;
+use crate::{limits::CONFIG_BYTES_MAX, notify::Kind};
 
 const ORIGIN: Origin<'_> = Origin { file: "f.yml", directory: "/etc/am" };
 const RULES: Rules = Rules { mode: Mode::Fallback, retention: Duration::from_secs(120 * 3600) };

@@ -4,7 +4,7 @@ mod names;
 
 use alloc::{borrow::ToOwned as _, format, string::String, sync::Arc, vec::Vec};
 
-use super::{ConfigError, Origin, file_problem, invisible};
+use super::{ConfigError, Origin, invisible, source::file_problem};
 use crate::{
     client::{
         Secret, SecretSource,

@@ -3,7 +3,10 @@
 use alloc::{boxed::Box, collections::BTreeMap, string::String, sync::Arc};
 use core::time::Duration;
 
-use super::{Attempted, End, Errand, Finished, Plan};
+use super::{
+    Errand, Plan,
+    effect::{Attempted, End, Finished, StepDone},
+};
 use crate::{
     client::{Cause, memory::Account},
     id::{DeliveryId, ReadId, SendId},
@@ -19,7 +22,7 @@ pub(super) enum State {
     /// For the next attempt.
     Backoff,
     /// For another delivery's request to the same account; has the step that is held back.
-    Parked(Box<super::StepDone>),
+    Parked(Box<StepDone>),
     /// For a concurrency slot.
     Queued,
     /// For a file.

@@ -18,10 +18,10 @@ use crate::{
     client::secret::MASK,
     config::shareable,
     history::{
-        Change, End, Event, GapCause, Life, Past, Record, Text, Told, What, Words, Writer,
+        Change, End, Event, GapCause, Life, Past, Record, TICK, Text, Told, What, Words, Writer,
         detail::{self, Detail, Outcome},
         file_name, header,
-        script::{Purpose, Script, TICK},
+        script::{Purpose, Script},
     },
     label::Labels,
     node::group_state,

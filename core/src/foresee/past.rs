@@ -12,6 +12,7 @@ use alloc::{
 };
 use core::time::Duration;
 
+pub(super) use self::world::Slot;
 use self::world::{Findings, ReplayWorld};
 use super::{Run, undisturbed};
 use crate::{
@@ -20,9 +21,9 @@ use crate::{
     config::Config,
     event::Level,
     history::{
-        Course, Past, Step,
+        Course, Past, Step, TICK,
         detail::State,
-        script::{Action, Purpose, Restart, Script, TICK},
+        script::{Action, Purpose, Restart, Script},
     },
     limits::{HISTORY_FILE_LASTS, REPLAY_STOPS},
     node::{Input, Node, Start, load_config},
@@ -32,9 +33,6 @@ use crate::{
     time::{Instant, Now, Stamp, Timestamp},
     view::View,
 };
-
-/// A receiver and one of its integrations, such as `webhook[0]`.
-pub(super) type Slot = (String, String);
 
 /// The monotonic time at which a replay starts: late enough for all earlier times in its state.
 const FIRST: Instant = Instant::from_nanos(1 << 58);

@@ -3,10 +3,6 @@
 use alloc::{string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{
-    read::Past,
-    script::{Purpose, Script},
-};
 use crate::{
     alert::Alert,
     persist::Saved,
@@ -110,10 +106,4 @@ impl Course {
 pub(crate) fn local_zone(flags: &str) -> LocalZone {
     let text = flags.split_whitespace().find_map(|word| word.strip_prefix("TZ="));
     text.and_then(LocalZone::parse).unwrap_or_default()
-}
-
-/// Builds the replay input from history. It begins at the last complete state before `since`, or
-/// else the first one after it, and ends at `until`. Returns `None` if there is no such state.
-pub fn course(past: &Past, since: Timestamp, until: Timestamp) -> Option<Course> {
-    Script::new(past, (since, until), Purpose::Compare).map(Script::into_course)
 }

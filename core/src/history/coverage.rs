@@ -3,7 +3,7 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::{format::Life, read::Past};
+use super::format::Life;
 use crate::time::{Timestamp, rfc3339::utc_millis};
 
 /// A shorter pause of the process is not a gap, although a replay repeats it.
@@ -114,7 +114,7 @@ impl FileSpan {
     }
 
     /// Returns why `next` does not continue where this file ends, if it does not.
-    fn break_to(&self, next: &Self) -> Option<GapCause> {
+    pub(super) fn break_to(&self, next: &Self) -> Option<GapCause> {
         let is_missing = self.number.zip(next.number).is_some_and(|(it, next)| it + 1 < next);
         if next.is_after_gap {
             Some(GapCause::Unwritten)
@@ -146,27 +146,4 @@ pub(crate) fn gaps(files: &[FileSpan], since: Timestamp, until: Timestamp) -> Ve
     }
     let clipped = all.into_iter().map(|it| gap(it.from.max(since), it.until.min(until), it.cause));
     clipped.filter(|gap| gap.from < gap.until).collect()
-}
-
-impl Past {
-    /// Returns the parts of a period of which there is no record, oldest first.
-    pub fn gaps(&self, since: Timestamp, until: Timestamp) -> Vec<Gap> {
-        gaps(&self.spans, since, until)
-    }
-
-    /// Returns whether the files are from a server that was still recording.
-    pub fn is_live(&self) -> bool {
-        self.spans.last().is_some_and(|file| file.is_live)
-    }
-
-    /// Lets history end at its last record, for files that were downloaded from a server earlier.
-    pub fn end_at_last_record(&mut self) {
-        self.spans.iter_mut().for_each(|file| file.is_live = false);
-    }
-
-    /// Returns where the records before a file end and why, unless it continues them.
-    pub(crate) fn break_before(&self, file: usize) -> Option<(Timestamp, GapCause)> {
-        let before = self.spans.get(file.checked_sub(1)?)?;
-        Some((before.last, before.break_to(self.spans.get(file)?)?))
-    }
 }

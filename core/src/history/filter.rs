@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use super::search::Asked;
+use super::query::Asked;
 use crate::{
     hash::{FNV_OFFSET, fnv1a_on},
     label::Matcher,

@@ -1,8 +1,12 @@
 //! The file format: varints, records and blocks.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
 const MAGIC: &[u8; 8] = b"camphist";
+/// An upper bound on the rounding error of times in history.
+pub(crate) const TICK: Duration = Duration::from_micros(4);
+
 /// The format version. It is incremented whenever an older version could not read the records.
 pub const VERSION: u32 = 1;
 /// The size of the file header, which precedes the first block.

@@ -5,12 +5,12 @@ use alloc::{borrow::Cow, collections::BTreeSet, format, string::String, vec::Vec
 use core::time::Duration;
 
 use super::{
-    coverage::FileSpan,
+    coverage::{FileSpan, Gap, GapCause, gaps},
     detail::{Detail, Outcome, State},
     filter::AlertFilter,
     format::{End, Life, Reader, began, is_torn, next_block, tag},
     number_of,
-    search::Asked,
+    query::Asked,
 };
 use crate::{
     hash::xxh64,
@@ -599,5 +599,28 @@ impl Past {
         };
         let is_restated = self.restated_at == Some(*time);
         self.events.push(Event { at: *time, late: core::mem::take(late), is_restated, what });
+    }
+}
+
+impl Past {
+    /// Returns the parts of a period of which there is no record, oldest first.
+    pub fn gaps(&self, since: Timestamp, until: Timestamp) -> Vec<Gap> {
+        gaps(&self.spans, since, until)
+    }
+
+    /// Returns whether the files are from a server that was still recording.
+    pub fn is_live(&self) -> bool {
+        self.spans.last().is_some_and(|file| file.is_live)
+    }
+
+    /// Lets history end at its last record, for files that were downloaded from a server earlier.
+    pub fn end_at_last_record(&mut self) {
+        self.spans.iter_mut().for_each(|file| file.is_live = false);
+    }
+
+    /// Returns where the records before a file end and why, unless it continues them.
+    pub(crate) fn break_before(&self, file: usize) -> Option<(Timestamp, GapCause)> {
+        let before = self.spans.get(file.checked_sub(1)?)?;
+        Some((before.last, before.break_to(self.spans.get(file)?)?))
     }
 }

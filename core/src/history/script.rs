@@ -14,7 +14,7 @@ use super::{
     course::{Course, Step, Timed},
     coverage::GapCause,
     detail::{AlertState, Detail, Post, Process, Running, State},
-    format::{End, Life},
+    format::{End, Life, TICK},
     read::{Event, Past, Record, Text, What},
 };
 use crate::{
@@ -26,9 +26,6 @@ use crate::{
 /// How long an alert fires unless it is resolved. Renewals are not recorded, so its real end is a
 /// separate step.
 pub(crate) const LONG: Duration = Duration::from_secs(10 * 366 * 86_400);
-
-/// An upper bound on the rounding error of times in history.
-pub(crate) const TICK: Duration = Duration::from_micros(4);
 
 /// The purpose of a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -494,4 +491,10 @@ impl<'a> Builder<'a> {
         };
         self.push_now(now, action);
     }
+}
+
+/// Builds the replay input from history. It begins at the last complete state before `since`, or
+/// else the first one after it, and ends at `until`. Returns `None` if there is no such state.
+pub fn course(past: &Past, since: Timestamp, until: Timestamp) -> Option<Course> {
+    Script::new(past, (since, until), Purpose::Compare).map(Script::into_course)
 }

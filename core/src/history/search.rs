@@ -1,4 +1,4 @@
-//! History queries.
+//! Searches history for the events and firing episodes that a query selects.
 
 use alloc::{
     collections::{BTreeMap, BTreeSet},
@@ -8,56 +8,14 @@ use alloc::{
 
 use super::{
     format::{End, Life},
+    query::Asked,
     read::{Event, Past, Text, Told, What},
 };
-use crate::{
-    label::{Labels, Matcher, Regex, holds_word},
-    time::Timestamp,
-};
+use crate::label::{Labels, holds_word};
 
 /// The kinds of events, by their names in queries.
 pub const KINDS: [&str; 8] =
     ["firing", "resolved", "notification", "silence", "configuration", "member", "start", "stop"];
-
-/// A history query.
-#[derive(Clone, Debug, Default)]
-pub struct Asked {
-    /// The start of the period.
-    pub since: Timestamp,
-    /// The end of the period; `None` means now.
-    pub until: Option<Timestamp>,
-    /// The matchers that alerts must satisfy. A notification needs one such alert.
-    pub matchers: Vec<Matcher>,
-    /// The pattern that the notified receiver must match.
-    pub receiver: Option<Regex>,
-    /// Words that must occur in labels, annotations, names or comments, ignoring case.
-    pub words: Vec<String>,
-    /// The kinds of events to return; empty means all.
-    pub kinds: Vec<String>,
-    /// Alerts with this fingerprint only.
-    pub fingerprint: Option<u64>,
-    /// The number of results to skip, starting from the newest.
-    pub skip: usize,
-    /// The maximum number of results.
-    pub limit: usize,
-}
-
-impl Asked {
-    /// Returns whether the query restricts alerts by matchers or by fingerprint.
-    pub const fn is_about_some(&self) -> bool {
-        !self.matchers.is_empty() || self.fingerprint.is_some()
-    }
-
-    /// Returns whether labels satisfy all matchers.
-    pub fn matches(&self, labels: &Labels) -> bool {
-        self.matchers.iter().all(|matcher| matcher.matches(labels))
-    }
-
-    /// Returns the start and end of the period, in microseconds.
-    pub fn span(&self) -> (i64, i64) {
-        (self.since.as_micros(), self.until.map_or(i64::MAX, Timestamp::as_micros))
-    }
-}
 
 /// One firing episode of an alert, from its start to its resolution.
 #[derive(Clone, Debug)]

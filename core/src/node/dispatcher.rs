@@ -6,9 +6,9 @@ use core::ops::Range;
 
 use super::{
     notification_log::{NotificationLog, has},
-    notifier::{NO_FLUSH, Submission, hashes},
     pipeline::Flush,
     state::StateRef,
+    submission::{NO_FLUSH, Submission, hashes},
 };
 use crate::{
     alert::Mark,

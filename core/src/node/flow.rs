@@ -14,19 +14,21 @@ use super::{
     dispatcher::{self, Dispatcher},
     exchange::FullState,
     notification_log::{self, is_outside},
-    notifier::{self, Context, LeaseMessage, NO_FLUSH, Notifier, Report},
+    notifier::{self, Context, LeaseMessage, Report},
     observation::Observation,
+    parts::Parts,
     receiver_tests::ReceiverTests,
     recorder::Recorder,
     replication::Notice,
     storage::Ack,
+    submission::NO_FLUSH,
     tasks::Task,
 };
 use crate::{
     alert::{self, AlertBatch, Change, Rejected, Upserted},
     call::Reply,
     cluster::{Cluster, Source},
-    delivery::{Effect, End, Errand, Finished, Ids},
+    delivery::{Effect, End, Errand, Finished},
     event::{Event, SilenceChange},
     group::Landed,
     id::{AlertId, CallId, FlightId, GroupId},
@@ -36,14 +38,6 @@ use crate::{
     silence::{self, Draft, Id, SetError, Silence},
     time::{Instant, Now, Timestamp},
 };
-
-/// The components of the delivery path, and the state that they borrow.
-pub(super) struct Parts<'a> {
-    pub(super) cx: Context<'a>,
-    pub(super) dispatcher: &'a mut Dispatcher,
-    pub(super) notifier: &'a mut Notifier,
-    ids: &'a mut Ids,
-}
 
 // Posts.
 impl Node {

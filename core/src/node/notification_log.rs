@@ -7,6 +7,7 @@
 
 mod data;
 mod inherit;
+mod order;
 
 use alloc::{
     borrow::Cow,
@@ -17,9 +18,11 @@ use alloc::{
 };
 use core::{cell::Cell, time::Duration};
 
+use self::order::next;
 pub(super) use self::{
     data::Resolutions,
     inherit::{GroupKeys, is_outside, is_same_integration},
+    order::has,
 };
 use crate::{
     alert::{self, Mark},
@@ -70,11 +73,6 @@ pub(super) struct Accepted<'a> {
     pub(super) has_peers: bool,
 }
 
-/// Returns whether an ascending list has a hash.
-pub(super) fn has(list: &[u64], hash: u64) -> bool {
-    list.binary_search(&hash).is_ok()
-}
-
 /// Returns whether the receiver may consider any alert firing.
 fn has_open_alerts(entry: &Entry) -> bool {
     !entry.firing.is_empty() || !belief::unsure(entry).is_empty()
@@ -84,10 +82,6 @@ fn has_open_alerts(entry: &Entry) -> bool {
 fn contradict(one: &Entry, other: &Entry) -> bool {
     let resolves = |a: &Entry, b: &Entry| a.resolved.iter().any(|hash| has(&b.firing, *hash));
     resolves(one, other) || resolves(other, one)
-}
-
-const fn next(at: Timestamp) -> Timestamp {
-    Timestamp::from_nanos(at.as_nanos().saturating_add(1))
 }
 
 impl NotificationLog {

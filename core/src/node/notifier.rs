@@ -4,11 +4,13 @@
 //! brought up to date ([`draft`]), and [`Notifier::verdict`] decides whether it is sent now, later
 //! or never.
 
+mod context;
 mod decision;
 mod draft;
 mod fallback;
 mod lease;
 mod throttle;
+mod wait;
 
 use alloc::{
     boxed::Box,
@@ -21,55 +23,31 @@ use alloc::{
 use core::time::Duration;
 
 pub(super) use self::{
-    decision::Wait,
-    draft::hashes,
-    fallback::is_digest,
+    context::Context,
     lease::{LEASES, LeaseMessage},
+    wait::Wait,
 };
 use self::{fallback::Fallbacks, lease::Leases, throttle::Throttles};
 use super::{
+    digest::is_digest,
     notification_log::{Accepted, NotificationLog, is_same_integration},
-    state::StateRef,
+    submission::Submission,
 };
 use crate::{
     cli::Options,
     client::Cause,
-    cluster::Cluster,
     config::Config,
     delivery::{
-        Basis, Deliveries, Effect, End, Errand, Failure, FailureScope, Finished, Hashes, Ids, Plan,
+        Basis, Deliveries, Effect, End, Errand, Failure, FailureScope, Finished, Ids, Plan,
         Progress,
     },
-    health::Healths,
-    id::{DeliveryId, FlightId, GroupId},
+    id::{DeliveryId, GroupId},
     limits::FLUSH_TIME_MIN,
     map::Map,
     nflog::{self, FollowUp, Key},
-    notify::{Integration, Notification, Told},
+    notify::{Integration, Told},
     time::{Deadline, Instant, Now, Reason, Timestamp, earliest_of},
 };
-
-/// The flush id of a delivery that no group waits for.
-pub(super) const NO_FLUSH: FlightId = FlightId(u64::MAX);
-
-/// The state that the notifier borrows for one call.
-pub(super) struct Context<'a> {
-    pub(super) state: StateRef<'a>,
-    pub(super) log: &'a mut NotificationLog,
-    pub(super) health: &'a Healths,
-    pub(super) cluster: Option<&'a Cluster>,
-}
-
-/// A flush's notification, for all integrations of its receiver.
-pub(super) struct Submission {
-    /// The group; `None` for a fallback digest.
-    pub(super) group: Option<GroupId>,
-    pub(super) flight: FlightId,
-    pub(super) notification: Arc<Notification>,
-    pub(super) hashes: Hashes,
-    pub(super) group_interval: Duration,
-    pub(super) repeat_interval: Duration,
-}
 
 /// An action for the node to execute, or an event for it to report.
 #[derive(Debug)]
@@ -554,21 +532,6 @@ impl Notifier {
         if let Some(other) = cx.log.record_delivery(now, accepted, members) {
             cx.log.reconcile(now, key, &other, flush_time_max(cx.state.config));
         }
-    }
-}
-
-impl Context<'_> {
-    /// Returns whether there are peers, or will be.
-    fn has_peers(&self) -> bool {
-        self.cluster.is_some_and(Cluster::has_company)
-    }
-
-    /// Returns whether a group still exists under a key. A reload can remove it and reuse its id.
-    fn has_group(&self, id: GroupId, key: &Key) -> bool {
-        self.state.groups.get(id).is_some_and(|group| {
-            group.key == key.group_key
-                && self.state.config.tree.route(group.route).receiver == key.receiver
-        })
     }
 }
 

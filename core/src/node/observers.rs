@@ -15,9 +15,10 @@ use core::time::Duration;
 
 use super::{
     Output,
+    digest::is_digest,
     effects::Effects,
     history::History,
-    notifier::{self, Abandoned},
+    notifier::Abandoned,
     observation::{Observation, ObserverContext},
     recorder::Recorder,
     tracing::Tracer,
@@ -419,7 +420,7 @@ impl Observers {
                 let slots = used.flat_map(|receiver| {
                     receiver.integrations.iter().map(|it| slot(&receiver.name, it))
                 });
-                let exists = |key: &str| cx.groups.has_key(key) || notifier::is_digest(key);
+                let exists = |key: &str| cx.groups.has_key(key) || is_digest(key);
                 self.health.configure(slots, exists);
                 None
             }

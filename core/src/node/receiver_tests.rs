@@ -9,7 +9,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Output, effects::Effects, notifier::NO_FLUSH, observers};
+use super::{Output, effects::Effects, observers, submission::NO_FLUSH};
 use crate::{
     alert::Alert,
     call::{Drill, Drilled, NoDrill, Reply, Tried},

@@ -5,6 +5,7 @@
 //! during a write wait until it has finished.
 
 mod json;
+mod line;
 mod record;
 mod sink;
 mod webhook;
@@ -19,6 +20,7 @@ use alloc::{
 
 use self::{
     json::{Format, Json},
+    line::{Kind, Line},
     sink::File,
     webhook::{Context, State, Webhook},
 };
@@ -35,24 +37,6 @@ use crate::{
     rng::Rng,
     time::{self, Deadline, Instant, Now, earliest},
 };
-
-/// An event type: its metric label and its JSON key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Kind {
-    label: &'static str,
-    key: &'static str,
-}
-
-const fn kind(label: &'static str, key: &'static str) -> Kind {
-    Kind { label, key }
-}
-
-/// One encoded event.
-#[derive(Debug)]
-struct Line {
-    kind: Kind,
-    text: String,
-}
 
 /// The recorder of a node.
 #[derive(Debug)]

@@ -6,8 +6,12 @@
 //! at the end. The old configuration stays active until the result is complete, and is then
 //! replaced atomically.
 
+mod job;
+
 use alloc::{boxed::Box, collections::VecDeque, sync::Arc, vec::Vec};
 
+use self::job::NewGroups;
+pub use self::job::{Regroup, Regrouped};
 use super::{
     Done, Input, Output, Work,
     effects::Effects,
@@ -19,49 +23,12 @@ use crate::{
     call::Call,
     cli::Options,
     config::Config,
-    group::Groups,
     id::{AlertId, Asker, GroupId, WorkId},
-    inhibit::Inhibitor,
     nflog,
     rng::Seed,
     time::Now,
     view::View,
 };
-
-/// A job that rebuilds the groups and the inhibition index for a new configuration.
-#[derive(Debug)]
-pub struct Regroup {
-    view: Arc<View>,
-    options: Arc<Options>,
-    config: Arc<Config>,
-    /// An empty group table that carries the start delay.
-    groups: Groups,
-    log: NotificationLog,
-    has_peers: bool,
-}
-
-/// The groups and the inhibition index for a new configuration.
-#[derive(Debug)]
-pub struct Regrouped {
-    config: Arc<Config>,
-    /// The new inhibitor, if the inhibition rules changed.
-    inhibitor: Option<Inhibitor>,
-    groups: Option<NewGroups>,
-}
-
-/// The new groups, if the grouping changed.
-#[derive(Debug)]
-struct NewGroups {
-    table: Groups,
-    /// The old groups that no longer exist, ascending.
-    ended: Vec<GroupId>,
-    /// The groups that were removed, created or rescheduled.
-    changed: Vec<GroupId>,
-    /// The entries to add to the notification log.
-    log: Vec<(nflog::Key, nflog::Entry)>,
-    /// The log events about new groups.
-    events: VecDeque<Output>,
-}
 
 /// Runs at most one regrouping at a time.
 #[derive(Debug, Default)]
@@ -163,8 +130,12 @@ impl Regroup {
         });
         let (table, inhibitor) = state.into_tables();
         let groups = changes.map(|(ended, changed)| {
-            let (log, events) =
-                (log.entries().news_since(&view.nflog), core::mem::take(fx.outputs()));
+            let log = log.entries().news_since(&view.nflog);
+            let events = fx.outputs().drain(..).map(|output| match output {
+                Output::Log(event) => event,
+                _ => unreachable!("placing alerts in groups only logs"),
+            });
+            let events = events.collect();
             NewGroups { table, ended, changed, log, events }
         });
         let has_rules = config.inhibit_rules != old.inhibit_rules;
@@ -345,7 +316,7 @@ impl Regrouping {
         if let Some(mut groups) = groups {
             state.swap_groups(&mut groups.table, &groups.ended);
             fx.free((groups.table, groups.ended));
-            fx.extend(groups.events);
+            fx.extend(groups.events.into_iter().map(Output::Log));
             (rest.routed, rest.log, rest.changed) = (0, groups.log.into(), groups.changed.into());
         }
         self.stage = Stage::Applied(rest);

@@ -18,7 +18,6 @@ use alloc::{
     borrow::Cow, boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec,
 };
 
-use self::tokens::TokenFile;
 use super::{
     Output, Work,
     effects::Effects,
@@ -29,7 +28,7 @@ use crate::{
     alert::{Change, Store},
     call::Reply,
     cli::Options,
-    delivery::{IntentWrite, StepWork},
+    delivery::{IntentWrite, StepWork, TokenFileError},
     event::Event,
     group::Group,
     id::{AlertId, AppendId, CallId, Counter, DeliveryId, SaveId, WorkId},
@@ -130,6 +129,18 @@ fn reports_change(reply: &Reply) -> bool {
         | Reply::Stopping
         | Reply::WhatIf(_) => false,
     }
+}
+
+/// The state of the [token file](tokens).
+#[derive(Debug, Default)]
+struct TokenFile {
+    is_enabled: bool,
+    /// The write in flight. There is at most one, so an older one never overtakes a newer one.
+    saving: Option<SaveId>,
+    /// Whether the last write failed. The next checkpoint retries it.
+    has_failed: bool,
+    /// Why the file must not be overwritten: it belongs to another version.
+    foreign: Option<TokenFileError>,
 }
 
 impl Storage {

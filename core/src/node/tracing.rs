@@ -17,7 +17,6 @@ use alloc::{
     vec,
     vec::Vec,
 };
-use core::time::Duration;
 
 use self::{
     span::{Attribute, Kind, Parent, Span, encode, host},
@@ -403,6 +402,3 @@ fn rejected(response: &[u8]) -> Option<String> {
         format!("the collector rejected {count} {spans}: {reason}")
     })
 }
-
-/// The default export timeout, the same as in Alertmanager's tracing library.
-const TIMEOUT: Duration = Duration::from_secs(10);

@@ -11,8 +11,9 @@ use alloc::{
 use core::time::Duration;
 
 use super::{
-    CHECKPOINT_FILE, Saved, encode,
-    recover::{Found, Recovery, Step},
+    CHECKPOINT_FILE, Saved,
+    directory::{Found, Recovery, Step},
+    encode,
 };
 use crate::{
     event::{Event, Part},

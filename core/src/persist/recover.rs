@@ -11,7 +11,9 @@ use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
 use super::{
     CHECKPOINT_FILE, Saved,
     block::{self, HEADER, Header, HeaderError},
-    decode, encode, import,
+    decode,
+    directory::{Found, Recovery, Step},
+    encode, import,
     journal::{file_name, generation_of},
     newer_version,
     record::Record,
@@ -21,42 +23,6 @@ use crate::{
     event::{Event, Part},
     hash::xxh64,
 };
-
-/// A file of the data directory, with its full content.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Found {
-    /// Its name, without the directory.
-    pub name: String,
-    /// Its content.
-    pub bytes: Vec<u8>,
-}
-
-/// An operation on the data directory, to perform in order before the node starts.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// Copy a file to another name in the directory, and sync it.
-    Copy {
-        /// The file.
-        from: String,
-        /// The copy's name.
-        to: String,
-    },
-    /// Replace a file: write a temporary file, sync, rename, sync the directory.
-    Write(Found),
-    /// Remove a file, if it exists.
-    Remove(String),
-}
-
-/// The recovered state, with the events to log and the file operations to perform.
-#[derive(Clone, Debug, Default)]
-pub struct Recovery {
-    /// The state.
-    pub saved: Saved,
-    /// The events to log.
-    pub events: Vec<Event>,
-    /// The operations on the data directory.
-    pub steps: Vec<Step>,
-}
 
 /// Returns whether [`recover`] needs a file of the data directory.
 pub fn is_state(name: &str) -> bool {

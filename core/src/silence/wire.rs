@@ -9,12 +9,20 @@ use crate::{
     hash::hex,
     label::{Matcher, Matchers, Op},
     time::Timestamp,
-    wire::mesh::{MatcherKind, MatcherRecord, SilenceRecord, from_digits},
+    wire::mesh::{self, MatcherKind, MatcherRecord, SilenceRecord, from_digits},
 };
 
 /// The annotation that holds a silence's unknown fields from later versions, in hexadecimal. They
 /// become fields again when the silence is gossiped or written to an Alertmanager file.
 pub const OTHERS: &str = "campana/others";
+
+impl Silence {
+    /// Returns whether a field from a later version restricts the silence to some receivers.
+    pub fn is_for_some_receivers(&self) -> bool {
+        let others = self.annotations.get(OTHERS);
+        others.is_some_and(|text| mesh::is_for_some_receivers(&from_digits(text)))
+    }
+}
 
 /// Why a peer's silence cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

@@ -12,7 +12,7 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use super::{
-    Context, Rendered,
+    context::Context,
     formatting::{
         all_equal, and, brief, equals, exact, external_link, is_link, linked, long, plural,
         severity_of, short,
@@ -20,6 +20,7 @@ use super::{
     layout::{self, Head, Tab, icon, labelled_icon, severity_icon},
     notified::{self, DeliveryStatus},
     problems::{GroupingLabels, headline, short_name},
+    rendered::Rendered,
     warnings,
 };
 use crate::{

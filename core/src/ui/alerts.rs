@@ -10,9 +10,8 @@ use alloc::{
 use maud::{Markup, html};
 
 use super::{
-    Context,
+    context::{Context, filters},
     filter::Filters,
-    filters,
     formatting::{all_equal, external_link, is_link, plural, short},
     layout::{self, Head, Tab, errors, icon, keep, severity_icon},
     notified::{self, Ack, ReceiverStatus},

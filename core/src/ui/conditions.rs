@@ -8,7 +8,7 @@ use alloc::{
 
 use maud::{Markup, html};
 
-use super::{Context, formatting::short};
+use super::{context::Context, formatting::short};
 use crate::{
     label::{Matcher, Op},
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX},

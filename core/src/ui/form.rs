@@ -11,20 +11,21 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use super::{
-    Context, Rendered,
     conditions::{self, OPERATORS},
+    context::Context,
     filter::Filters,
-    formatting::{plural, severity_of, short},
+    formatting::{datetime_local, plural, severity_of, short},
     layout::{self, Head, Tab, errors, severity_icon},
     notified,
     problems::{GroupingLabels, short_name, worst_first},
+    rendered::Rendered,
 };
 use crate::{
     alert::Entry,
     label::{Labels, Matcher},
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, FILTERS_MAX, PREVIEW_ALERTS_MAX},
     silence::State,
-    time::{Timestamp, civil::Civil},
+    time::Timestamp,
     view::selects,
     wire::json::Json,
 };
@@ -379,12 +380,6 @@ fn condition(matcher: &Matcher, place: &str) -> Markup {
     }
 }
 
-/// Formats a time for a `datetime-local` input.
-fn local(cx: Context<'_>, at: Timestamp) -> String {
-    let it = Civil::at(at, cx.offset);
-    format!("{:04}-{:02}-{:02}T{:02}:{:02}", it.year, it.month, it.day, it.hour, it.minute)
-}
-
 fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
     let chosen = if is_edited { "own" } else { "2h" };
     html! {
@@ -417,11 +412,11 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
                     div.field {
                         label for="starts" { "Start" }
                         input.in #starts type="datetime-local"
-                            value=(local(cx, fields.starts)) readonly[fields.is_active];
+                            value=(datetime_local(cx, fields.starts)) readonly[fields.is_active];
                     }
                     div.field {
                         label for="ends" { "End" }
-                        input.in #ends type="datetime-local" value=(local(cx, fields.ends));
+                        input.in #ends type="datetime-local" value=(datetime_local(cx, fields.ends));
                     }
                 }
                 p.only-script { button type="button" data-calendar { "Calendar" } }

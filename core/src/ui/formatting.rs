@@ -10,7 +10,7 @@ use core::time::Duration;
 
 use maud::{Markup, html};
 
-use super::Context;
+use super::context::Context;
 use crate::{
     label::{Labels, Matcher, Op},
     time::{
@@ -222,4 +222,10 @@ pub(super) fn and(names: &[String]) -> String {
         [one] => one.clone(),
         [rest @ .., last] => format!("{} and {last}", rest.join(", ")),
     }
+}
+
+/// Returns a time as the value of a `datetime-local` field.
+pub(super) fn datetime_local(cx: Context<'_>, at: Timestamp) -> String {
+    let it = Civil::at(at, cx.offset);
+    format!("{:04}-{:02}-{:02}T{:02}:{:02}", it.year, it.month, it.day, it.hour, it.minute)
 }

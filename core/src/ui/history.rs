@@ -11,10 +11,9 @@ use maud::{Markup, html};
 
 use self::{chart::SHAPES, lanes::Selection};
 use super::{
-    Context,
+    context::{Context, filters},
     filter::Filters,
-    filters,
-    formatting::{grouped, short},
+    formatting::{datetime_local, grouped, short},
     layout::{self, Head, Tab, errors, icon, keep},
 };
 use crate::{
@@ -207,12 +206,6 @@ pub(super) fn gap_list(cx: Context<'_>, gaps: &[Gap]) -> Markup {
     }
 }
 
-/// Returns a time as the value of a `datetime-local` field.
-fn field(cx: Context<'_>, at: Timestamp) -> String {
-    let it = Civil::at(at, cx.offset);
-    format!("{:04}-{:02}-{:02}T{:02}:{:02}", it.year, it.month, it.day, it.hour, it.minute)
-}
-
 fn ranges(
     cx: Context<'_>,
     choice: &Choice,
@@ -238,11 +231,12 @@ fn ranges(
                     div.field {
                         label for="from" { "From" }
                         input.in #from type="datetime-local" name="from"
-                            value=(field(cx, since)) required;
+                            value=(datetime_local(cx, since)) required;
                     }
                     div.field {
                         label for="to" { "To" }
-                        input.in #to type="datetime-local" name="to" value=(field(cx, until)) required;
+                        input.in #to type="datetime-local" name="to"
+                            value=(datetime_local(cx, until)) required;
                     }
                     button.main type="submit" { "Show" }
                 }

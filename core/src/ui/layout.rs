@@ -8,7 +8,7 @@ use alloc::{
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-use super::{Context, formatting::grouped};
+use super::{context::Context, formatting::grouped};
 use crate::time::rfc3339::utc_millis;
 
 /// The tabs of the navigation bar.

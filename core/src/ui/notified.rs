@@ -4,7 +4,7 @@ use alloc::{string::String, sync::Arc, vec::Vec};
 
 use maud::{Markup, html};
 
-use super::{Context, formatting::short, layout::labelled_icon};
+use super::{context::Context, formatting::short, layout::labelled_icon};
 use crate::{
     alert::Alert,
     group::Group,

@@ -12,7 +12,7 @@ use alloc::{
 };
 use core::cmp::{Ordering, Reverse};
 
-use super::{Context, filter::Filters, formatting::severity_of};
+use super::{context::Context, filter::Filters, formatting::severity_of};
 use crate::{
     alert::Entry,
     group::Group,

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::{
-    Context,
+    context::Context,
     layout::{self, Head, Tab},
 };
 

@@ -6,9 +6,10 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use super::{
-    Context, conditions,
+    conditions,
+    context::{Context, filters},
     filter::Filters,
-    filters, form,
+    form,
     formatting::{linked, plural, short},
     layout::{self, Head, Tab, errors, icon, keep},
     notified,

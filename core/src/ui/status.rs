@@ -13,7 +13,8 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use super::{
-    Context, alerts,
+    alerts,
+    context::Context,
     formatting::{and, long, plural, short},
     layout::{self, Head, Tab, icon},
     warnings,

@@ -1,13 +1,14 @@
 use alloc::{string::String, sync::Arc, vec, vec::Vec};
 
-use super::*;
+use super::{context::link, filter::Filters, *};
 use crate::{
     alert::AlertBatch,
     api::Call,
     cli::Options,
     foresee::{Ears, Run, printing, undisturbed},
     id::CallId,
-    label::{Labels, Matcher, Matchers, Op},
+    label::{Labels, Matcher, Matchers, Mode, Op},
+    metrics::Build,
     node::{Input, Start, load_config},
     persist::Saved,
     rng::Seed,

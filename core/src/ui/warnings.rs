@@ -13,7 +13,7 @@ use core::time::Duration;
 use maud::{Markup, html};
 
 use super::{
-    Context,
+    context::Context,
     formatting::{long, plural},
     layout::icon,
 };

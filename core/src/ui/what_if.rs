@@ -9,7 +9,7 @@ use alloc::{
 use maud::{Markup, html};
 
 use super::{
-    Context,
+    context::Context,
     formatting::{all_equal, grouped, long, plural, severity_of, short},
     layout::{self, Head, Tab, icon, severity_icon},
 };

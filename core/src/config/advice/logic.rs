@@ -3,7 +3,6 @@
 
 use alloc::{format, string::String, sync::Arc, vec, vec::Vec};
 
-use super::both;
 use crate::label::{Matcher, Op};
 
 /// Returns why no label set can satisfy all matchers, if that is certain.
@@ -96,4 +95,9 @@ fn bare(expression: &str) -> &str {
     let inner = expression.strip_prefix("^(?:").and_then(|rest| rest.strip_suffix(")$"));
     let expression = inner.unwrap_or(expression);
     expression.strip_prefix('^').unwrap_or(expression).trim_end_matches('$')
+}
+
+/// Formats the message for two matchers that exclude each other.
+fn both(a: &Matcher, b: &Matcher) -> String {
+    format!("{a} and {b} exclude each other")
 }

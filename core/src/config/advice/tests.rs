@@ -8,7 +8,7 @@ use proptest::prelude::*;
 
 use super::{advise, logic, real_repeat_interval};
 use crate::{
-    config::{Origin, Rules, load},
+    config::{Origin, Rules, load::load},
     label::{Labels, Matcher, Mode, Op},
 };
 

@@ -2,7 +2,7 @@
 
 use alloc::{borrow::ToOwned as _, string::String, vec::Vec};
 
-use super::{add_matchers, add_pairs, equal_map, label_names, regex_map};
+use super::fields::{add_matchers, add_pairs, equal_map, label_names, regex_map};
 use crate::{
     label::Matcher,
     schema::Context,

@@ -8,7 +8,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::text_map;
+use super::fields::text_map;
 use crate::{
     notify::{
         Kind,

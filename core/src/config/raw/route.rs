@@ -9,7 +9,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::{add_matchers, add_pairs, equal_map, regex_map, text_map};
+use super::fields::{add_matchers, add_pairs, equal_map, regex_map, text_map};
 use crate::{
     label::Matcher,
     schema::{Context, read_span},

@@ -1,14 +1,21 @@
-use alloc::{format, string::ToString as _};
+use alloc::{format, string::ToString as _, sync::Arc};
 use core::time::Duration;
 
 use super::*;
 use crate::{
-    client::{Answer, HttpConfig, Secret, SecretSource, SendError, SendErrorKind, http::OAuth2},
-    delivery::{Basis, Effect, End, Errand, Hashes, Plan},
+    client::{
+        Answer, HttpConfig, Secret, SecretSource, SendError, SendErrorKind,
+        http::{Auth, OAuth2},
+    },
+    delivery::{
+        Basis, Deliveries, Errand, Hashes, Plan,
+        effect::{Effect, End, Ids},
+    },
     id::{FlightId, SendId},
     limits::{ACCOUNT_WAIT_MAX, REFUSED_LOGIN_PAUSE_MAX},
     nflog::{self, Decision, Reason},
     notify::{
+        Kind,
         email::EmailConfig,
         fixture::{firing, integration, notification, webhook},
         service::Service as _,
@@ -16,6 +23,7 @@ use crate::{
     rng::{Rng, Seed, Stream},
     schema::Smarthost,
     template::Set,
+    time::Instant,
 };
 
 /// A stored token file. Every later version must read it.

@@ -11,7 +11,6 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::Slot;
 use crate::{
     client::{Answer, Exchange, Secret, secret::TemplateUrl},
     config::{Config, is_undefined_template},
@@ -23,6 +22,9 @@ use crate::{
     trail::Who,
     wire::json::write_string,
 };
+
+/// A receiver and one of its integrations, such as `webhook[0]`.
+pub(in crate::foresee) type Slot = (String, String);
 
 /// An upper bound on the time between a turn and the start of the requests that it sends.
 const SEND_LEAD: Duration = Duration::from_millis(5);

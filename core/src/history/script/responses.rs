@@ -7,6 +7,7 @@ use crate::{
     history::{
         course::{Delivery, Outage},
         detail::Target,
+        format::TICK,
         read::{Event, Past, Told, What},
     },
     time::Timestamp,
@@ -84,9 +85,8 @@ impl Responses {
     /// Records that an attempt which began `at` failed.
     pub(super) fn retrying(&mut self, target: &Target, at: Timestamp) {
         let from = |delivered: Option<&Timestamp>| {
-            let after =
-                delivered.filter(|it| **it < at).map_or(Timestamp::ZERO, |it| *it + super::TICK);
-            (at - LEAD).max(after.min(at - super::TICK))
+            let after = delivered.filter(|it| **it < at).map_or(Timestamp::ZERO, |it| *it + TICK);
+            (at - LEAD).max(after.min(at - TICK))
         };
         let slot = (target.receiver.clone(), target.integration.clone());
         let since = from(self.delivered.get(&slot));
@@ -158,7 +158,7 @@ impl Responses {
         let since = *self.failing_groups.get(target)?;
         let from = if notification.attempts > 1 { began } else { since.max(began - LEAD) };
         let retries = self.end_failure(target, from);
-        self.failures.push(failure(target, from, now + super::TICK, true));
+        self.failures.push(failure(target, from, now + TICK, true));
         retries
     }
 
@@ -187,7 +187,7 @@ impl Responses {
 
     /// Ends all failures at a time.
     pub(super) fn finish(mut self, end: Timestamp) -> (Vec<Failure>, Vec<Outage>, Vec<Delivery>) {
-        self.end_run(end + 2 * super::TICK, Timestamp::MAX);
+        self.end_run(end + 2 * TICK, Timestamp::MAX);
         while let Some(slot) = self.failing.keys().next().cloned() {
             self.end_outage(&slot, end);
         }

@@ -4,7 +4,10 @@
 use alloc::{borrow::Cow, collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::{Pending, has, next};
+use super::{
+    Pending,
+    order::{has, next},
+};
 use crate::{
     delivery::Plan,
     nflog::{

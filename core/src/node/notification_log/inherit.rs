@@ -7,14 +7,14 @@
 
 use alloc::{collections::BTreeMap, sync::Arc, vec::Vec};
 
-use super::{Change, NotificationLog, has};
+use super::{Change, NotificationLog, order::has};
 use crate::{
     alert,
     config::{Config, Receiver},
     id::{AlertId, GroupId},
     map::Map,
     nflog::{Entry, Key, belief},
-    node::{notifier::is_digest, state::StateRef},
+    node::{digest::is_digest, state::StateRef},
     notify::{Integration, Told},
     route::Route,
     time::Timestamp,

@@ -7,7 +7,7 @@ use core::time::Duration;
 use crate::{
     alert::Restored,
     cluster::Cluster,
-    delivery::{Hashes, Plan},
+    delivery::Plan,
     limits::CLOCK_SKEW_MAX,
     nflog::{
         Entry,
@@ -16,6 +16,7 @@ use crate::{
     node::{
         notification_log::{Resolutions, has},
         state::StateRef,
+        submission::{hashes, list},
     },
     notify::{Notification, Told},
     time::{Now, Stamp, Timestamp},
@@ -256,21 +257,4 @@ fn change(plan: &mut Plan, changes: &[(usize, bool)]) {
     let alerts: Arc<[Told]> = alerts.collect();
     plan.hashes = hashes(&alerts);
     plan.notification = Arc::new(Notification { alerts, ..(*plan.notification).clone() });
-}
-
-/// Returns the notification log's hashes of alerts.
-pub(in crate::node) fn hashes(alerts: &[Told]) -> Hashes {
-    let of = |resolved: bool| {
-        let chosen = alerts.iter().filter(|it| it.resolved == resolved).map(|it| it.hash);
-        let mut hashes = Vec::with_capacity(chosen.clone().count());
-        hashes.extend(chosen);
-        hashes.sort_unstable();
-        list(hashes)
-    };
-    Hashes { firing: of(false), resolved: of(true) }
-}
-
-/// Shares a list; the empty one takes no memory.
-fn list(hashes: Vec<u64>) -> Arc<[u64]> {
-    if hashes.is_empty() { Arc::default() } else { hashes.into() }
 }

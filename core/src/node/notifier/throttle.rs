@@ -15,7 +15,7 @@ use alloc::{
 };
 use core::time::Duration;
 
-use super::Wait;
+use super::wait::Wait;
 use crate::{
     delivery::{Failure, FailureScope},
     id::DeliveryId,

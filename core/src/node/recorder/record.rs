@@ -3,9 +3,9 @@
 use alloc::{format, vec::Vec};
 
 use super::{
-    Kind, Recorder,
+    Recorder,
     json::{self, Json},
-    kind,
+    line::{Kind, kind},
 };
 use crate::{
     alert::{Entry, Mark},

@@ -2,7 +2,7 @@
 
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 
-use super::Line;
+use super::line::Line;
 use crate::{id::RecordId, node::Output};
 
 /// A file, or standard output. At most one write is in flight.

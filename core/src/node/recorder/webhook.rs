@@ -4,7 +4,7 @@
 use alloc::{boxed::Box, collections::VecDeque, format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::Line;
+use super::line::Line;
 use crate::{
     client::{
         Conversation, Environment, Fed, HttpConfig, Outcome, Request, Sender, conversation::Next,

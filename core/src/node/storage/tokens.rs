@@ -12,18 +12,6 @@ use crate::{
     persist::TOKENS_FILE,
 };
 
-/// The state of the file.
-#[derive(Debug, Default)]
-pub(super) struct TokenFile {
-    is_enabled: bool,
-    /// The write in flight. There is at most one, so an older one never overtakes a newer one.
-    saving: Option<SaveId>,
-    /// Whether the last write failed. The next checkpoint retries it.
-    has_failed: bool,
-    /// Why the file must not be overwritten: it belongs to another version.
-    foreign: Option<TokenFileError>,
-}
-
 impl Storage {
     pub(in crate::node) const fn is_saving_tokens(&self) -> bool {
         self.tokens.saving.is_some()

@@ -3,7 +3,6 @@
 use alloc::{format, string::String, sync::Arc, vec::Vec};
 use core::time::Duration;
 
-use super::TIMEOUT;
 use crate::{
     client::{Exchange, HttpConfig, Secret, grpc, way::Way},
     config::raw::tracing::Tracing,
@@ -14,6 +13,9 @@ const METHOD: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Expor
 
 /// The default gRPC port of collectors, used if the endpoint cannot be parsed.
 const PORT: u16 = 4317;
+
+/// The default export timeout, the same as in Alertmanager's tracing library.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The export and sampling settings.
 #[derive(Debug)]

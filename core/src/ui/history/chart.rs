@@ -10,7 +10,7 @@ use crate::{
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX, HISTORY_LANES_MAX},
     time::{Timestamp, civil::Civil},
     ui::{
-        Context,
+        context::Context,
         formatting::{all_equal, short},
         layout,
     },

@@ -16,7 +16,7 @@ use crate::{
     notify::integration::pagers,
     time::Timestamp,
     ui::{
-        Context,
+        context::Context,
         filter::Filters,
         formatting::{long, severity_of, short},
         problems::{GroupingLabels, SEVERITIES, rank_of},

@@ -9,8 +9,8 @@ use crate::{
     limits::CHIP_TEXT_MAX,
     time::rfc3339::utc_millis,
     ui::{
-        Context,
-        formatting::{equals, grouped, short},
+        context::Context,
+        formatting::{datetime_local, equals, grouped, short},
         layout,
     },
     view::noise::{Report, Row},
@@ -65,7 +65,8 @@ fn line(cx: Context<'_>, report: &Report, row: &Row) -> Markup {
     let name = row.alertname.as_deref().unwrap_or_default();
     let shown = if name.is_empty() { "no name".into() } else { short(name, CHIP_TEXT_MAX) };
     let (since, until) = report.period;
-    let (from, to) = (super::field(cx, since), super::field(cx, until + Duration::from_secs(60)));
+    let (from, to) =
+        (datetime_local(cx, since), datetime_local(cx, until + Duration::from_secs(60)));
     let filter = equals("alertname", name);
     html! {
         tr {

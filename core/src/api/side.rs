@@ -1,0 +1,39 @@
+//! The inputs of a query that come from the runtime and not from the node's state.
+
+use alloc::sync::Arc;
+
+use crate::{
+    id::AlertId,
+    metrics::{Process, Traffic},
+    silence::Draft,
+    time::Timestamp,
+    view::{View, ahead::Forecast},
+};
+
+/// The inputs of a query other than the node's state: process metrics and runtime callbacks.
+#[derive(Clone, Copy, Debug)]
+pub struct Side<'a> {
+    /// The HTTP request metrics.
+    pub traffic: &'a Traffic,
+    /// The process metrics.
+    pub process: Process,
+    /// The number of gossip packets that the runtime dropped because the node was overloaded.
+    pub packets_dropped: u64,
+    /// Yields the CPU to other work on the same core. Called every few tenths of a millisecond
+    /// while a long list is built, with no lock held.
+    pub give_way: fn(),
+    /// Computes forecasts. It is a callback because the simulation is in a higher layer.
+    pub foresee: Foresee,
+}
+
+/// A function that forecasts notifications by simulating the node.
+pub type Foresee = fn(&Arc<View>, Timestamp, Ahead<'_>) -> Forecast;
+
+/// The subject of a forecast.
+#[derive(Clone, Copy, Debug)]
+pub enum Ahead<'a> {
+    /// The future notifications about an alert.
+    Alert(AlertId),
+    /// The notifications that a silence would suppress.
+    Silence(&'a Draft),
+}

@@ -1,0 +1,63 @@
+//! The settings of the HTTP layer that are fixed at startup.
+
+use alloc::{format, string::String};
+use core::time::Duration;
+
+use super::{mount::Mount, origin::Origins};
+use crate::{
+    cli::{ExternalUrl, Options},
+    label::Mode,
+    metrics::Build,
+};
+
+/// The HTTP request handler of a process, with the settings that are fixed at startup.
+#[derive(Clone, Debug)]
+pub struct Site {
+    pub(super) mount: Mount,
+    pub(super) mode: Mode,
+    pub(super) get_max: usize,
+    pub(super) timeout: Option<Duration>,
+    pub(super) build: Build,
+    /// The revision that the status endpoint reports.
+    pub(super) revision: String,
+    pub(super) origins: Origins,
+    /// The directory of the history files; empty if history is disabled.
+    pub(super) storage: String,
+}
+
+impl Site {
+    /// Creates the request handler for a host with `cores` cores.
+    pub fn new(options: &Options, external: &ExternalUrl, cores: usize) -> Self {
+        let features = &options.features;
+        let mode = match (features.classic_mode, features.utf8_strict_mode) {
+            (true, _) => Mode::Classic,
+            (false, true) => Mode::Utf8,
+            (false, false) => Mode::Fallback,
+        };
+        let build = Build::this();
+        Self {
+            mount: Mount::new(external),
+            mode,
+            get_max: usize::try_from(options.get_concurrency(cores)).unwrap_or(usize::MAX),
+            timeout: options.web_timeout.filter(|timeout| !timeout.is_zero()),
+            revision: format!("campana-{}-{}", build.version, build.revision),
+            origins: Origins::new(options.web_cors_origin.as_deref(), &external.text),
+            storage: if options.history_retention.is_zero() || options.history_size_max == 0 {
+                String::new()
+            } else {
+                options.storage_path.clone()
+            },
+            build,
+        }
+    }
+
+    /// Returns the maximum number of concurrent GET requests.
+    pub const fn get_max(&self) -> usize {
+        self.get_max
+    }
+
+    /// Returns the request timeout, if there is one.
+    pub const fn timeout(&self) -> Option<Duration> {
+        self.timeout
+    }
+}

@@ -1,0 +1,9 @@
+//! The group keys of the digests that fallback receivers get.
+
+/// The prefix of the group keys of digests. No route has such a key.
+pub(super) const PREFIX: &str = "{}/on_failure:";
+
+/// Returns whether a group key is that of a digest.
+pub(super) fn is_digest(group_key: &str) -> bool {
+    group_key.starts_with(PREFIX)
+}

@@ -1,0 +1,15 @@
+//! The components that one step of the delivery path borrows from the node.
+
+use super::{
+    dispatcher::Dispatcher,
+    notifier::{Context, Notifier},
+};
+use crate::delivery::Ids;
+
+/// The components of the delivery path, and the state that they borrow.
+pub(super) struct Parts<'a> {
+    pub(super) cx: Context<'a>,
+    pub(super) dispatcher: &'a mut Dispatcher,
+    pub(super) notifier: &'a mut Notifier,
+    pub(super) ids: &'a mut Ids,
+}

@@ -1,0 +1,41 @@
+//! The notification of a flush, as the dispatcher passes it to the notifier.
+
+use alloc::{sync::Arc, vec::Vec};
+use core::time::Duration;
+
+use crate::{
+    delivery::Hashes,
+    id::{FlightId, GroupId},
+    notify::{Notification, Told},
+};
+
+/// The flush id of a delivery that no group waits for.
+pub(super) const NO_FLUSH: FlightId = FlightId(u64::MAX);
+
+/// A flush's notification, for all integrations of its receiver.
+pub(super) struct Submission {
+    /// The group; `None` for a fallback digest.
+    pub(super) group: Option<GroupId>,
+    pub(super) flight: FlightId,
+    pub(super) notification: Arc<Notification>,
+    pub(super) hashes: Hashes,
+    pub(super) group_interval: Duration,
+    pub(super) repeat_interval: Duration,
+}
+
+/// Returns the notification log's hashes of alerts.
+pub(super) fn hashes(alerts: &[Told]) -> Hashes {
+    let of = |resolved: bool| {
+        let chosen = alerts.iter().filter(|it| it.resolved == resolved).map(|it| it.hash);
+        let mut hashes = Vec::with_capacity(chosen.clone().count());
+        hashes.extend(chosen);
+        hashes.sort_unstable();
+        list(hashes)
+    };
+    Hashes { firing: of(false), resolved: of(true) }
+}
+
+/// Shares a list; the empty one takes no memory.
+pub(super) fn list(hashes: Vec<u64>) -> Arc<[u64]> {
+    if hashes.is_empty() { Arc::default() } else { hashes.into() }
+}

@@ -1,0 +1,72 @@
+//! The context that all parts of a page are rendered in, and links to other pages.
+
+use alloc::string::{String, ToString as _};
+
+use super::filter::Filters;
+use crate::{
+    id::AlertId,
+    label::Mode,
+    metrics::Build,
+    time::Timestamp,
+    view::{View, ahead::Forecast},
+};
+
+/// The server's settings and build information that pages need.
+#[derive(Clone, Copy, Debug)]
+pub struct About<'a> {
+    /// The prefix of all links: empty, or a path without a trailing slash.
+    pub prefix: &'a str,
+    /// The matcher syntax.
+    pub mode: Mode,
+    /// The build information.
+    pub build: &'a Build,
+}
+
+/// The rendering context that all parts of a page share.
+#[derive(Clone, Copy)]
+pub(super) struct Context<'a> {
+    pub(super) about: About<'a>,
+    pub(super) view: &'a View,
+    pub(super) now: Timestamp,
+    pub(super) offset: i16,
+    pub(super) has_history: bool,
+    pub(super) forecast: Option<&'a dyn Fn(AlertId) -> Forecast>,
+}
+
+impl Context<'_> {
+    /// Returns a link to `path` with `pairs` as its encoded query.
+    pub(super) fn link(self, path: &str, pairs: &[(&str, &str)]) -> String {
+        link(self.about, path, pairs)
+    }
+}
+
+/// Returns a link to `path` with `pairs` as its encoded query.
+pub(super) fn link(about: About<'_>, path: &str, pairs: &[(&str, &str)]) -> String {
+    let mut out = about.prefix.to_string();
+    out.push_str(path);
+    for (i, (name, value)) in pairs.iter().enumerate() {
+        out.push(if i == 0 { '?' } else { '&' });
+        encode(&mut out, name);
+        out.push('=');
+        encode(&mut out, value);
+    }
+    out
+}
+
+pub(super) fn encode(out: &mut String, text: &str) {
+    const HEX: &[u8; 16] = b"0123456789ABCDEF";
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            out.push(char::from(byte));
+        } else {
+            out.push('%');
+            out.push(char::from(HEX[usize::from(byte >> 4)]));
+            out.push(char::from(HEX[usize::from(byte & 15)]));
+        }
+    }
+}
+
+/// Parses filter strings into [`Filters`].
+pub(super) fn filters(about: About<'_>, texts: &[String]) -> Filters {
+    Filters::parse(about.mode, texts)
+}
