@@ -17,6 +17,7 @@
 mod block;
 mod changes;
 mod directory;
+mod error;
 mod import;
 mod journal;
 mod record;

@@ -2,10 +2,15 @@
 //!
 //! Ranges are formatted as in the configuration dump, and that form parses back to the same range.
 
-use alloc::{format, string::String, sync::Arc};
+use alloc::{
+    format,
+    string::{String, ToString as _},
+    sync::Arc,
+};
 use core::{fmt, num::IntErrorKind};
 
 use jiff::tz::TimeZone;
+use thiserror::Error;
 
 use crate::time::zone::{self, LocalZone};
 
@@ -129,7 +134,7 @@ impl fmt::Display for WeekdayRange {
 pub fn parse_weekday_range(text: &str) -> Result<WeekdayRange, IntervalError> {
     let (begin, end) = parse_range(text, |name| {
         let day = WEEKDAYS.iter().position(|known| *known == name);
-        day.map(|day| day as u8).ok_or_else(|| format!("{name} is not a valid weekday"))
+        day.map(|day| day as u8).ok_or_else(|| MemberError::Weekday(name.into()))
     })?;
     Ok(WeekdayRange { begin, end })
 }
@@ -221,7 +226,7 @@ pub fn parse_month_range(text: &str) -> Result<MonthRange, IntervalError> {
         let month = MONTHS.iter().position(|known| *known == name);
         match month {
             Some(month) => Ok(month as i64 + 1),
-            None => parse_number(name).map_err(|_| format!("{name} is not a valid month")),
+            None => parse_number(name).map_err(|_| MemberError::Month(name.into())),
         }
     })?;
     if begin > end {
@@ -273,13 +278,26 @@ fn show<T: fmt::Display + PartialEq>(f: &mut fmt::Formatter<'_>, begin: T, end: 
     if begin == end { write!(f, "{begin}") } else { write!(f, "{begin}:{end}") }
 }
 
+/// An invalid end of a range, with Alertmanager's error message.
+#[derive(Debug, Error)]
+enum MemberError {
+    #[error("{0} is not a valid weekday")]
+    Weekday(String),
+    #[error("{0} is not a valid month")]
+    Month(String),
+    #[error("strconv.Atoi: parsing {0:?}: value out of range")]
+    NumberOutOfRange(String),
+    #[error("strconv.Atoi: parsing {0:?}: invalid syntax")]
+    NumberSyntax(String),
+}
+
 /// Reads `member` or `member:member`, in lower case.
 fn parse_range<T: Copy>(
     text: &str,
-    member: impl Fn(&str) -> Result<T, String>,
+    member: impl Fn(&str) -> Result<T, MemberError>,
 ) -> Result<(T, T), IntervalError> {
     let text = text.to_lowercase();
-    let member = |text: &str| member(text).map_err(IntervalError);
+    let member = |text: &str| member(text).map_err(|error| IntervalError(error.to_string()));
     let mut parts = text.split(':');
     match (parts.next(), parts.next(), parts.next()) {
         (Some(one), None, _) => member(one).map(|value| (value, value)),
@@ -289,13 +307,12 @@ fn parse_range<T: Copy>(
 }
 
 /// Reads an integer with an optional sign.
-fn parse_number(text: &str) -> Result<i64, String> {
-    text.parse().map_err(|error: core::num::ParseIntError| {
-        let reason = match error.kind() {
-            IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => "value out of range",
-            _ => "invalid syntax",
-        };
-        format!("strconv.Atoi: parsing {text:?}: {reason}")
+fn parse_number(text: &str) -> Result<i64, MemberError> {
+    text.parse().map_err(|error: core::num::ParseIntError| match error.kind() {
+        IntErrorKind::PosOverflow | IntErrorKind::NegOverflow => {
+            MemberError::NumberOutOfRange(text.into())
+        }
+        _ => MemberError::NumberSyntax(text.into()),
     })
 }
 

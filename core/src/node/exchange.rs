@@ -166,7 +166,7 @@ impl Records {
             }
             LEASES => match LeaseMessage::decode_all(data) {
                 Ok(leases) => records.leases = leases,
-                Err(error) => records.note(error),
+                Err(error) => records.note(error.to_string()),
             },
             _ => {}
         }

@@ -4,12 +4,13 @@
 use alloc::{
     boxed::Box,
     collections::VecDeque,
-    format,
     string::{String, ToString as _},
     sync::Arc,
     vec::Vec,
 };
 use core::time::Duration;
+
+use thiserror::Error;
 
 use super::{Output, Parted, WhatIf, Work, effects::Effects, history::History};
 use crate::{
@@ -41,6 +42,22 @@ enum Phase {
     /// The job is running, with this completed fraction.
     Working(WorkId, f64),
     Ended(Result<Arc<Comparison>, String>),
+}
+
+/// Why a job was not started.
+#[derive(Debug, Error)]
+enum BeginError {
+    #[error("a what-if job is already running: /api/v2/what-if/{number}; cancel it or wait")]
+    Running { number: u64 },
+    #[error("history is disabled")]
+    HistoryDisabled,
+    #[error(
+        "the history for this period is {} MB, above the server's limit of {} MB; choose a \
+         shorter period, or use campanactl what-if",
+        .bytes >> 20,
+        WHAT_IF_BYTES_MAX >> 20
+    )]
+    TooLarge { bytes: u64 },
 }
 
 impl WhatIfs {
@@ -83,7 +100,7 @@ impl WhatIfs {
                         self.caller = Some(call);
                         return;
                     }
-                    Err(error) => Err(error),
+                    Err(error) => Err(error.to_string()),
                 }
             }
             WhatIfAsk::Look(number) => Ok(self.state(number)),
@@ -106,26 +123,18 @@ impl WhatIfs {
         history: Option<&History>,
         options: &Arc<Options>,
         fx: &mut Effects,
-    ) -> Result<(), String> {
+    ) -> Result<(), BeginError> {
         if self.is_running() {
-            return Err(format!(
-                "a what-if job is already running: /api/v2/what-if/{}; cancel it or wait",
-                self.number
-            ));
+            return Err(BeginError::Running { number: self.number });
         }
         let since = now.wall - since;
         let Some(history) = history else {
-            return Err("history is disabled".to_string());
+            return Err(BeginError::HistoryDisabled);
         };
         let files = history.files_since(since);
         let bytes: u64 = files.iter().map(|(_, _, bytes)| bytes).sum();
         if bytes > WHAT_IF_BYTES_MAX {
-            return Err(format!(
-                "the history for this period is {} MB, above the server's limit of {} MB; choose a \
-                 shorter period, or use campanactl what-if",
-                bytes >> 20,
-                WHAT_IF_BYTES_MAX >> 20
-            ));
+            return Err(BeginError::TooLarge { bytes });
         }
         let files: VecDeque<(String, Arc<str>)> =
             files.into_iter().map(|(name, path, _)| (name, path)).collect();

@@ -3,17 +3,14 @@
 //! They are imported on the first start in a directory that has them, and are left unchanged.
 //! [`export`] writes them for a migration back to Alertmanager.
 
-use alloc::{
-    format,
-    string::{String, ToString as _},
-    vec::Vec,
-};
+use alloc::{format, vec::Vec};
 use core::time::Duration;
 
 use super::{
     CHECKPOINT_FILE, Saved,
     directory::{Found, Recovery, Step},
     encode,
+    error::{ImportError, RecoveryError},
 };
 use crate::{
     event::{Event, Part},
@@ -32,7 +29,7 @@ pub(super) fn is_alertmanager_file(name: &str) -> bool {
 }
 
 /// Imports Alertmanager's files from the data directory.
-pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> {
+pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, RecoveryError> {
     let mut saved = Saved { journal: 1, oldest: 1, ..Saved::default() };
     let mut events = Vec::new();
     for file in files {
@@ -57,11 +54,7 @@ pub(super) fn import(files: &[Found], repair: bool) -> Result<Recovery, String> 
         let name = &file.name;
         if let Some(error) = error {
             if !repair {
-                return Err(format!(
-                    "{name}: importing Alertmanager's file failed: {error} (readable records: \
-                     {entries}). Move the file away, or start once with --storage.repair to import \
-                     the readable records"
-                ));
+                return Err(RecoveryError::Import { file: name.clone(), error, entries });
             }
             let part_read = format!("{name}: {error}");
             events.push(Event::RestoreFailed { part, err: part_read });
@@ -100,29 +93,33 @@ pub fn export(saved: &Saved, retention: Duration) -> [Exported; 2] {
 
 /// Decodes silences. Returns the valid ones, the errors of rejected ones, and the file's first
 /// decoding error.
-fn silences(bytes: &[u8]) -> (Vec<silence::Silence>, Vec<String>, Option<String>) {
-    let records = mesh::silence_records(bytes).map(|record| record.map_err(|e| e.to_string()));
+fn silences(
+    bytes: &[u8],
+) -> (Vec<silence::Silence>, Vec<silence::wire::InvalidRecord>, Option<ImportError>) {
+    let records = mesh::silence_records(bytes).map(|record| record.map_err(ImportError::Encoding));
     let (records, damage) = collect(records);
     let mut good = Vec::new();
     let mut refused = Vec::new();
     for record in records {
         match silence::wire::from_wire(&record) {
             Ok(silence) => good.push(silence),
-            Err(e) => refused.push(e.to_string()),
+            Err(e) => refused.push(e),
         }
     }
     (good, refused, damage)
 }
 
-fn entries(bytes: &[u8]) -> (Vec<(nflog::Key, nflog::Entry)>, Option<String>) {
+fn entries(bytes: &[u8]) -> (Vec<(nflog::Key, nflog::Entry)>, Option<ImportError>) {
     collect(mesh::nflog_records(bytes).map(|record| {
-        let record = record.map_err(|e| e.to_string())?;
-        nflog::wire::from_wire(record).map_err(|e| e.to_string())
+        let record = record.map_err(ImportError::Encoding)?;
+        nflog::wire::from_wire(record).map_err(ImportError::Entry)
     }))
 }
 
 /// Collects the successful items, and the first error.
-fn collect<T>(items: impl Iterator<Item = Result<T, String>>) -> (Vec<T>, Option<String>) {
+fn collect<T>(
+    items: impl Iterator<Item = Result<T, ImportError>>,
+) -> (Vec<T>, Option<ImportError>) {
     let mut good = Vec::new();
     let mut error = None;
     for item in items {

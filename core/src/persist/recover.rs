@@ -6,14 +6,21 @@
 //! `--storage.repair`. Then the corrupt file is kept under another name, and the node starts with
 //! all readable records.
 
-use alloc::{collections::BTreeMap, format, string::String, vec::Vec};
+use alloc::{
+    collections::BTreeMap,
+    format,
+    string::{String, ToString as _},
+    vec::Vec,
+};
 
 use super::{
     CHECKPOINT_FILE, Saved,
     block::{self, HEADER, Header, HeaderError},
     decode,
     directory::{Found, Recovery, Step},
-    encode, import,
+    encode,
+    error::{Corruption, RecoveryError},
+    import,
     journal::{file_name, generation_of},
     newer_version,
     record::Record,
@@ -34,6 +41,10 @@ pub fn is_state(name: &str) -> bool {
 /// # Errors
 /// A message that describes the corruption, with the file, the offset and the remedy.
 pub fn recover(found: Vec<Found>, repair: bool) -> Result<Recovery, String> {
+    recover_files(found, repair).map_err(|error| error.to_string())
+}
+
+fn recover_files(found: Vec<Found>, repair: bool) -> Result<Recovery, RecoveryError> {
     let mut recoverer = Recoverer { repair, ..Recoverer::default() };
     let mut checkpoint = None;
     let mut journals = BTreeMap::new();
@@ -57,15 +68,6 @@ pub fn recover(found: Vec<Found>, repair: bool) -> Result<Recovery, String> {
     recoverer.journals(saved, journals)
 }
 
-/// Returns the error for a file from a newer version. The file is intact and must not be renamed.
-fn newer(name: &str, version: u32) -> String {
-    format!(
-        "{name}: written by a newer version of campana in format {version}, which this version \
-         cannot read. No data was lost or changed: start the newer version again, or restore a \
-         copy of the data directory from before the upgrade"
-    )
-}
-
 #[derive(Default)]
 struct Recoverer {
     repair: bool,
@@ -78,14 +80,14 @@ struct Recoverer {
 }
 
 impl Recoverer {
-    fn checkpoint(&mut self, file: Found) -> Result<Saved, String> {
+    fn checkpoint(&mut self, file: Found) -> Result<Saved, RecoveryError> {
         if let Some(version) = newer_version(&file.bytes) {
-            return Err(newer(&file.name, version));
+            return Err(RecoveryError::NewerFormat { file: file.name, version });
         }
         match decode(&file.bytes) {
             Ok(saved) => Ok(saved),
             Err(error) => {
-                self.refuse(&file, &format!("{}: {error}", file.name))?;
+                self.refuse(&file, &file.name, Corruption::Checkpoint(error))?;
                 self.lost_checkpoint = true;
                 Ok(Saved::default())
             }
@@ -96,7 +98,7 @@ impl Recoverer {
         mut self,
         saved: Saved,
         mut journals: BTreeMap<u64, Found>,
-    ) -> Result<Recovery, String> {
+    ) -> Result<Recovery, RecoveryError> {
         let first = saved.journal;
         let wanted = journals.split_off(&first);
         self.stale.extend(journals.into_values().map(|file| Step::Remove(file.name)));
@@ -128,7 +130,7 @@ impl Recoverer {
         saved: Saved,
         first: u64,
         files: BTreeMap<u64, Found>,
-    ) -> Result<Saved, String> {
+    ) -> Result<Saved, RecoveryError> {
         let mut replay = Replay::new(saved);
         let mut before = None;
         for (generation, file) in files {
@@ -145,25 +147,24 @@ impl Recoverer {
         (first, generation): (u64, u64),
         before: Option<u64>,
         file: &Found,
-    ) -> Result<(), String> {
+    ) -> Result<(), RecoveryError> {
         let name = &file.name;
         let mut at = match Header::decode(&file.bytes) {
             Ok(header) if header.generation != generation => {
-                let own = header.generation;
-                let text = format!("{name}: journal number {own} does not match the file name");
-                self.refuse(file, &text)?;
+                self.refuse(file, name, Corruption::JournalNumber(header.generation))?;
                 return Ok(());
             }
             Ok(header) => {
                 let missing = header.follows >= first.max(1) && before != Some(header.follows);
                 if missing && !self.lost_checkpoint {
                     let lost = file_name(header.follows);
-                    let text = format!("{lost}: the file is missing, but {name} depends on it");
-                    self.refuse(file, &text)?;
+                    self.refuse(file, &lost, Corruption::Missing { dependent: name.clone() })?;
                 }
                 HEADER
             }
-            Err(HeaderError::Version(version)) => return Err(newer(name, version)),
+            Err(HeaderError::Version(version)) => {
+                return Err(RecoveryError::NewerFormat { file: name.clone(), version });
+            }
             Err(HeaderError::Short | HeaderError::Damaged) => 0,
         };
         while at < file.bytes.len() {
@@ -176,8 +177,7 @@ impl Recoverer {
             match Record::decode_all(block.records) {
                 Ok(records) => records.into_iter().for_each(|record| replay.apply(record)),
                 Err(error) => {
-                    let text = format!("{name}: offset {at}: cannot decode records: {error}");
-                    self.refuse(file, &text)?;
+                    self.refuse(file, name, Corruption::Records { offset: at, error })?;
                 }
             }
             at = block.end;
@@ -187,7 +187,12 @@ impl Recoverer {
 
     /// Classifies bytes that are not a valid block as a torn tail or as corruption. Returns the
     /// offset to resume at if the corruption may be skipped.
-    fn gap(&mut self, file: &Found, generation: u64, at: usize) -> Result<Option<usize>, String> {
+    fn gap(
+        &mut self,
+        file: &Found,
+        generation: u64,
+        at: usize,
+    ) -> Result<Option<usize>, RecoveryError> {
         let name = &file.name;
         let next = block::search(&file.bytes, generation, at.max(HEADER));
         // The last valid block after the invalid bytes has the latest synced offset.
@@ -198,9 +203,9 @@ impl Recoverer {
             cursor = Some(block.end).filter(|end| *end < file.bytes.len());
         }
         if is_damage {
-            let what = if at == 0 { "corrupt header" } else { "checksum mismatch" };
-            let text = format!("{name}: offset {at}: {what}, followed by valid data");
-            self.refuse(file, &text)?;
+            let corruption =
+                if at == 0 { Corruption::Header } else { Corruption::Checksum { offset: at } };
+            self.refuse(file, name, corruption)?;
             return Ok(next.unwrap_or(None));
         }
         let bytes = (file.bytes.len() - at) as u64;
@@ -213,23 +218,24 @@ impl Recoverer {
         Ok(None)
     }
 
-    /// Refuses a corrupt file or, with `--storage.repair`, keeps it under another name.
-    fn refuse(&mut self, file: &Found, text: &str) -> Result<(), String> {
+    /// Refuses a corrupt file or, with `--storage.repair`, keeps it under another name. The
+    /// `corruption` is that of the file `named`, which is `file` or a missing one that it needs.
+    fn refuse(
+        &mut self,
+        file: &Found,
+        named: &str,
+        corruption: Corruption,
+    ) -> Result<(), RecoveryError> {
         if !self.repair {
-            return Err(format!(
-                "{text}. A crash of campana cannot cause this corruption. Restore the file from a \
-                 backup, or start once with --storage.repair to rename it and recover the readable \
-                 records"
-            ));
+            return Err(RecoveryError::Corrupt { file: named.into(), corruption });
         }
         let to = format!("{}.damaged-{:016x}", file.name, xxh64(&file.bytes));
         let step = Step::Copy { from: file.name.clone(), to: to.clone() };
         if !self.kept.contains(&step) {
             self.kept.push(step);
         }
-        let event =
-            Event::FileSetAside { file: file.name.clone(), kept_as: to, err: String::from(text) };
-        self.events.push(event);
+        let err = format!("{named}: {corruption}");
+        self.events.push(Event::FileSetAside { file: file.name.clone(), kept_as: to, err });
         Ok(())
     }
 }

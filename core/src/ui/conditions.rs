@@ -10,7 +10,7 @@ use maud::{Markup, html};
 
 use super::{context::Context, formatting::short};
 use crate::{
-    label::{Matcher, Op},
+    label::{Matcher, Op, regex::RegexError},
     limits::{CHIP_LINK_MAX, CHIP_TEXT_MAX},
     notify::data::quote_meta,
     silence::Silence,
@@ -47,7 +47,7 @@ pub(super) fn to_words(matcher: &Matcher) -> (&'static str, String) {
 ///
 /// # Errors
 /// Fails if the regular expression is invalid.
-pub(super) fn read(name: &str, operator: &str, value: &str) -> Result<Matcher, String> {
+pub(super) fn read(name: &str, operator: &str, value: &str) -> Result<Matcher, RegexError> {
     let (op, value) = match operator {
         "is not" => (Op::NotEqual, value.to_string()),
         "starts with" => (Op::Regex, quote_meta(value) + ".*"),
@@ -59,7 +59,7 @@ pub(super) fn read(name: &str, operator: &str, value: &str) -> Result<Matcher, S
         "does not match" => (Op::NotRegex, value.to_string()),
         _ => (Op::Equal, value.to_string()),
     };
-    Matcher::new(name, op, &value).map_err(|why| why.to_string())
+    Matcher::new(name, op, &value)
 }
 
 /// Returns the string that a pattern matches, if the pattern is a literal.

@@ -8,11 +8,19 @@ use alloc::{
 };
 use core::time::Duration;
 
+use thiserror::Error;
+
 use crate::{
     id::AlertId,
-    label::{Labels, Matcher, Mode, holds_word, lookalike, parse},
+    label::{
+        Labels, Matcher, Mode, holds_word, lookalike,
+        parse::{self, ParseError},
+    },
     limits::FILTERS_MAX,
-    time::{Timestamp, duration},
+    time::{
+        Timestamp,
+        duration::{self, DurationError},
+    },
     view::{Glimpse, View},
 };
 
@@ -43,6 +51,26 @@ enum AtFilter {
     Fingerprint(Matcher),
 }
 
+/// Why a filter is invalid.
+#[derive(Debug, Error)]
+enum FilterError {
+    /// The explanation from [`lookalike`].
+    #[error("{0}")]
+    Lookalike(String),
+    #[error("{0}")]
+    Matchers(ParseError),
+    #[error("expected a comparison such as @age>1h or @age<30m")]
+    MissingComparison,
+    #[error("{0}")]
+    Age(DurationError),
+    #[error("expected a filter such as @state=active")]
+    Empty,
+    #[error("unknown state; valid states are {}", STATES.join(", "))]
+    UnknownState,
+    #[error("unknown filter @{0}; valid filters are @age, @state, @receiver and @fingerprint")]
+    UnknownName(String),
+}
+
 impl Filters {
     /// Parses filter strings. Each holds one or more comma-separated filters, with optional braces.
     pub(super) fn parse(mode: Mode, texts: &[String]) -> Self {
@@ -56,7 +84,7 @@ impl Filters {
                         filters.at_filters.push(at_filter);
                         filters.shown.push(text.to_owned());
                     }
-                    Err(why) => filters.errors.push((text.to_owned(), why)),
+                    Err(why) => filters.errors.push((text.to_owned(), why.to_string())),
                 }
                 continue;
             }
@@ -70,7 +98,7 @@ impl Filters {
                         }
                     }
                 }
-                Err(why) => filters.errors.push((text.to_owned(), why)),
+                Err(why) => filters.errors.push((text.to_owned(), why.to_string())),
             }
         }
         filters
@@ -230,33 +258,33 @@ fn holds(texts: &Labels, word: &str) -> bool {
 const STATES: [&str; 5] = ["active", "suppressed", "silenced", "inhibited", "muted"];
 
 /// Parses matchers leniently, because existing links may omit braces or have trailing commas.
-fn read_matchers(mode: Mode, text: &str) -> Result<Vec<Matcher>, String> {
+fn read_matchers(mode: Mode, text: &str) -> Result<Vec<Matcher>, FilterError> {
     let inner = text.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')).unwrap_or(text);
     let inner = inner.trim().trim_end_matches(',').trim();
     if inner.is_empty() {
         return Ok(Vec::new());
     }
     if let Some(odd) = lookalike(inner) {
-        return Err(odd);
+        return Err(FilterError::Lookalike(odd));
     }
-    let parsed = parse::matchers(mode, &format!("{{{inner}}}")).map_err(|e| e.to_string())?;
+    let parsed = parse::matchers(mode, &format!("{{{inner}}}")).map_err(FilterError::Matchers)?;
     Ok(parsed.matchers)
 }
 
-fn parse_at_filter(text: &str) -> Result<AtFilter, String> {
+fn parse_at_filter(text: &str) -> Result<AtFilter, FilterError> {
     if let Some(rest) = text.strip_prefix("age") {
         let rest = rest.trim();
         let (older, span) = match (rest.strip_prefix('>'), rest.strip_prefix('<')) {
             (Some(span), _) => (true, span),
             (_, Some(span)) => (false, span),
-            _ => return Err("expected a comparison such as @age>1h or @age<30m".into()),
+            _ => return Err(FilterError::MissingComparison),
         };
-        let than = duration::parse_prometheus(span.trim()).map_err(|e| e.to_string())?;
+        let than = duration::parse_prometheus(span.trim()).map_err(FilterError::Age)?;
         return Ok(AtFilter::Age { older, than });
     }
     // The names after `@` are valid label names, so the matcher parser can read them.
     let Some(matcher) = read_matchers(Mode::Classic, text)?.pop() else {
-        return Err("expected a filter such as @state=active".into());
+        return Err(FilterError::Empty);
     };
     match matcher.name() {
         "receiver" => Ok(AtFilter::Receiver(matcher)),
@@ -265,10 +293,7 @@ fn parse_at_filter(text: &str) -> Result<AtFilter, String> {
             is: matcher.op().is_positive(),
             state: matcher.value().to_owned(),
         }),
-        "state" => Err(format!("unknown state; valid states are {}", STATES.join(", "))),
-        name => {
-            let known = "@age, @state, @receiver and @fingerprint";
-            Err(format!("unknown filter @{name}; valid filters are {known}"))
-        }
+        "state" => Err(FilterError::UnknownState),
+        name => Err(FilterError::UnknownName(name.to_owned())),
     }
 }

@@ -148,7 +148,9 @@ impl Sets {
             for [name, operator, value] in &typed.entries {
                 match conditions::read(name, operator, value) {
                     Ok(matcher) => set.push(matcher),
-                    Err(why) => errors.push((format!("{name} {operator} {value}"), why)),
+                    Err(why) => {
+                        errors.push((format!("{name} {operator} {value}"), why.to_string()))
+                    }
                 }
             }
             let read = Filters::parse(cx.about.mode, &typed.filters);

@@ -11,6 +11,7 @@ use alloc::{
 use core::time::Duration;
 
 use maud::{Markup, html};
+use thiserror::Error;
 
 use super::{
     alerts,
@@ -22,7 +23,11 @@ use super::{
 use crate::{
     health::{Health, Slot, State},
     id::RouteId,
-    label::{Labels, Op, parse, split_labels},
+    label::{
+        Labels, Matcher, Op,
+        parse::{self, ParseError},
+        split_labels,
+    },
     limits::PICTURE_ROUTES_MAX,
     trail::Who,
     view::{ClusterView, Scratch},
@@ -198,14 +203,24 @@ fn sync_status(cluster: &ClusterView) -> String {
     }
 }
 
+/// Why a label that the user typed is invalid.
+#[derive(Debug, Error)]
+enum LabelError {
+    #[error("{label} is not a valid label: {error}")]
+    Syntax { label: String, error: ParseError },
+    #[error("{0} is not a valid label; use name=value")]
+    Operator(Matcher),
+}
+
 /// Parses a label set that the user typed.
-fn labels(cx: Context<'_>, text: &str) -> Result<Labels, String> {
+fn labels(cx: Context<'_>, text: &str) -> Result<Labels, LabelError> {
     let mut pairs: Vec<(String, String)> = Vec::new();
     for label in split_labels(text) {
         let read = parse::matcher(cx.about.mode, label);
-        let (matcher, _) = read.map_err(|why| format!("{label} is not a valid label: {why}"))?;
+        let (matcher, _) =
+            read.map_err(|error| LabelError::Syntax { label: label.into(), error })?;
         if matcher.op() != Op::Equal {
-            return Err(format!("{matcher} is not a valid label; use name=value"));
+            return Err(LabelError::Operator(matcher));
         }
         pairs.push((matcher.name().to_string(), matcher.value().to_string()));
     }
@@ -233,7 +248,7 @@ fn routing(cx: Context<'_>, tried: Option<&str>) -> Markup {
             }
             @match &labels {
                 None => p.soft { "Enter an alert's labels to see which receivers are notified." },
-                Some(Err(why)) => p.error role="alert" { (why) },
+                Some(Err(why)) => p.error role="alert" { (why.to_string()) },
                 Some(Ok(labels)) => (outcome(cx, labels, &matched)),
             }
             (tree(cx, &matched))

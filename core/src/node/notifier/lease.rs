@@ -18,12 +18,7 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::{
-    collections::BTreeMap,
-    string::{String, ToString as _},
-    sync::Arc,
-    vec::Vec,
-};
+use alloc::{collections::BTreeMap, string::String, sync::Arc, vec::Vec};
 use core::{ops::Bound, time::Duration};
 
 use serde::{Deserialize, Serialize};
@@ -71,11 +66,10 @@ impl LeaseMessage {
     }
 
     /// Decodes consecutive messages.
-    pub(in crate::node) fn decode_all(mut data: &[u8]) -> Result<Vec<Self>, String> {
+    pub(in crate::node) fn decode_all(mut data: &[u8]) -> Result<Vec<Self>, postcard::Error> {
         let mut leases = Vec::new();
         while !data.is_empty() {
-            let (lease, rest) =
-                postcard::take_from_bytes::<Self>(data).map_err(|e| e.to_string())?;
+            let (lease, rest) = postcard::take_from_bytes::<Self>(data)?;
             leases.push(lease);
             data = rest;
         }
