@@ -147,7 +147,7 @@ impl Node {
             self.unmute(now);
         }
         self.write_observations(now, self.shutdown.is_draining());
-        if self.observers.tracer_mut().has_spans() {
+        if self.observers.has_spans() {
             self.export_spans(now);
         }
         self.try_stop();
@@ -312,7 +312,7 @@ impl Node {
                 let is_awaited = match id.asker() {
                     Asker::Tracer => {
                         let is_shutting_down = self.shutdown.has_begun();
-                        self.observers.tracer_mut().on_exported(
+                        self.observers.on_spans_exported(
                             now,
                             id,
                             &result,
@@ -325,7 +325,7 @@ impl Node {
                         .recorder_mut()
                         .is_some_and(|it| it.on_sent(now, id, &result, &mut self.effects)),
                     Asker::Deliveries | Asker::Reload | Asker::WhatIf => {
-                        self.observers.tracer_mut().end_request(now, id, Some(&result));
+                        self.observers.trace_response(now, id, &result);
                         self.notifier.deliveries_mut().on_sent(self.effects.ids(), id, result)
                     }
                 };
@@ -335,7 +335,7 @@ impl Node {
                 self.pump(now);
             }
             Input::Served(_) if self.shutdown.has_begun() => {}
-            Input::Served(served) => self.observers.tracer_mut().serve(now, &served),
+            Input::Served(served) => self.observers.trace_served(now, &served),
             Input::Shutdown => self.on_shutdown(now),
             Input::Stream(id, event) => {
                 self.with_cluster(now, |cluster, at| cluster.on_stream(at, id, event));
@@ -603,7 +603,7 @@ impl Node {
 
     fn export_spans(&mut self, now: Now) {
         let is_draining = self.shutdown.is_draining();
-        self.observers.tracer_mut().export_due(now, is_draining, &mut self.effects);
+        self.observers.export_spans(now, is_draining, &mut self.effects);
     }
 }
 
@@ -654,7 +654,7 @@ impl Node {
     fn on_journal_failed(&mut self, now: Now) {
         let Some(err) = self.storage.error().cloned() else { return };
         self.free_disk_space(now);
-        if self.observers.metrics_mut().journal.record_failure() {
+        if self.observers.record_journal_failure() {
             self.report(now, &Observation::JournalFailed(&err));
         }
         self.storage.fail(now.instant, &err, &mut self.effects);
@@ -844,11 +844,11 @@ impl Node {
     fn sweep_silences(&mut self, now: Now, next: u32, removed: usize) -> Option<Task> {
         let slots = self.tasks.next_expensive(next, self.state.silences().slots());
         let next = slots.end;
-        let removed = removed + self.state.silences_mut().sweep_some(now.wall, slots);
+        let removed = removed + self.state.sweep_silences(now.wall, slots);
         if next < self.state.silences().slots() {
             return Some(Task::SweepSilences { next, removed });
         }
-        self.observers.metrics_mut().silences.store.record_gc(0.0);
+        self.observers.record_silence_sweep();
         self.sweep_log(now, None, removed)
     }
 
@@ -863,7 +863,7 @@ impl Node {
         if after.is_some() {
             return Some(Task::SweepLog { after, removed });
         }
-        self.observers.metrics_mut().nflog.record_gc(0.0);
+        self.observers.record_log_sweep();
         self.effects.log(Event::MaintenanceDone {
             part: event::Part::Silences,
             removed: removed as u64,

@@ -50,6 +50,12 @@ pub(crate) struct Restored {
 }
 
 impl Entry {
+    /// Returns whether the alert is missing from the group of one of its routes.
+    #[inline]
+    pub(crate) fn is_missing_from_a_group(&self) -> bool {
+        (self.groups as usize) < self.routes.len()
+    }
+
     /// Returns whether the alert fires only so that no false resolution is sent.
     pub(crate) fn is_stale(&self, now: Timestamp) -> bool {
         self.restored.stale_at.is_some_and(|at| i64::from(at.get()) <= now.parts().0)

@@ -25,7 +25,8 @@ pub struct Plan {
     pub since: Instant,
     /// When the first decision is requested: at once, or after a wait for earlier cluster members.
     pub due: Instant,
-    /// Until when the leases of peers may delay this node's first attempt.
+    /// Has no effect. The node limits the wait for the leases of peers by itself.
+    #[deprecated(note = "it has no effect")]
     pub patience: Instant,
     /// When the delivery must end. A wait before the first attempt extends it by the same amount.
     pub deadline: Instant,

@@ -149,6 +149,7 @@ impl Bench {
     }
 }
 
+#[expect(deprecated, reason = "a plan must set `patience`")]
 fn plan_of(alerts: Vec<Told>, kind: Kind) -> Plan {
     Plan {
         flight: FlightId(1),

@@ -72,7 +72,7 @@ impl Node {
             // The start of an alert that was posted before in this run of the process.
             let renewed = old.filter(|it| it.alert.updated_at >= self.downtime.resumed_at());
             let renewed_start = renewed.map(|it| it.alert.starts_at.at);
-            let may_have_left = old.is_none_or(|it| (it.groups as usize) < it.routes.len());
+            let may_have_left = old.is_none_or(alert::Entry::is_missing_from_a_group);
             if was_resolved {
                 self.record(now, |history, cx| history.record_expiry(cx, known));
             }
@@ -404,12 +404,7 @@ impl Node {
             Effect::Print(event) => self.effects.log(event),
             Effect::Read(id, path) => self.effects.push(Output::Read(id, path)),
             Effect::Send(id, mut exchange, deadline) => {
-                self.observers.tracer_mut().trace_request(
-                    now,
-                    id,
-                    &mut exchange,
-                    self.notifier.deliveries(),
-                );
+                self.observers.trace_request(now, id, &mut exchange, self.notifier.deliveries());
                 self.effects.push(Output::Send(id, exchange, deadline));
             }
             Effect::Work(id, work) => {
@@ -516,7 +511,7 @@ impl Node {
     }
 
     pub(super) fn expire_silence(&mut self, now: Now, call: CallId, id: &Id) {
-        let result = self.state.silences_mut().expire(now.wall, &id.0);
+        let result = self.state.expire_silence(now.wall, id);
         if result == Ok(true) {
             self.publish_silence(now, id, SilenceChange::Expire);
         }
@@ -662,7 +657,7 @@ impl Node {
 
     fn merge_silence(&mut self, now: Now, silence: Silence, source: Source) {
         let id = silence.id.clone();
-        if self.state.silences_mut().merge(now.wall, silence) {
+        if self.state.merge_silence(now.wall, silence) {
             self.track_silence(&id);
             self.storage.note_silence(now.instant, self.state.silences(), &id);
             self.replication.relay_silence(now.instant, self.state.silences(), &id, source);

@@ -106,7 +106,7 @@ impl Node {
 
     /// Restores the saved state, and returns the owed alerts whose integration no longer exists.
     fn restore(&mut self, now: Now, saved: Saved) -> Vec<Abandoned> {
-        self.observers.health_mut().restore(saved.health);
+        self.observers.restore_health(saved.health);
         let counts = [
             (Part::Silences, saved.silences.len()),
             (Part::Nflog, saved.nflog.len()),
@@ -114,7 +114,7 @@ impl Node {
         ];
         // Alertmanager's files contain no alerts, so in that case a missing alert proves nothing.
         let has_alerts = !saved.alerts.is_empty() || !saved.groups.is_empty();
-        self.state.silences_mut().restore(saved.silences, now.wall);
+        self.state.restore_silences(now.wall, saved.silences);
         self.dispatcher.track_silences(now.wall, self.state.silences());
         let ignored: Vec<silence::Id> = self
             .state
@@ -543,7 +543,7 @@ impl Node {
     /// Merges a complete silence as it is, without journaling or gossiping it.
     pub(crate) fn take_silence(&mut self, now: Now, silence: Silence) {
         let id = silence.id.clone();
-        if self.state.silences_mut().merge(now.wall, silence) {
+        if self.state.merge_silence(now.wall, silence) {
             self.track_silence(&id);
             self.record(now, |history, cx| history.record_silence(cx, &id));
         }

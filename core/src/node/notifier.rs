@@ -234,6 +234,7 @@ impl Notifier {
         let failed = self.failed.remove(&key);
         let owed_for = cx.log.pending(&key).map(|it| now.wall.since(it.since)).unwrap_or_default();
         let since = failed.map_or(now.instant.before(owed_for), |failed| failed.since);
+        #[expect(deprecated, reason = "a plan must set `patience`")]
         let plan = Plan {
             flight: flush.flight,
             notification: notification.clone(),

@@ -21,15 +21,17 @@ use super::{
     notifier::Abandoned,
     observation::{Observation, ObserverContext},
     recorder::Recorder,
-    tracing::Tracer,
+    tracing::{Served, Tracer},
 };
 use crate::{
     cli::Options,
+    client::{Answer, Exchange, SendError},
     config::{self, Config},
-    delivery::{End, Finished},
+    delivery::{Deliveries, End, Finished},
     event::{Event, Level, Part, SilenceChange},
     group::Landed,
     health::{self, Healths, Slot},
+    id::SendId,
     limits::{EVENT_DRAIN, SPAN_DRAIN},
     metrics::{FailureReason, INTEGRATIONS, Metrics, Suppressed},
     nflog::{self, SkipReason},
@@ -98,8 +100,24 @@ impl Observers {
         &self.metrics
     }
 
+    /// Lends the metrics to replication, which counts its own traffic.
     pub(super) const fn metrics_mut(&mut self) -> &mut Metrics {
         &mut self.metrics
+    }
+
+    /// Counts a failed journal write. Returns whether the journal worked before.
+    pub(super) fn record_journal_failure(&mut self) -> bool {
+        self.metrics.journal.record_failure()
+    }
+
+    /// Counts a completed garbage collection of the silences.
+    pub(super) fn record_silence_sweep(&mut self) {
+        self.metrics.silences.store.record_gc(0.0);
+    }
+
+    /// Counts a completed garbage collection of the notification log.
+    pub(super) fn record_log_sweep(&mut self) {
+        self.metrics.nflog.record_gc(0.0);
     }
 
     /// Returns a copy of the metrics that includes those of the event recorder.
@@ -117,12 +135,9 @@ impl Observers {
         &self.health
     }
 
-    pub(super) const fn health_mut(&mut self) -> &mut Healths {
-        &mut self.health
-    }
-
-    pub(super) const fn tracer_mut(&mut self) -> &mut Tracer {
-        &mut self.tracer
+    /// Loads the health of receivers from the last run.
+    pub(super) fn restore_health(&mut self, saved: Vec<health::Kept>) {
+        self.health.restore(saved);
     }
 
     pub(super) fn recorder(&self) -> Option<&Recorder> {
@@ -175,6 +190,59 @@ impl Observers {
         recorder.is_none_or(|recorder| recorder.is_idle())
             && history.is_none_or(|history| history.is_idle())
             && self.tracer.is_idle()
+    }
+}
+
+// Tracing.
+impl Observers {
+    /// Returns whether spans wait for their export.
+    pub(super) const fn has_spans(&self) -> bool {
+        self.tracer.has_spans()
+    }
+
+    /// Records the span of a request that the runtime has served.
+    pub(super) fn trace_served(&mut self, now: Now, served: &Served) {
+        self.tracer.serve(now, served);
+    }
+
+    /// Begins the span of a delivery's request, if tracing is on.
+    #[inline]
+    pub(super) fn trace_request(
+        &mut self,
+        now: Now,
+        id: SendId,
+        exchange: &mut Exchange,
+        deliveries: &Deliveries,
+    ) {
+        self.tracer.trace_request(now, id, exchange, deliveries);
+    }
+
+    /// Ends the span of a delivery's request, if it has one.
+    #[inline]
+    pub(super) fn trace_response(
+        &mut self,
+        now: Now,
+        id: SendId,
+        result: &Result<Answer, SendError>,
+    ) {
+        self.tracer.end_request(now, id, Some(result));
+    }
+
+    /// Exports the spans that are due; during the drain of a shutdown, all of them.
+    pub(super) fn export_spans(&mut self, now: Now, is_draining: bool, fx: &mut Effects) {
+        self.tracer.export_due(now, is_draining, fx);
+    }
+
+    /// Takes the result of an export. Returns whether it was awaited.
+    pub(super) fn on_spans_exported(
+        &mut self,
+        now: Now,
+        id: SendId,
+        result: &Result<Answer, SendError>,
+        is_shutting_down: bool,
+        fx: &mut Effects,
+    ) -> bool {
+        self.tracer.on_exported(now, id, result, is_shutting_down, fx)
     }
 }
 

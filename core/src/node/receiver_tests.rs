@@ -168,6 +168,7 @@ impl ReceiverTests {
             notification.flush = 2;
         }
         let log_key = integration.log_key(&notification.group_key, &notification.receiver);
+        #[expect(deprecated, reason = "a plan must set `patience`")]
         let plan = Plan {
             flight: NO_FLUSH,
             notification: Arc::new(notification),

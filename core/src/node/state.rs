@@ -21,7 +21,7 @@ use crate::{
     notify::Told,
     rng::{Rng, Seed, Stream},
     route::Route,
-    silence::{self, Draft, SetError, Silences},
+    silence::{self, Draft, SetError, Silence, Silences},
     time::{Now, Stamp, Timestamp},
     view::View,
 };
@@ -153,10 +153,28 @@ impl State {
         self.silences.set(now, draft, || self.silence_ids.next_uuid())
     }
 
-    /// Returns the silences, to expire, merge, restore or sweep them. No other table depends on
-    /// them.
-    pub(super) const fn silences_mut(&mut self) -> &mut Silences {
-        &mut self.silences
+    /// Expires a silence. Returns whether it changed.
+    pub(super) fn expire_silence(
+        &mut self,
+        now: Timestamp,
+        id: &silence::Id,
+    ) -> Result<bool, silence::NotFound> {
+        self.silences.expire(now, &id.0)
+    }
+
+    /// Stores a version of a silence if it wins over the stored one. Returns whether it did.
+    pub(super) fn merge_silence(&mut self, now: Timestamp, silence: Silence) -> bool {
+        self.silences.merge(now, silence)
+    }
+
+    /// Loads the silences of the last run.
+    pub(super) fn restore_silences(&mut self, now: Timestamp, saved: Vec<Silence>) {
+        self.silences.restore(saved, now);
+    }
+
+    /// Removes the silences in these slots that are past their retention. Returns their number.
+    pub(super) fn sweep_silences(&mut self, now: Timestamp, slots: Range<u32>) -> usize {
+        self.silences.sweep_some(now, slots)
     }
 }
 

@@ -56,6 +56,7 @@ impl Bench {
     /// Opens one delivery for each letter, which is the name of its receiver.
     fn open(&mut self, receivers: &str, (kind, http): &(Kind, HttpConfig)) -> Vec<DeliveryId> {
         let ids = receivers.chars().map(|name| {
+            #[expect(deprecated, reason = "a plan must set `patience`")]
             let plan = Plan {
                 flight: FlightId(1),
                 notification: Arc::new(notification(&name.to_string(), [firing("A")].into())),

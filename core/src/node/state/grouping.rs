@@ -83,7 +83,7 @@ impl State {
     /// Returns whether an alert is missing from the group of one of its routes.
     #[inline]
     pub(in crate::node) fn is_incomplete(&self, id: AlertId) -> bool {
-        self.alerts.get(id).is_some_and(|entry| (entry.groups as usize) < entry.routes.len())
+        self.alerts.get(id).is_some_and(|entry| entry.is_missing_from_a_group())
     }
 
     /// Returns whether a posted alert must return to the groups that it left: it fires again, or a
@@ -96,7 +96,7 @@ impl State {
         log: &NotificationLog,
     ) -> bool {
         let entry = self.alerts.get(id).expect("it was just posted");
-        (entry.groups as usize) < entry.routes.len()
+        entry.is_missing_from_a_group()
             && (entry.is_unheard
                 || !entry.alert.is_resolved(now.wall)
                 || log.is_open_anywhere(&self.config, entry))

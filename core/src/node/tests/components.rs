@@ -120,7 +120,7 @@ fn the_dispatcher_reports_a_silence_that_was_expired_early_once() {
     let (mut state, mut dispatcher) = (state(), Dispatcher::new(Arc::default(), true));
     let id = silence(&mut state);
     dispatcher.track_silences(at(0).wall, state.silences());
-    assert_eq!(state.silences_mut().expire(at(10).wall, &id.0), Ok(true));
+    assert_eq!(state.expire_silence(at(10).wall, &id), Ok(true));
     dispatcher.track_silences(at(0).wall, state.silences());
     let mut expired = |now| dispatcher.take_expired(at(now).wall, state.silences(), 10).len();
     assert_eq!([expired(9), expired(10), expired(60)], [0, 1, 0]);
