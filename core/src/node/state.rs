@@ -33,6 +33,7 @@ pub(super) struct State {
     alerts: Store,
     route_lists: RouteLists,
     groups: Groups,
+    /// No other table depends on the silences.
     silences: Silences,
     silence_ids: Rng,
     inhibitor: Inhibitor,

@@ -414,11 +414,13 @@ fn times(cx: Context<'_>, fields: &Fields, is_edited: bool) -> Markup {
                     div.field {
                         label for="starts" { "Start" }
                         input.in #starts type="datetime-local"
-                            value=(datetime_local(cx, fields.starts)) readonly[fields.is_active];
+                            value=(datetime_local(cx, fields.starts))
+                            readonly[fields.is_active];
                     }
                     div.field {
                         label for="ends" { "End" }
-                        input.in #ends type="datetime-local" value=(datetime_local(cx, fields.ends));
+                        input.in #ends type="datetime-local"
+                            value=(datetime_local(cx, fields.ends));
                     }
                 }
                 p.only-script { button type="button" data-calendar { "Calendar" } }
