@@ -1,5 +1,7 @@
 //! Tests of single components. None of them builds a node.
 
+mod delivery;
+
 use alloc::{sync::Arc, vec, vec::Vec};
 use core::time::Duration;
 
@@ -19,6 +21,7 @@ use crate::{
     node::{
         Output, Work,
         dispatcher::Dispatcher,
+        downtime::Downtime,
         effects::Effects,
         history::History,
         load_config,
@@ -124,6 +127,31 @@ fn the_dispatcher_reports_a_silence_that_was_expired_early_once() {
     dispatcher.track_silences(at(0).wall, state.silences());
     let mut expired = |now| dispatcher.take_expired(at(now).wall, state.silences(), 10).len();
     assert_eq!([expired(9), expired(10), expired(60)], [0, 1, 0]);
+}
+
+#[test]
+fn downtime_wakes_up_around_an_expiry_and_takes_a_late_wake_up_for_a_pause() {
+    let mut downtime = Downtime::new(at(0).wall, Duration::ZERO);
+    downtime.track_expiry(at(0).wall, at(300).wall);
+    let deadline = |downtime: &Downtime| downtime.deadline(at(0)).map(|it| it.at);
+    assert_eq!(deadline(&downtime), Some(at(297).instant));
+    assert_eq!([296, 297].map(|now| downtime.wake_up(at(now).wall)), [None, Some(false)]);
+    assert_eq!(deadline(&downtime), Some(at(301).instant));
+    assert_eq!(downtime.wake_up(at(304).wall), Some(true));
+    assert_eq!(deadline(&downtime), None);
+}
+
+#[test]
+fn downtime_gives_a_firing_alert_its_validity_period_again() {
+    // The alert is valid for 300 seconds, so it has resolved before the second stop.
+    let ends = [10, 310].map(|stopped_at| {
+        let (mut state, mut downtime) = (state(), Downtime::new(at(0).wall, Duration::ZERO));
+        let (id, _) = post(&mut state, "A", "x");
+        let alerts = state.lend(at(400)).alerts;
+        let is_extended = downtime.resume(at(400).wall, at(stopped_at).wall, alerts);
+        (is_extended, alerts.get(id).expect("stored").alert.ends_at.at)
+    });
+    assert_eq!(ends, [(true, at(700).wall), (false, at(300).wall)]);
 }
 
 #[test]
