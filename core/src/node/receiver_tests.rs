@@ -9,7 +9,7 @@ use alloc::{
     vec::Vec,
 };
 
-use super::{Output, effects::Effects, notifier::NO_FLUSH, observers};
+use super::{Output, effects::Effects, observers, submission::NO_FLUSH};
 use crate::{
     alert::Alert,
     call::{Drill, Drilled, NoDrill, Reply, Tried},
@@ -180,6 +180,7 @@ impl ReceiverTests {
             notification.flush = 2;
         }
         let log_key = integration.log_key(&notification.group_key, &notification.receiver);
+        #[expect(deprecated, reason = "a plan must set `patience`")]
         let plan = Plan {
             flight: NO_FLUSH,
             notification: Arc::new(notification),

@@ -6,7 +6,7 @@ use core::time::Duration;
 
 use campana_base::wire::url::{split_authority, split_userinfo};
 
-use super::Line;
+use super::line::Line;
 use crate::{
     client::{
         Conversation, Environment, Fed, HttpConfig, Outcome, Request, Sender, conversation::Next,
