@@ -7,6 +7,7 @@ use alloc::{boxed::Box, collections::BTreeSet, format, string::String, sync::Arc
 use core::time::Duration;
 
 use self::budget::Budget;
+pub use self::recorded::Period;
 use super::{
     compare::{Comparison, compare_tallies, note_peers},
     past::{Replay, read_config, read_recorded_config},
@@ -22,7 +23,6 @@ use crate::{
     id::RouteId,
     limits::REPLAY_STOPS,
     node::{Part, Parted, WhatIf},
-    time::Timestamp,
 };
 
 /// The maximum number of untested routes that a note names.
@@ -35,15 +35,6 @@ pub struct Candidate {
     pub config: Config,
     /// Whether some of its template files could not be read.
     pub lacks_templates: bool,
-}
-
-/// The period to compare.
-#[derive(Clone, Copy, Debug)]
-pub struct Period {
-    /// Its start.
-    pub since: Timestamp,
-    /// Its end. History ends at its last record unless the server was still recording.
-    pub until: Timestamp,
 }
 
 /// The result of a [`Job`].

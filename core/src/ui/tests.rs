@@ -282,3 +282,13 @@ fn durations_and_counts_are_human_readable() {
     }
     assert_eq!(formatting::plural(12_345, "alert"), "12,345 alerts");
 }
+
+#[test]
+fn the_receiver_filter_uses_the_new_routes_during_a_regrouping() {
+    let mut view = (*view(&[(&[("alertname", "Slow"), ("team", "web")], "")], Vec::new())).clone();
+    let config = "route: {receiver: new}\nreceivers: [{name: new}]";
+    view.config = Arc::new(load_config(config.as_bytes(), &Options::default()).expect("valid"));
+    view.routed = 0;
+    view.groups = self::view(&[], Vec::new()).groups.clone();
+    assert!(render(&view, "/", "q=@receiver=new").contains("Slow"));
+}

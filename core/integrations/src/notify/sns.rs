@@ -17,7 +17,6 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
-use core::fmt::Write as _;
 
 pub use self::sigv4::Sigv4;
 use self::{

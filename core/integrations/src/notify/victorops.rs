@@ -6,7 +6,6 @@ use alloc::{
     string::{String, ToString as _},
     vec::Vec,
 };
-use core::fmt::Write as _;
 
 use campana_base::wire::url::{escape, is_unreserved};
 

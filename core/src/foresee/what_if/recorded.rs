@@ -3,14 +3,22 @@
 use alloc::{format, string::String, vec::Vec};
 use core::time::Duration;
 
-use super::Period;
 use crate::{
     history::{Course, Gap, Past},
-    time::{duration::format_prometheus, rfc3339::utc_millis},
+    time::{Timestamp, duration::format_prometheus, rfc3339::utc_millis},
 };
 
 /// The maximum number of gaps that are listed.
 const LISTED_MAX: usize = 10;
+
+/// The period to compare.
+#[derive(Clone, Copy, Debug)]
+pub struct Period {
+    /// Its start.
+    pub since: Timestamp,
+    /// Its end. History ends at its last record unless the server was still recording.
+    pub until: Timestamp,
+}
 
 /// Returns for how much of the period the server was recording, and notes that describe it.
 pub(super) fn measure(past: &Past, course: &Course, period: Period) -> (Duration, Vec<String>) {

@@ -28,12 +28,12 @@ pub(super) fn outage(bench: &mut Bench) -> Result<(), String> {
     let alerts = load::alerts(0, GROUPS, Groups::Each, &ends);
     bench.each(&format!("{GROUPS} groups"), |bench, which| {
         let sink = Sink::open().map_err(|e| e.to_string())?;
-        sink.behave(Behaviour::Answers(503));
+        sink.behave(Behaviour::Responds(503));
         let server = bench.start(which, &config(&sink.url(), "1s", "5m"), &[])?;
         post_all(server.address(), "/api/v2/alerts", &alerts, 1)?;
         thread::sleep(OUTAGE);
         let asked = sink.count();
-        sink.behave(Behaviour::Answers(200));
+        sink.behave(Behaviour::Responds(200));
         let back = Instant::now();
         let notified = loop {
             let notified = accepted(&sink);

@@ -4,7 +4,6 @@ use alloc::{
     format,
     string::{String, ToString as _},
 };
-use core::fmt::Write as _;
 
 use serde::de::IgnoredAny;
 use serde_json::Value as Json;

@@ -4,7 +4,6 @@ use alloc::{
     format,
     string::{String, ToString as _},
 };
-use core::fmt::Write as _;
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use sha2::{Digest as _, Sha256};
